@@ -98,7 +98,7 @@ def spawn_fresh(command: Callable[[Path], Sequence[str]]) -> Spawn:
     """Nodes as commands."""
 
     async def spawn(directory: Path, log: int) -> NodeProcess:
-        read_end, write_end = os.pipe2(os.O_CLOEXEC)
+        read_end, write_end = os.pipe()
         try:
             process = subprocess.Popen(  # noqa: ASYNC220  a matter of milliseconds, and a thread may be refused
                 as_given(command(directory)), stdin=read_end, stdout=log, stderr=log, cwd="/", process_group=0
@@ -165,7 +165,7 @@ class ForkServer:
 
     async def spawn(self, directory: Path, log: int) -> NodeProcess:
         """A copy that is the node of this directory. Raises ForkServerGone, OSError."""
-        read_end, write_end = os.pipe2(os.O_CLOEXEC)
+        read_end, write_end = os.pipe()
         try:
             pid = await self._ask(directory, [read_end, log])
         except BaseException:
