@@ -10,6 +10,7 @@ import socket
 import zlib
 
 from swarmtui.agent.executor import TaskRejected
+from swarmtui.platforms.ports import check_before_bind
 
 ATTEMPTS_MAX = 500
 
@@ -45,6 +46,7 @@ def is_free(port: int) -> bool:
     with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
+            check_before_bind("127.0.0.1", port)
             probe.bind(("127.0.0.1", port))
         except OSError:
             return False

@@ -28,6 +28,7 @@ from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode, TaskState
+from swarmtui.platforms.ports import check_before_bind
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.connection_slots import slots_for
 from swarmtui.wire.host_calls import PublishedPort
@@ -206,6 +207,7 @@ class PublishedPorts:
         name, port = published.service.name, published.port
         while True:
             try:
+                check_before_bind(ADDRESS, port)
                 (listener,) = await trio.open_tcp_listeners(port, host=ADDRESS)
             except OSError as error:
                 problem = f"{error.strerror or error}; tried again every second"

@@ -1,0 +1,28 @@
+"""Whether a TCP port is in use."""
+
+from __future__ import annotations
+
+import errno
+import os
+import socket
+import sys
+
+CONNECT_LIMIT_S = 0.05  # a local port accepts or refuses at once
+
+
+def check_before_bind(host: str, port: int) -> None:
+    """Raises EADDRINUSE for a conflict that `bind` would not report.
+
+    With SO_REUSEADDR, macOS lets a socket bind 127.0.0.1 beside another program's listener on 0.0.0.0, and the new socket
+    takes over that program's local traffic. Linux refuses such a bind.
+    """
+    if sys.platform != "linux" and port and _accepts(host, port):
+        raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
+
+
+def _accepts(host: str, port: int) -> bool:
+    try:
+        socket.create_connection((host, port), CONNECT_LIMIT_S).close()
+    except OSError:
+        return False
+    return True
