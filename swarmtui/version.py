@@ -1,3 +1,10 @@
 """The version of this program, which imports nothing else."""
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
+
+FIRST_RELEASE = "0.1.0"
+
+
+def rank(version: str) -> tuple[int, ...]:
+    """Returns a key that sorts versions by their numbers. "" sorts first."""
+    return tuple(map(int, "".join(one if one.isdecimal() else " " for one in version).split()))

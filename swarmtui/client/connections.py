@@ -13,6 +13,7 @@ from pathlib import Path
 
 import trio
 
+from swarmtui.client.compatibility import VersionCheck
 from swarmtui.client.errors import (
     ClientError,
     NoCluster,
@@ -51,6 +52,7 @@ class Connections:
         self._role = credentials.identity.role
         self._roster = Roster(directory, manifest, credentials, nursery)
         self.host = HostClient(directory, credentials, nursery)
+        self.versions = VersionCheck(directory)
         self.suspects = Suspects(nursery, self.ask)
         self.leader = ""  # the name of whoever led when we last heard
         self.clock = StretchedClock()  # of our patience: in slow motion as slow as the nodes last said
@@ -68,6 +70,7 @@ class Connections:
         """One call to one node, by name or id. Raises NotReached, Refused, Unknown."""
         if timeout_s is None:
             timeout_s = REPORT_TIMEOUT_S if isinstance(call, GetStatus) else CALL_TIMEOUT_S * self.clock.factor
+        self.versions.check(call)
         return await self.link(node).ask(call, timeout_s)
 
     async def stream(
@@ -76,6 +79,7 @@ class Connections:
         """The answers of one node to a stream call. Raises NotReached, Refused; ends with the stream or its connection. After
         each QUIET_S without one `when_quiet` is called, and may raise. By default a node that is silent is waited for only by
         who follows what happens there: nothing does meanwhile."""
+        self.versions.check(call)
         link = self.link(node)
         if when_quiet is None and not getattr(call, "follow", False):
             when_quiet = partial(self._check_speaks, link.name)

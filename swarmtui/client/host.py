@@ -8,6 +8,7 @@ from pathlib import Path
 import trio
 
 from swarmtui.client.arguments import as_names
+from swarmtui.client.compatibility import VersionCheck
 from swarmtui.client.errors import ClientError, NoHost, NotReached, Refused, Unknown
 from swarmtui.client.links import Link
 from swarmtui.host.info import HostInfo, running_host
@@ -46,6 +47,7 @@ class HostClient:
     def __init__(self, directory: Path, credentials: Credentials, nursery: trio.Nursery) -> None:
         self._directory = directory
         self._nursery = nursery
+        self._versions = VersionCheck(directory)
         self._link = Link("the host", HOST_ID, self._address, credentials, nursery)
 
     def _address(self) -> str:
@@ -140,6 +142,7 @@ class HostClient:
 
     async def observe(self, call: Observe | ReadJournal) -> AsyncIterator[Answer]:
         """The host's own events, or a journal. Raises NoHost, NotReached, Broken."""
+        self._versions.check(call)
         caller = await self._link.caller()
         async with caller.stream(call) as answers:
             async for answer in answers:
@@ -153,6 +156,7 @@ class HostClient:
 
     async def ask(self, call: Call, timeout_s: float) -> Answer:
         """One call, one answer. Raises ClientError."""
+        self._versions.check(call)
         try:
             await self._link.caller(min(timeout_s, CONNECT_TIMEOUT_S))
             return await self._link.ask(call, timeout_s)

@@ -127,6 +127,8 @@ class Writes:
     async def submit(self, transaction: Transaction | OnePut, timeout_s: float) -> Result:
         """The result of one transaction that was done, sent together with whatever else is asked for at this moment. Raises
         what the outcome of any other means."""
+        if not isinstance(transaction, OnePut):
+            self._cluster.versions.check(transaction)
         if not self._cluster.index_seen:
             await self._finder.look()  # whoever leads must be found in any case
         coalescer = self._coalescer
@@ -145,6 +147,7 @@ class Writes:
 
     async def submit_all(self, transactions: Sequence[Transaction], timeout_s: float) -> tuple[Outcome, ...]:
         """The outcome of each, sent in one call. Raises what kept them from leaving."""
+        self._cluster.versions.check(tuple(transactions))
         if not self._cluster.index_seen:
             await self._finder.look()
         await trio.lowlevel.checkpoint_if_cancelled()

@@ -6,19 +6,12 @@ for every manager applies the log by the rules of its program.
 
 from __future__ import annotations
 
-import re
-
 from swarmtui.commands.command import Context
 from swarmtui.commands.errors import CommandFailed
 from swarmtui.commands.output import Line, Note
 from swarmtui.commands.shutdown import shut_down
 from swarmtui.commands.up_plan import UpPlan
-from swarmtui.version import __version__
-
-
-def rank(version: str) -> tuple[int, ...]:
-    """By its numbers; a host that does not tell its version is older than all that do."""
-    return tuple(int(number) for number in re.findall(r"\d+", version))
+from swarmtui.version import __version__, rank
 
 
 async def take_over(context: Context, plan: UpPlan, name: str) -> None:

@@ -21,6 +21,7 @@ from swarmtui.host.identity import ProcessName
 from swarmtui.host.layout import Layout
 from swarmtui.host.status import LOCK_NAME
 from swarmtui.storage.files import replace_file
+from swarmtui.version import FIRST_RELEASE, __version__
 
 
 @attrs.frozen
@@ -35,6 +36,7 @@ class HostInfo:
     start_ticks: int = 0
     lock: int = 0
     command_socket: str = ""
+    version: str = __version__  # of the swarmtui that it runs
 
     @classmethod
     def at(cls, address: str, process: ProcessName, lock: int, command_socket: str = "") -> HostInfo:
@@ -54,9 +56,12 @@ def read_info(layout: Layout) -> HostInfo | None:
     try:
         fields = json.loads(layout.host_info.read_bytes())
         process = ProcessName.read(fields, layout.directory)
-        return HostInfo.at(
+        info = HostInfo.at(
             str(fields["address"]), process, int(fields.get("lock", 0)), str(fields.get("command_socket", ""))
         )
+        # The two releases that did not write their version differ in their keys.
+        version = fields.get("version", "0.5.0" if "command_socket" in fields else FIRST_RELEASE)
+        return attrs.evolve(info, version=str(version))
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         return None
 

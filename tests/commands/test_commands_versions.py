@@ -13,8 +13,7 @@ from swarmtui.commands.bring_up import bring_up
 from swarmtui.commands.command import Context, Place
 from swarmtui.commands.errors import CommandFailed
 from swarmtui.commands.output import Line, Note, Recorder
-from swarmtui.commands.versions import rank
-from swarmtui.version import __version__
+from swarmtui.version import __version__, rank
 from tests.commands.fake_answers import NOW
 from tests.commands.fake_machine import FakeMachine, VersionedHost
 

@@ -1,0 +1,114 @@
+"""Refuses a request that the running cluster is too old to carry out.
+
+A node ignores fields that it does not know, so it would report success for an option that has no effect. `releases.json` lists
+the classes, fields and enum members of requests that each release added. Whatever is not listed up to the cluster's version is
+refused before it is sent, so a new field needs no marking. After a version bump, run `python -m tests.promises.releases`.
+"""
+
+from __future__ import annotations
+
+import enum
+import json
+import math
+from collections.abc import Iterator, Mapping
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import attrs
+import trio
+
+from swarmtui.client.errors import Refused
+from swarmtui.host.info import running_host
+from swarmtui.version import FIRST_RELEASE, __version__, rank
+from swarmtui.wire.host_calls import MakeNode, PowerNode
+
+RELEASES_FILE = Path(__file__).with_name("releases.json")
+OLDER_CLUSTER = "older-cluster"  # the rule of the refusal
+RECHECK_S = 1.0  # how long a cluster that was found up to date is assumed to stay so
+
+OPTIONAL = frozenset(
+    {
+        "Service.file_spec",  # bookkeeping that the user did not ask for
+        "Service.update_status",
+        "TaskOutput.since",  # the client filters the answer too
+        "WatchRecords.after",  # the client compares snapshots instead
+        "WatchRecords.each",
+    }
+)
+"""Fields that an older cluster may ignore without harm."""
+
+Schema = Mapping[str, set[str]]
+"""The fields of each class and the members of each enum, by class name."""
+
+
+class VersionCheck:
+    """Checks the requests of one client, which may stay connected across an upgrade."""
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self._up_to_date_until = -math.inf
+
+    def check(self, request: object) -> None:
+        """Raises Refused if the cluster would ignore or misread any part of this call or transaction."""
+        if trio.current_time() < self._up_to_date_until:
+            return
+        host = running_host(self._directory)
+        if host is None or rank(host.version) >= rank(__version__):
+            self._up_to_date_until = trio.current_time() + RECHECK_S
+        elif missing := unsupported(request, host.version):
+            raise Refused(
+                OLDER_CLUSTER,
+                f"the cluster runs an older swarmtui ({host.version}) that does not support {', '.join(missing)}; "
+                f"upgrade it to {__version__} with: swarmtui up",
+            )
+
+
+def unsupported(request: object, version: str) -> list[str]:
+    """Names what this version lacks to carry out the request."""
+    if version == FIRST_RELEASE and _starts_node(request):
+        # Its nodes read their launcher from the installed package, and cannot run a newer one.
+        return ["starting a node once a newer version is installed"]
+    return sorted(set(_unknown_names(request, schema_of(version))))
+
+
+@cache
+def schema_of(version: str) -> Schema:
+    """Returns what the releases up to this version understand."""
+    schema: dict[str, set[str]] = {}
+    for release, added in json.loads(RELEASES_FILE.read_bytes()).items():
+        if rank(release) <= rank(version):
+            for name, members in added.items():
+                schema.setdefault(name, set()).update(members.split())
+    return schema
+
+
+def _starts_node(request: object) -> bool:
+    return isinstance(request, MakeNode) or (isinstance(request, PowerNode) and request.action in ("start", "restart"))
+
+
+def _unknown_names(value: Any, schema: Schema) -> Iterator[str]:
+    name = type(value).__name__
+    if isinstance(value, enum.Enum):
+        if name in schema and str(value.value) not in ("", *schema[name]):
+            yield f"{name} {value.value}"
+    elif isinstance(value, tuple | list | Mapping):
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from _unknown_names(item, schema)
+    elif attrs.has(type(value)):
+        if name not in schema:
+            yield getattr(value, "WORD", name)
+            return
+        for field in attrs.fields(type(value)):
+            item = getattr(value, field.name)
+            if item == _default_of(field) or f"{name}.{field.name}" in OPTIONAL:  # a default is never sent
+                continue
+            if field.name in schema[name]:
+                yield from _unknown_names(item, schema)
+            else:
+                yield field.name
+
+
+def _default_of(field: attrs.Attribute[Any]) -> object:
+    factory = getattr(field.default, "factory", None)
+    return field.default if factory is None else factory()

@@ -1,0 +1,46 @@
+"""`python -m tests.promises.releases` records in `releases.json` what this version adds to calls and transactions."""
+
+from __future__ import annotations
+
+import enum
+import json
+from typing import Any, get_args
+
+import attrs
+
+from swarmtui.client.compatibility import RELEASES_FILE
+from swarmtui.objects.operations import Transaction
+from swarmtui.version import __version__
+from swarmtui.wire.calls import Call
+
+
+def current_schema() -> dict[str, set[str]]:
+    """The fields or members of every class that a request can contain."""
+    schema: dict[str, set[str]] = {}
+    pending: list[Any] = [Call, Transaction]
+    while pending:
+        kind = pending.pop()
+        if not isinstance(kind, type):
+            pending += get_args(kind)
+        elif issubclass(kind, enum.Enum):
+            schema[kind.__name__] = {str(member.value) for member in kind} - {""}
+        elif attrs.has(kind) and kind.__name__ not in schema:
+            fields = attrs.fields(attrs.resolve_types(kind))
+            schema[kind.__name__] = {field.name for field in fields}
+            pending += [field.type for field in fields]
+    return schema
+
+
+def record() -> None:
+    releases = json.loads(RELEASES_FILE.read_text())
+    releases.pop(__version__, None)
+    added = {}
+    for name, members in sorted(current_schema().items()):
+        earlier = [release[name].split() for release in releases.values() if name in release]
+        if (new := members.difference(*earlier)) or not earlier:
+            added[name] = " ".join(sorted(new))
+    RELEASES_FILE.write_text(json.dumps({**releases, __version__: added}, indent=2) + "\n")
+
+
+if __name__ == "__main__":
+    record()
