@@ -24,6 +24,7 @@ from swarmtui.wire.node_calls import GetStatus
 from tests.forked import forks
 
 T = TypeVar("T")
+ROOT = Path(__file__).parents[2]
 RESTLESS = Path(__file__).with_name("restless")
 PATIENCE_S = 30.0  # for anything that must come about; a slow machine gets its time, a wrong one does not pass
 LOOK_S, LOOK_MAX_S = 0.02, 0.3  # between two looks, twice as long each time: one may cost a handshake with every node
@@ -83,7 +84,7 @@ class RealCluster:
             **os.environ,
             "XDG_STATE_HOME": str(directory / "state"),
             "SWARMTUI_CLUSTER": "",
-            "PYTHONPATH": os.pathsep.join(path for path in sys.path if path),
+            "PYTHONPATH": str(ROOT),  # not all of sys.path: a task may run another Python
             "NO_COLOR": "1",
         }
         self.environment.pop("SWARMTUI_CLUSTER")

@@ -21,7 +21,7 @@ import swarmtui
 from swarmtui.client import Refused
 from tests.cluster.conftest import RealCluster, ended, wait_for
 from tests.container_engine import IMAGE, own_engine, why_none
-from tests.promises.format_1 import revived
+from tests.promises.released import FORMAT_1
 
 pytestmark = pytest.mark.cluster
 
@@ -208,7 +208,7 @@ def test_a_copy_has_the_values_and_a_backup_only_with_its_key(cluster: RealClust
 
 @pytest.mark.soak
 def test_a_cluster_of_the_first_release_takes_secrets(tmp_path: Path) -> None:
-    with revived(tmp_path) as old:
+    with FORMAT_1.running(tmp_path) as old:
         create_api(old)
         wait_given(old, FIRST)
 

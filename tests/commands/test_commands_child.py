@@ -110,7 +110,7 @@ def parent_of(script: str, before: str = "pass", left_s: str = "None") -> subpro
         f"import signal, sys, trio; from swarmtui.commands.child import run_program; {before}; "
         f"sys.exit(trio.run(run_program, ['sh', '-c', {script!r}], {ENVIRONMENT!r}, 1.0, {left_s}))"
     )
-    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(path for path in sys.path if path)}
+    environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])}
     return subprocess.Popen([sys.executable, "-c", program], env=environment, stdin=subprocess.DEVNULL)
 
 

@@ -5,11 +5,11 @@ from pathlib import Path
 from swarmtui.host.layout import Layout
 from swarmtui.host.manifest_file import read_manifest
 from swarmtui.host.secrets_keys import share_key
-from tests.promises.format_1 import unpack
+from tests.promises.released import FORMAT_1
 
 
 def test_managers_get_one_key_and_a_single_good_copy_keeps_it(tmp_path: Path) -> None:
-    directory = unpack(tmp_path, "ca/", "cluster.json")
+    directory = FORMAT_1.unpack(tmp_path, "ca/", "cluster.json")
     layout, manifest = Layout(directory), read_manifest(directory)
     for node in manifest.nodes:
         layout.node(node.name).directory.mkdir(parents=True, exist_ok=True)

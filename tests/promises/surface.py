@@ -21,7 +21,7 @@ import trio
 from swarmtui.commands import errors as command_errors
 from swarmtui.commands.registry import REGISTRY
 from tests.cluster.conftest import RealCluster
-from tests.promises.format_1 import revived, unpack
+from tests.promises.released import FORMAT_1
 
 SURFACE = Path(__file__).parents[1] / "data" / "surface.json"
 MODULES = ("swarmtui", "swarmtui.client")
@@ -32,7 +32,15 @@ INSIDE = (
     "read_one",
     "status_with_sources",
 )  # of `Cluster`: they give or take what only this package has
-FACADE = ("kv", "services", "nodes", "tasks", "host")  # what one asks of a `Cluster`, by its attribute
+FACADE = (
+    "kv",
+    "services",
+    "nodes",
+    "tasks",
+    "host",
+    "secrets",
+    "configs",
+)  # what one asks of a `Cluster`, by its attribute
 
 JSON_COMMANDS = (
     "status",
@@ -88,7 +96,7 @@ def python_names() -> Iterator[str]:
 async def _connected() -> dict[str, Any]:
     """What a connected `Cluster` has on itself; it needs files and nobody who runs."""
     with tempfile.TemporaryDirectory() as directory:
-        swarm = unpack(Path(directory), "ca/", "cluster.json", "admin.pem")
+        swarm = FORMAT_1.unpack(Path(directory), "ca/", "cluster.json", "admin.pem")
         async with import_module("swarmtui").connect(swarm) as cluster:
             return {name: value for name, value in vars(cluster).items() if not name.startswith("_")}
 
@@ -162,5 +170,5 @@ def add(parts: dict[str, set[str]]) -> None:
 if __name__ == "__main__":
     if sys.argv[1:] != ["--write"]:
         sys.exit(__doc__)
-    with tempfile.TemporaryDirectory() as directory, revived(Path(directory)) as real:
+    with tempfile.TemporaryDirectory() as directory, FORMAT_1.running(Path(directory)) as real:
         add({**today(), "json": json_fields(real)})

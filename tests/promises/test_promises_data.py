@@ -5,12 +5,11 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from tests.cluster.conftest import RealCluster, ended, wait_for
-from tests.promises.format_1 import revived
+from tests.promises.released import FORMAT_1, expected
 from tests.promises.surface import json_fields, released
 
 pytestmark = pytest.mark.cluster
@@ -18,13 +17,8 @@ pytestmark = pytest.mark.cluster
 
 @pytest.fixture(scope="module")
 def shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
-    with revived(tmp_path_factory.mktemp("format-1")) as real:
+    with FORMAT_1.running(tmp_path_factory.mktemp("format-1")) as real:
         yield real
-
-
-def expected(real: RealCluster, name: str) -> Any:
-    text = (real.directory / "expected" / name).read_text()
-    return [json.loads(line) for line in text.splitlines()] if name.endswith("l") else json.loads(text)
 
 
 def test_every_key_has_its_value_and_version(shop: RealCluster) -> None:

@@ -1,0 +1,64 @@
+"""Clusters as released versions stored them, each made by that version's commands alone.
+
+Every archive holds a project with its `.swarmtui/`, a `backup.swarm`, and in `expected/` what that version printed last.
+
+FORMAT_1 (commit c1c5c96): three managers and a promoted worker, a node that joined and is drained, one that left again; two
+services, one with every kind of setting; keys that were written, overwritten and deleted; on each manager a snapshot and a
+log after it, each at another index.
+
+FORMAT_2 (commit 8717235): three managers; secrets and configs from the file and made by hand, one secret updated; a finished
+job, a job at 2 of 3 slots and a schedule; a stack from a subdirectory; keys. Its backup has the secrets' key.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import tarfile
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import attrs
+
+from tests.cluster.conftest import RealCluster, ended
+
+DATA = Path(__file__).parents[1] / "data"
+
+
+@attrs.frozen
+class StoredCluster:
+    archive: str
+    name: str
+
+    def unpack(self, into: Path, *only: str) -> Path:
+        """Unpack the project, or `only` these prefixes of its `.swarmtui/`. Returns the path of `.swarmtui/`."""
+        prefixes = tuple(f"{self.name}/.swarmtui/{name}" for name in only) or ""
+        with tarfile.open(DATA / f"{self.archive}.tar.xz") as archive:
+            members = [member for member in archive.getmembers() if member.name.startswith(prefixes)]
+            archive.extractall(into, members, filter="data")
+        return into / self.name / ".swarmtui"
+
+    @contextmanager
+    def running(self, directory: Path) -> Iterator[RealCluster]:
+        """Start it with today's version; one at a time on this machine, because its addresses are stored too."""
+        with (Path(tempfile.gettempdir()) / f"swarmtui-test-{self.archive}").open("a") as alone:
+            fcntl.flock(alone, fcntl.LOCK_EX)
+            real = RealCluster(self.unpack(directory).parent)
+            try:
+                real.run("up", "-d", expect=None)  # it may report members that changed since the file was written
+                yield real
+            finally:
+                ended(real)
+
+
+FORMAT_1 = StoredCluster("format-1", "shop")
+FORMAT_2 = StoredCluster("format-2", "store")
+
+
+def expected(real: RealCluster, name: str) -> Any:
+    """What the released version printed."""
+    text = (real.directory / "expected" / name).read_text()
+    return [json.loads(line) for line in text.splitlines()] if name.endswith("l") else json.loads(text)
