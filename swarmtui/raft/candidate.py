@@ -15,7 +15,8 @@ from swarmtui.raft.timers import ElectionTimer
 
 
 class Candidate:
-    """`votes` by id; a grant is never taken back. `pre`: nothing is bound yet, the term is still the old one."""
+    """`votes` by id; a grant is never taken back. `pre`: nothing is bound yet, the term is still the old one.
+    `rivals` asked for an early pre-vote at the same time: this one succeeds only once they have granted it."""
 
     leader = ""
 
@@ -28,6 +29,7 @@ class Candidate:
         self.asked = False
         self.asked_at = core.now
         self.votes: dict[str, bool] = {}
+        self.rivals: set[str] = set()
 
     @property
     def kind(self) -> Role:
@@ -36,15 +38,21 @@ class Candidate:
     def deadline(self) -> float | None:
         return self.timer.expires_at
 
-    def make_way(self, rival: str) -> None:
-        """Another asks for an early pre-vote too, and comes first by id: let grants to ourselves come to nothing, lest both
-        stand and split the votes. The next attempt asks again."""
-        if self.pre and rival < self.core.node_id:
+    def meet_rival(self, rival: str) -> None:
+        """Settle which of two early pre-votes goes on, so that the real votes are not split: the first by id.
+
+        The other withdraws when it grants the first one's request. It may be a candidate by then, so the first waits for
+        that grant."""
+        if not self.pre or self.cause.rule != "dial-refused":
+            return
+        if rival < self.core.node_id:
             self.asked = False
+        else:
+            self.rivals.add(rival)
 
     def is_overdue(self) -> bool:
         """Everybody was asked long enough ago: the votes are split or lost."""
-        return self.asked and self.core.now >= self.asked_at + self.core.options.early_patience_s
+        return self.asked and self.core.now >= self.asked_at + self.core.options.candidacy_patience_s
 
     def contact_age(self) -> float | None:
         """A candidate hears no leader."""
@@ -106,10 +114,10 @@ class Candidate:
         self.votes[voter] = granted
         tally = core.members.quorum.tally(self.votes)
         if tally is Tally.WON:
-            if self.pre:
-                core.stand(self.cause, self.transfer)
-            else:
+            if not self.pre:
                 core.lead(self.cause, self.votes)
+            elif all(self.votes.get(rival) for rival in self.rivals):
+                core.stand(self.cause, self.transfer)
         elif tally is Tally.LOST and not self.pre:
             refused = sum(not vote for vote in self.votes.values())
             core.follow(core.ballot.term, "", Why("election-lost", refused=refused, voters=len(core.members.voters)))

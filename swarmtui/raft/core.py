@@ -197,6 +197,7 @@ class RaftCore(RaftState):
         role = self.role
         if term > self.ballot.term:
             self.ballot.change(term, "", self.log.next_sequence)
+            self.early_pre_vote = None
         elif isinstance(role, Follower) and role.leader == leader:
             return
         role.end()
@@ -220,6 +221,7 @@ class RaftCore(RaftState):
     def stand(self, cause: Why, transfer: bool) -> None:
         """Be a candidate in a new term, with a vote for ourselves."""
         self.ballot.change(self.ballot.term + 1, self.node_id, self.log.next_sequence)
+        self.early_pre_vote = None
         self._campaign(Candidate(self, self.new_timer(), cause, pre=False, transfer=transfer))
 
     def _campaign(self, candidate: Candidate) -> None:
@@ -232,7 +234,6 @@ class RaftCore(RaftState):
         candidate.begin()
 
     def lead(self, cause: Why, votes: Mapping[str, bool]) -> None:
-        self.early_pre_vote = None
         self.role = leader = Leader(self, votes)
         self.announce(cause, leader.first_index, tuple(self.name(id) for id in votes if votes[id]))
 

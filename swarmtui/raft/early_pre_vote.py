@@ -5,9 +5,12 @@ pre-vote, which binds nothing. The first comes after rank x 2 ms; while the othe
 is repeated after each pause of `early_retries_s`; after the last the election timer takes over. Who refused one, and then
 gets a hint of its own, grants it at once without being asked again.
 
-Two that ask at the same moment would split the votes and then wait for their timers. So who grants an early pre-vote
-lets its own next attempt wait, who comes later by id takes its question back, and who has voted refuses the pre-votes of
-others for a moment (`voting.py`).
+One death should cost one term, however slow the nodes are:
+
+- The attempts end when this node grants a pre-vote or enters a new term. A candidate waits for its votes until its election
+  timer runs out, as in the paper (section 5.2).
+- Of two that ask at the same moment only one becomes a candidate (`Candidate.meet_rival`).
+- A node that has just voted refuses the pre-votes of others (`voting.py`).
 """
 
 from __future__ import annotations
@@ -31,7 +34,7 @@ def on_leader_lost(core: RaftState, hint: LeaderLost) -> None:
     core.ballot.voted_at = None  # the candidate that we voted for was elected and is gone, or was not elected
     if core.options.early_pre_vote and core.is_voter and core.early_pre_vote is None:
         rank_s = _rank(core, hint.leader) * core.options.early_rank_s
-        core.early_pre_vote = EarlyPreVote(cause, rank_s, core.now + rank_s)
+        core.early_pre_vote = EarlyPreVote(cause, core.now + rank_s)
     for request in role.turned_away.values():  # they knew before we did: what we refused a moment ago holds no more
         answer_pre_vote(core, request)
     role.turned_away.clear()
@@ -46,12 +49,9 @@ def _rank(core: RaftState, leader: str) -> int:
 
 
 def pre_vote_early(core: RaftState) -> None:
-    """If the next attempt is due: one early pre-vote; our own candidacy, if it is fresh, is given time first."""
+    """Ask for an early pre-vote if the next attempt is due."""
     early, role = core.early_pre_vote, core.role
     if early is None or core.now < early.due_at:
-        return
-    if isinstance(role, Candidate) and not role.pre and not role.is_overdue():
-        early.hold(core.options, core.now)
         return
     if not early.next_attempt(core.options, core.now):
         core.early_pre_vote = None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import attrs
 
 SILENCE_LEAST_S = 0.5  # a busy machine may be that late with an answer
+CANDIDACY_PATIENCE_MAX_S = 0.1
 
 
 class InvalidOptions(ValueError):
@@ -17,8 +18,6 @@ class RaftOptions:
     election_timeout_s: float = 0.5  # drawn anew from [1x, 2x) each time
     early_pre_vote: bool = True  # after a refused dial to the leader (profile fast)
     early_rank_s: float = 0.002  # a node waits rank x this before its early pre-vote
-    early_patience_s: float = 0.015  # and lets a candidacy that it knows of have this long
-    candidacy_patience_s: float = 0.1  # who voted refuses the pre-votes of others for this long
     early_retries_s: tuple[float, ...] = (0.005, 0.010, 0.020, 0.040)
     commit_notice_s: float = 0.003  # an idle follower hears of a commit this much later, unless an Append carries it
     append_bytes_max: int = 1024 * 1024  # entries of one Append
@@ -41,6 +40,11 @@ class RaftOptions:
         """Who has answered nothing for two heartbeats is not heard: what a leader tells of its majority goes by that, long
         before it stops leading."""
         return min(max(2 * self.heartbeat_s, SILENCE_LEAST_S), self.election_timeout_s)
+
+    @property
+    def candidacy_patience_s(self) -> float:
+        """How long a node that has voted refuses the pre-votes of others."""
+        return min(CANDIDACY_PATIENCE_MAX_S, self.election_timeout_s)
 
     def __attrs_post_init__(self) -> None:
         if not 0 < self.heartbeat_s * 2 <= self.election_timeout_s:

@@ -29,16 +29,11 @@ class ElectionTimer:
 
 @attrs.define
 class EarlyPreVote:
-    """`rank_s` keeps two of us apart each time; `due_at` is the next attempt."""
+    """`due_at` is the next attempt."""
 
     cause: Why
-    rank_s: float
     due_at: float
     attempts: int = 0
-
-    def hold(self, options: RaftOptions, now: float) -> None:
-        """Somebody (perhaps ourselves) is about to be elected: competing with it would split the votes."""
-        self.due_at = max(self.due_at, now + options.early_patience_s + self.rank_s)
 
     def next_attempt(self, options: RaftOptions, now: float) -> bool:
         """Plan the attempt after this one; False if this is the last."""

@@ -44,12 +44,9 @@ def answer_pre_vote(core: RaftState, request: VoteRequest) -> None:
         _refuse(core, request, _why_behind(core, request))
     else:
         core.narrate("pre-vote granted", to=core.name(request.source), asked=request.term)
-        if core.early_pre_vote is not None:
-            core.early_pre_vote.hold(
-                core.options, core.now
-            )  # only our own early attempt waits, never the election timer
-            if isinstance(core.role, Candidate):
-                core.role.make_way(request.source)
+        core.early_pre_vote = None  # another node is about to be elected; if it is not, the election timer still runs
+        if isinstance(core.role, Candidate):
+            core.role.meet_rival(request.source)
         core.send(_grant(core, request))
 
 
@@ -57,9 +54,8 @@ def _fresh_candidate(core: RaftState) -> str:
     """Whose election is under way as far as we know and may well succeed: "" if nobody's."""
     if isinstance(core.role, Candidate) and not core.role.pre:
         return "" if core.role.is_overdue() else core.node_id
-    patience_s = min(core.options.candidacy_patience_s, core.options.election_timeout_s)
     voted_at = core.ballot.voted_at
-    if voted_at is None or core.role.leader or core.now >= voted_at + patience_s:
+    if voted_at is None or core.role.leader or core.now >= voted_at + core.options.candidacy_patience_s:
         return ""
     return core.ballot.vote
 

@@ -7,6 +7,8 @@ milestones of the managers that are left (from their events; one machine, one cl
   again, from that moment on, until one write is acknowledged: SIGKILL to that acknowledgement;
 - *loaded*: a hundred tasks of one client write without a pause; the longest time around the SIGKILL in which no write at
   all was acknowledged.
+
+It also counts the terms that each kill costs. `--busy 8` runs eight processes that spin beside the cluster.
 """
 
 from __future__ import annotations
@@ -17,8 +19,11 @@ import itertools
 import os
 import signal
 import statistics
+import subprocess
+import sys
 import tempfile
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 import attrs
@@ -132,10 +137,29 @@ async def loaded_failover(directory: Path) -> tuple[str, Failover]:
         return name, Failover(gap_s, await milestones(cluster, killed_at), str(fates))
 
 
+async def settled_term(directory: Path) -> int:
+    async with swarmtui.connect(directory) as cluster:
+        await leader_pid(cluster)
+        return max(node.term or 0 for node in (await cluster.status()).nodes)
+
+
+@contextlib.contextmanager
+def busy_processes(count: int) -> Iterator[None]:
+    """Each has a session of its own, as a node has: Linux may share the cores out by session. It ends with its parent."""
+    spin = f"import os\nwhile os.getppid() == {os.getpid()}: sum(range(100_000))"
+    with contextlib.ExitStack() as stack:
+        for _ in range(count):
+            process = stack.enter_context(subprocess.Popen([sys.executable, "-c", spin], start_new_session=True))
+            stack.callback(process.kill)
+        yield
+
+
 async def measure(directory: Path, managers: int, kills: int, shapes: list[str], verbose: bool) -> None:
     for shape in shapes:
         gaps: list[float] = []
+        terms: list[int] = []
         for _ in range(kills):
+            term_before = await settled_term(directory)
             name, failover = await (idle_failover if shape == "idle" else loaded_failover)(directory)
             gaps.append(failover.gap_s * 1000)
             print(
@@ -146,8 +170,10 @@ async def measure(directory: Path, managers: int, kills: int, shapes: list[str],
                     print(f"      {at_ms:7.1f} {node} {text}")
             async with swarmtui.connect(directory) as cluster:
                 await cluster.host.power(name, "start")
+            terms.append(await settled_term(directory) - term_before)
         report(f"{managers} managers, {shape}: SIGKILL of the leader, writes stopped for, ms", gaps)
         print(f"    all: {' '.join(f'{gap:.0f}' for gap in sorted(gaps))}, median {statistics.median(gaps):.1f}")
+        print(f"    one term in {terms.count(1)} of {kills} kills; terms of each: {' '.join(map(str, terms))}")
 
 
 def main() -> None:
@@ -155,6 +181,7 @@ def main() -> None:
     parser.add_argument("--managers", default="3,5", help="sizes of clusters, with commas")
     parser.add_argument("--kills", type=int, default=10, help="of each shape")
     parser.add_argument("--shapes", default="idle,loaded")
+    parser.add_argument("--busy", type=int, default=0, metavar="N", help="processes that spin meanwhile")
     parser.add_argument("--verbose", action="store_true", help="every milestone of every kill")
     given = parser.parse_args()
     print(f"load of the machine before: {os.getloadavg()[0]:.1f}, {os.cpu_count()} cores", flush=True)
@@ -166,7 +193,8 @@ def main() -> None:
             )
             command(directory, "up", "-d")
             try:
-                trio.run(measure, directory, managers, given.kills, given.shapes.split(","), given.verbose)
+                with busy_processes(given.busy):
+                    trio.run(measure, directory, managers, given.kills, given.shapes.split(","), given.verbose)
             finally:
                 command(directory, "down")
 
