@@ -138,7 +138,9 @@ async def _entry(context: Context, index: int, facts: Facts) -> Explanation:
     async def ask(name: str) -> None:
         with trio.move_on_after(ANSWER_S), suppress(ClientError):
             for line in (await context.cluster.ask(name, LogRange(index, index))).lines:
-                copies[name] = Copy(line.term, line.kind, line.text, line.holders)
+                copies[name] = Copy(
+                    line.term, line.kind, line.text, line.holders, line.counted_index, line.counted_term
+                )
 
     async with trio.open_nursery() as nursery:
         for name, standing in facts.standings.items():

@@ -5,6 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.console.cluster_screen import ClusterScreen
+from swarmtui.console.model.log_book import NO_COMMIT
 from swarmtui.console.orders import Target
 from swarmtui.console.view import View
 from swarmtui.explain.cluster import explain_cluster
@@ -47,7 +48,7 @@ def explanation_of(subject: Subject, view: View) -> Explanation:
         return explain_event(subject, facts)
     if isinstance(subject, int):
         copies = {
-            name: Copy(*log.lines[subject], log.holders.get(subject, ()))
+            name: Copy(*log.lines[subject], *log.commits.get(subject, NO_COMMIT))
             for name, log in view.log.nodes.items()
             if subject in log.lines
         }

@@ -112,6 +112,7 @@ def help_lines(
             "  dim: all managers agree; where they differ,",
             "  filled: committed there   bare: appended there",
             "  ·: not there   ▤: in a snapshot   …: it has not told yet",
+            "  two rows with one index: logs conflict; the loser is struck out",
             "  no change: refused, or done before",
         ]
     )

@@ -17,12 +17,17 @@ CHANGES_SHOWN = 5
 
 @attrs.frozen
 class Copy:
-    """What one manager holds at an index. `holders`: who had it when it was committed, known to the leader that did so."""
+    """What one manager holds at an index.
+
+    If it committed the entry as the leader, it did so because `holders` had the entry `counted_index` of `counted_term`.
+    """
 
     term: int
     kind: str
     text: str
     holders: tuple[str, ...] = ()
+    counted_index: int = 0
+    counted_term: int = 0
 
 
 def is_truncation(event: Event) -> bool:
@@ -66,15 +71,12 @@ def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Expla
     win = win_of(facts.events, entry.term)
     answer = [f"Entry {index}, written {f'by {win.node} ' if win else ''}in term {entry.term}: {entry.text}"]
     if certain:
-        holders = max((copies[name].holders for name in same), key=len)
-        answer += [_changes(index, entry, facts), _committed(holders)]
+        how, cited = _committed(entry, {name: copies[name] for name in same}, facts)
+        answer += [_changes(index, entry, facts), how]
     else:
-        having = sum(name in facts.voters for name in same)
-        answer.append(
-            f"It is not committed, so it has changed nothing yet and may still be overwritten. It is known to be on {having} "
-            f"of {len(facts.voters)} managers; the leader must hear that from {facts.needed}."
-        )
-    cited = [rules.COMMIT, *{"noop": [rules.OWN_TERM], "configuration": [rules.MEMBERS]}.get(entry.kind, [])]
+        how, cited = _uncommitted(entry, sum(name in facts.voters for name in same), facts)
+        answer.append(how)
+    cited += {"noop": [rules.OWN_TERM], "configuration": [rules.MEMBERS]}.get(entry.kind, [])
     if lost or len(same) < len(copies):
         cited.append(rules.REPAIR)
     names = in_order([*facts.voters, *managers])
@@ -91,10 +93,35 @@ def _not_held(index: int, managers: Iterable[Standing]) -> tuple[str, rules.Rule
     return f"No manager has told what entry {index} holds.", rules.COMMIT
 
 
-def _committed(holders: tuple[str, ...]) -> str:
-    if holders:
-        return f"It was committed when the leader knew it to be on disk at {listed(holders)}: a majority."
-    return "It is committed. Who had it first is no longer known: a leader keeps that in memory only."
+def _committed(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> tuple[str, list[rules.Rule]]:
+    """Describe the earliest known commit: a new leader commits again what it did not know to be committed."""
+    committers = {name: copy for name, copy in copies.items() if copy.holders}
+    for name, copy in sorted(committers.items(), key=lambda item: item[1].counted_term):
+        majority = f"on disk at {listed(copy.holders)}: a majority."
+        # Version 0.5.0 reports no counted term, but a node that is still in the entry's term committed it in that term.
+        if (copy.counted_term or facts.standings.get(name, Standing()).term) == entry.term:
+            return f"It was committed when the leader knew it to be {majority}", [rules.COMMIT]
+        if copy.counted_term:
+            return (
+                f"{name} became leader without having seen it committed, and a leader does not count copies of an entry "
+                f"from an earlier term. {name} committed it indirectly, with entry {copy.counted_index} of its own term "
+                f"{copy.counted_term}, when entry {copy.counted_index} was {majority}"
+            ), [rules.OWN_TERM]
+    cited = [rules.COMMIT, rules.OWN_TERM] if entry.term < facts.term else [rules.COMMIT]
+    return "It is committed. How is no longer known: a leader keeps that in memory only.", cited
+
+
+def _uncommitted(entry: Copy, having: int, facts: Facts) -> tuple[str, list[rules.Rule]]:
+    text = (
+        "It is not committed, so it has changed nothing yet and may still be overwritten. "
+        f"It is known to be on {having} of {len(facts.voters)} managers"
+    )
+    if entry.term >= facts.term:
+        return f"{text}; the leader must hear that from {facts.needed}.", [rules.COMMIT]
+    return (
+        f"{text}, but a leader of term {facts.term} does not count copies of an entry from term {entry.term}. "
+        "If that leader has the entry, it commits it with the first entry of its own term."
+    ), [rules.OWN_TERM]
 
 
 def _changes(index: int, entry: Copy, facts: Facts) -> str:

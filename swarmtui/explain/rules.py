@@ -18,8 +18,8 @@ class Rule:
 
 
 ELECTION = Rule(
-    "A follower that hears no leader until its timer runs out stands for election in a new term, and leads if a majority "
-    "votes for it. Timers are random, so that one is usually first.",
+    "A follower that hears no leader until its timer runs out becomes a candidate in a new term, sends RequestVote, and "
+    "leads if a majority votes for it. Timers are random, so that one is usually first.",
     "Raft paper, section 5.2",
 )
 ONE_VOTE = Rule(
@@ -33,12 +33,12 @@ UP_TO_DATE = Rule(
     "Raft paper, section 5.4.1",
 )
 TERMS = Rule(
-    "Terms are Raft's clock. A manager that sees a higher term takes it and becomes a follower; a request from an older "
+    "Terms are Raft's clock. A manager that sees a higher term adopts it and becomes a follower; a request from an older "
     "term is refused.",
     "Raft paper, section 5.1",
 )
 PRE_VOTE = Rule(
-    "Before it stands, a manager asks whether it would win. This pre-vote changes no term and binds nobody, so a manager "
+    "Before an election, a manager asks whether it would win. This pre-vote changes no term and binds nobody, so a manager "
     "that cannot win disturbs no one.",
     "Raft dissertation, section 9.6",
 )
@@ -53,8 +53,8 @@ LIVING_LEADER = Rule(
     "Raft paper, section 6",
 )
 HEARTBEAT = Rule(
-    "The leader sends heartbeats. A manager that hears one of its own term or a higher one follows the sender and starts "
-    "its election timer again.",
+    "The leader sends heartbeats (empty AppendEntries). A manager that hears one of its own term or a higher one follows "
+    "the sender and starts its election timer again.",
     "Raft paper, section 5.2",
 )
 STEP_DOWN = Rule(
@@ -68,22 +68,22 @@ TRANSFER = Rule(
 )
 MAJORITY = Rule(
     "Elections and writes need a majority of the managers. Any two majorities share a member, so two sides can never "
-    "decide differently. Running tasks need none.",
+    "decide differently. Running tasks need no majority.",
     "Raft paper, sections 5.2 and 5.3",
 )
 COMMIT = Rule(
-    "An entry is committed once the leader that wrote it knows that a majority has it on disk. Only then is it applied and "
-    "acknowledged, and from then on it is never lost.",
+    "A leader commits an entry of its own term once a majority has it on disk, which it tracks in each follower's "
+    "matchIndex. Only a committed entry is applied and acknowledged, and it is never lost.",
     "Raft paper, section 5.3",
 )
 OWN_TERM = Rule(
-    "A leader counts copies only of entries of its own term; older ones are committed along with those. So it begins its "
-    "term with an empty entry.",
+    "A leader counts copies only of entries of its own term: an older entry can be overwritten even when a majority has it "
+    "(Figure 8). Committing an entry commits all before it, so a leader begins its term with an empty entry.",
     "Raft paper, sections 5.4.2 and 8",
 )
 REPAIR = Rule(
-    "A follower takes entries only if its log matches the leader's up to there. The leader goes back to where they agree, "
-    "and overwrites what follows. That was never committed, so no client was told it is done.",
+    "A follower accepts AppendEntries only if its log matches the leader's up to there. The leader lowers nextIndex to "
+    "where they agree, and overwrites what follows. That was never committed, so no client was told it is done.",
     "Raft paper, section 5.3",
 )
 DURABLE = Rule(

@@ -26,11 +26,18 @@ def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) 
             else entry_text(entry, store),
             len(entry.data),
             entry.index <= commit,
-            tuple(map(core.name, core.commits.holders(entry.index))),
+            *_commit_of(core, entry.index),
         )
         for entry in entries
     )
     return LogLines(lines, held_first, held_last, commit)
+
+
+def _commit_of(core: RaftCore, index: int) -> tuple[tuple[str, ...], int, int]:
+    counted, holders = core.commits.commit_of(index)
+    if not counted:
+        return (), 0, 0
+    return tuple(map(core.name, holders)), counted, core.log.term_at(counted) or 0
 
 
 def entry_text(entry: Entry, store: Store) -> str:

@@ -18,10 +18,13 @@ class CommitHistory:
         """Entries behind `after` up to `index` are committed now; `held` is how far each member has the log."""
         self._commits.append((after, index, tuple([id for id, last in held.items() if last >= index])))
 
-    def holders(self, index: int) -> tuple[str, ...]:
-        """Empty if another leader committed it, or too long ago."""
+    def commit_of(self, index: int) -> tuple[int, tuple[str, ...]]:
+        """The entry whose copies were counted to commit this one, and who had it.
+
+        (0, ()) if another leader committed it, or too long ago.
+        """
         position = bisect_left(self._commits, index, key=itemgetter(1))
         if position == len(self._commits):
-            return ()
-        after, _, holders = self._commits[position]
-        return holders if after < index else ()
+            return 0, ()
+        after, counted, holders = self._commits[position]
+        return (counted, holders) if after < index else (0, ())

@@ -187,6 +187,8 @@ class LogLine:
     bytes: int
     committed: bool
     holders: tuple[str, ...] = ()  # who had it when this node committed it as the leader, by name
+    counted_index: int = 0  # the entry whose copies it counted for that: this one or a later one; 0 if unknown
+    counted_term: int = 0
 
 
 @attrs.frozen

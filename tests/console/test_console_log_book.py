@@ -47,7 +47,8 @@ def test_every_cell_tells_that_nodes_own_term_and_own_commit() -> None:
     nine = rows[1]
     assert [cell.term for cell in nine.cells] == [5, 6, 6]
     assert [cell.committed for cell in nine.cells] == [False, True, False]
-    assert (nine.term, nine.holders, nine.committed, nine.note) == (6, 2, True, "n1 differs")
+    assert (nine.term, nine.holders, nine.committed) == (6, 2, True)
+    assert [cell.differs for cell in nine.cells] == [True, False, False]
     assert [cell.state for cell in rows[0].cells] == ["held", "absent", "absent"]
     assert not rows[0].committed
 
@@ -80,7 +81,8 @@ def test_a_committed_row_tells_nobodys_entry_who_does_not_know_it_to_be_committe
     assert (ten.committed, ten.term, ten.text, ten.holders) == (True, None, "", 1)
     book.answer("n2", lines(10, 10, 6, 10))
     (ten,) = book.rows(("n1", "n2"), NODES, "n2", 10, 1)
-    assert (ten.term, ten.holders, ten.note) == (6, 1, "n1 differs")
+    assert (ten.term, ten.holders) == (6, 1)
+    assert [(row.index, row.note) for row in book.conflicts(NODES, "n2")] == [(10, "only on n1")]
 
 
 def test_only_what_is_in_sight_and_unknown_is_asked_for() -> None:

@@ -133,10 +133,10 @@ def test_an_entry_is_the_committed_one_whatever_a_minority_holds():
 def test_a_leader_knows_the_holders_of_its_own_recent_commits_only():
     history = CommitHistory()
     history.note(4, 6, {"a": 7, "b": 6, "c": 4})
-    assert [history.holders(index) for index in (4, 5, 6, 7)] == [(), ("a", "b"), ("a", "b"), ()]
+    assert [history.commit_of(index) for index in (4, 5, 6, 7)] == [(0, ()), (6, ("a", "b")), (6, ("a", "b")), (0, ())]
     for index in range(6, 6 + COMMITS_KEPT):
         history.note(index, index + 1, {"a": index + 1})
-    assert history.holders(6) == ()
+    assert history.commit_of(6) == (0, ())
 
 
 @pytest.mark.parametrize("kind", EVENT_KINDS)

@@ -20,6 +20,11 @@ from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLines
 KEPT_LINES_MAX = 4000  # of one node
 READABLE_LAG_MAX = 2000  # entries that the shown end may lie behind the true one
 KEPT_MARGIN = 1000  # lines above the bound before the oldest are dropped, so that dropping is rare
+DELETED_MAX = 200  # overwritten entries that are remembered
+
+Commit = tuple[tuple[str, ...], int, int]
+"""A LogLine's holders, counted index and counted term."""
+NO_COMMIT: Commit = ((), 0, 0)
 
 
 @attrs.define
@@ -34,25 +39,17 @@ class NodeLog:
     lines: dict[int, tuple[int, str, str]] = attrs.field(factory=dict)
     open: set[int] = attrs.field(factory=set)
     told: int = 0  # the newest entry that it told us
-    holders: dict[int, tuple[str, ...]] = attrs.field(factory=dict)  # of the lines that it committed as the leader
+    commits: dict[int, Commit] = attrs.field(factory=dict)  # of the lines that it committed as the leader
+    follows: bool = True  # another node leads it, and may overwrite its entries
 
     def copy(self) -> NodeLog:
-        return NodeLog(
-            self.first,
-            self.last,
-            self.commit,
-            self.term,
-            dict(self.lines),
-            set(self.open),
-            self.told,
-            dict(self.holders),
-        )
+        return attrs.evolve(self, lines=dict(self.lines), open=set(self.open), commits=dict(self.commits))
 
     def forget(self, indexes: Iterable[int]) -> None:
         """These entries may be others by now."""
         for index in indexes:
             self.lines.pop(index, None)
-            self.holders.pop(index, None)
+            self.commits.pop(index, None)
             self.open.discard(index)
             self.told = min(self.told, index - 1)
 
@@ -68,8 +65,8 @@ class NodeLog:
 
 @attrs.frozen
 class Cell:
-    """One node's part in one row. `term` None: it has the entry, but has not told us yet. `state` is `held`, `absent`
-    or `compacted`; `committed` by the node's own commit index; `differs` from what the row says."""
+    """One node's part in one row. `term` None: it has the entry, but has not told us yet. `state` is `held`, `absent`,
+    `deleted` or `compacted`; `committed` by the node's own commit index; `differs` from what the row says."""
 
     state: str
     term: int | None = None
@@ -80,8 +77,8 @@ class Cell:
 @attrs.frozen
 class LogRow:
     """One index. `term`, `kind` and `text` are those of the committed entry or, before there is one, the leading node's.
-    `holders` of `voters` are known to have that very entry; `committed` as far as any node knows. `note` names who holds
-    something else."""
+    `holders` of `voters` are known to have that very entry; `committed` as far as any node knows. `note` is the state
+    of a conflicting entry."""
 
     index: int
     term: int | None
@@ -92,6 +89,8 @@ class LogRow:
     holders: int
     voters: int
     note: str = ""
+    is_conflict: bool = False  # an extra row, for another entry at the same index
+    is_overwritten: bool = False
 
 
 class LogBook:
@@ -99,26 +98,41 @@ class LogBook:
 
     def __init__(self) -> None:
         self.nodes: dict[str, NodeLog] = {}
+        self._deleted: dict[tuple[int, int], tuple[str, frozenset[str]]] = {}  # (index, term): text, and by whom
 
     def copy(self) -> LogBook:
         """A book that stays as it is while this one goes on: for the held view."""
         other = LogBook()
         other.nodes = {name: log.copy() for name, log in self.nodes.items()}
+        other._deleted = dict(self._deleted)
         return other
 
-    def mark(self, node: str, *, term: int, first: int, last: int, commit: int, truncated_from: int = 0) -> None:
+    def mark(
+        self, node: str, *, term: int, first: int, last: int, commit: int, truncated_from: int = 0, follows: bool = True
+    ) -> None:
         """How far the node's log reaches now. Everything from `truncated_from` on was overwritten."""
         log = self.nodes.setdefault(node, NodeLog())
         cut = min(last + 1, truncated_from or last + 1)
         if cut <= log.last or truncated_from:
             log.forget([index for index in log.lines if index >= cut])
-        if term != log.term:
+        if term == log.term + 1 and commit == log.commit and not follows:
+            # An election: no leader of the new term has written to this log, so the last leader's entries are intact.
+            log.forget([index for index in log.open if index > commit and log.lines[index][0] != log.term])
+        elif term != log.term or (follows and not log.follows):
             log.forget([index for index in log.open if index > log.commit])
         elif (
             commit > log.commit
         ):  # what an earlier leader left behind may have been overwritten before this was committed
             log.forget([index for index in log.open if index <= commit and log.lines[index][0] != term])
-        log.first, log.last, log.commit, log.term = first, last, commit, term
+        log.first, log.last, log.commit, log.term, log.follows = first, last, commit, term, follows
+
+    def truncated(self, node: str, entries: Iterable[tuple[int, int, str]]) -> None:
+        """Remember the entries (index, term, text) that this node deleted in favour of the leader's."""
+        for index, term, text in entries:
+            _, nodes = self._deleted.get((index, term), ("", frozenset[str]()))
+            self._deleted[index, term] = text, nodes | {node}
+        for key in sorted(self._deleted)[:-DELETED_MAX]:
+            del self._deleted[key]
 
     def answer(self, node: str, answer: LogLines) -> None:
         """Entries as the node holds them, or held them a moment ago."""
@@ -128,7 +142,7 @@ class LogBook:
                 continue  # older than what the marks have told since: by now it may be another entry
             log.lines[line.index] = (line.term, line.kind, line.text)
             if line.holders:
-                log.holders[line.index] = tuple(map(sys.intern, line.holders))
+                log.commits[line.index] = tuple(map(sys.intern, line.holders)), line.counted_index, line.counted_term
             log.told = max(log.told, line.index)
             (log.open.discard if line.committed else log.open.add)(line.index)
         if not log.term:  # from the first mark on marks alone say how far it is: an answer does not say in which term
@@ -137,7 +151,7 @@ class LogBook:
         if len(log.lines) > KEPT_LINES_MAX + KEPT_MARGIN:
             for index in sorted(log.lines)[: len(log.lines) - KEPT_LINES_MAX]:
                 del log.lines[index]
-                log.holders.pop(index, None)
+                log.commits.pop(index, None)
                 log.open.discard(index)
 
     @property
@@ -185,22 +199,55 @@ class LogBook:
 
     def rows(self, nodes: Sequence[str], voters: Sequence[str], leader: str, top: int, count: int) -> list[LogRow]:
         """The rows of the indexes top, top-1, … down to the first that any node still has, a cell for each of `nodes`."""
-        order = [leader, *(name for name in nodes if name != leader)] if leader else list(nodes)
+        order, commit = _leader_first(nodes, leader), self._commit
         bottom = max(self.first, top - count + 1, 1)
-        commit = max((log.commit for log in self.nodes.values()), default=0)
         return [self._row(index, nodes, voters, order, commit) for index in range(top, bottom - 1, -1)]
+
+    @property
+    def _commit(self) -> int:
+        return max((log.commit for log in self.nodes.values()), default=0)
+
+    def conflicts(self, nodes: Sequence[str], leader: str) -> list[LogRow]:
+        """A row for each entry that a node holds or held in place of the one in `rows`, in ascending order."""
+        texts = {key: text for key, (text, _) in self._deleted.items()}
+        for log in (self.nodes[name] for name in nodes if name in self.nodes):
+            texts |= {(index, log.lines[index][0]): log.lines[index][2] for index in log.open if index > log.commit}
+        order, first, commit = _leader_first(nodes, leader), self.first, self._commit
+        rows = []
+        for (index, term), text in sorted(texts.items()):
+            shown = self._entry(index, order, committed=index <= commit)
+            differs = shown[0] != term if shown else (index, term) in self._deleted
+            if differs and index >= first:
+                rows.append(self._conflict(index, term, text, nodes))
+        return rows
+
+    def _conflict(self, index: int, term: int, text: str, nodes: Sequence[str]) -> LogRow:
+        _, deleted_by = self._deleted.get((index, term), ("", ()))
+        holders = [name for name in nodes if self._cell(name, index, None).term == term]
+        cells = dict.fromkeys(deleted_by, Cell("deleted", term)) | dict.fromkeys(holders, Cell("held", term))
+        return LogRow(
+            index=index,
+            term=term,
+            kind="",
+            text=text,
+            cells=tuple(cells.get(name, Cell("absent")) for name in nodes),
+            committed=False,
+            holders=len(holders),
+            voters=0,
+            note=f"only on {' '.join(holders)}" if holders else "overwritten",
+            is_conflict=True,
+            is_overwritten=not holders,
+        )
 
     def _row(
         self, index: int, nodes: Sequence[str], voters: Sequence[str], order: Sequence[str], commit: int
     ) -> LogRow:
         told = self._entry(index, order, committed=index <= commit)
-        cells, holders, others = [], 0, []
+        cells, holders = [], 0
         for name in nodes:
             cell = self._cell(name, index, told[0] if told else None)
             cells.append(cell)
-            if cell.differs:
-                others.append(name)
-            elif name in voters and (cell.committed or (told is not None and cell.term == told[0])):
+            if name in voters and not cell.differs and (cell.committed or (told is not None and cell.term == told[0])):
                 holders += 1
         term, kind, text = told if told else (None, "", "")
         return LogRow(
@@ -212,7 +259,6 @@ class LogBook:
             committed=index <= commit,
             holders=holders,
             voters=len(voters),
-            note=f"{' '.join(others)} {'differs' if len(others) == 1 else 'differ'}" if others else "",
         )
 
     def _entry(self, index: int, order: Sequence[str], *, committed: bool) -> tuple[int, str, str] | None:
@@ -234,3 +280,7 @@ class LogBook:
         if entry is None:
             return Cell("held", committed=committed)
         return Cell("held", entry[0], committed, told_term is not None and entry[0] != told_term)
+
+
+def _leader_first(nodes: Sequence[str], leader: str) -> list[str]:
+    return [leader, *(name for name in nodes if name != leader)] if leader else list(nodes)

@@ -24,6 +24,7 @@ INKS: tuple[str, ...] = (
     "quiet",  # said, but not to be read first
     "faint",  # structure: rules, dots, empty bars
     "strong",
+    "struck",
     "title",
     "title-focus",
     "key",

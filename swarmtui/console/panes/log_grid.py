@@ -1,18 +1,20 @@
 """The replicated log, newest last: one column for each manager, with the term that this very node holds.
 
 A cell is filled when the node itself knows the entry to be committed, so that one sees a commit travel a heartbeat later.
-A row on which all managers agree is dim.
+A row on which all managers agree is dim. Where logs differ, each entry of that index has a row, and the one that loses stays,
+struck out.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from typing import ClassVar
 
 import attrs
 
 from swarmtui.console.model.log_book import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.panes.ink import Line, Pen, Span, one_line, term_ink
+from swarmtui.console.panes.ink import Line, Pen, Span, fit, one_line, term_ink
 from swarmtui.console.panes.list_pane import matches
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
@@ -51,6 +53,7 @@ class LogGrid(StreamPane):
         self._answering: tuple[str, ...] = ()
         self._leader = ""
         self._first = 0  # the index at position 0
+        self._conflicts: dict[int, LogRow] = {}  # by position, ascending
         self._found: list[LogRow] = []
         self._rows: dict[int, LogRow] = {}
         self._fields: Fields | None = None
@@ -65,32 +68,46 @@ class LogGrid(StreamPane):
         self._leader = leading or next((n.name for n in picture.managers if n.condition is NodeCondition.LEADER), "")
         self._rows = {}
         last, first = view.log.last, view.log.first
+        conflicts = view.log.conflicts(self._managers, self._leader)
         if self.filter:
             rows = view.log.rows(self._managers, self._voters, self._leader, last, FILTER_DEPTH)
             self._found = [
                 row
-                for row in reversed(rows)
+                for row in sorted([*rows, *conflicts], key=row_key)
                 if matches(self.filter, str(row.index), f"t{row.term}", entry_text(row), state_text(row))
             ]
             return len(self._found)
+        # A live log may grow faster than it is read. A held one has nothing to wait for.
+        end = view.log.readable(self._answering) if self.following and view.held_at is None else last
+        count = max(0, end - first + 1) if last else 0
         self._first = first
-        end = view.log.readable(self._answering) if self.following else last  # it may grow faster than it is read
-        return max(0, end - first + 1) if last else 0
+        self._conflicts = {
+            min(row.index - first + 1, count) + earlier: row
+            for earlier, row in enumerate(conflicts)
+            if row.index <= end or end == last
+        }
+        return count + len(self._conflicts)
 
-    def key(self, position: int) -> int:
-        return self._found[position].index if self.filter else self._first + position
+    def key(self, position: int) -> tuple[int, int]:
+        row = self._found[position] if self.filter else self._conflicts.get(position)
+        if row is not None:
+            return row_key(row)
+        return self._first + position - bisect_left(list(self._conflicts), position), 0
 
     def find(self, key: object) -> int | None:
-        return key - self._first if isinstance(key, int) and not self.filter else super().find(key)
+        if self.filter or not isinstance(key, tuple):
+            return super().find(key)
+        return bisect_left(range(self.count), key, key=self.key)
 
     @property
     def chosen(self) -> int | None:
         """The index of the entry under the cursor."""
-        return None if self.chosen_row is None else self.key(self.chosen_row)
+        return None if self.chosen_row is None else self.key(self.chosen_row)[0]
 
     @property
     def _bottom_index(self) -> int:
-        return self._first + min(self.count, self.top + self.window) - 1
+        bottom = min(self.count, self.top + self.window)
+        return self._first + bottom - 1 - bisect_left(list(self._conflicts), bottom)
 
     def _settle(self) -> None:
         super()._settle()
@@ -144,11 +161,16 @@ class LogGrid(StreamPane):
             row = self._found[position]
         else:
             assert self._book is not None
-            found = self._rows.get(self.key(position))
+            found = self._conflicts.get(position) or self._rows.get(self.key(position)[0])
             if found is None:
                 return ()
             row = found
         return log_line(row, self._fields_for(width), self.shift, self.pointer(position))
+
+
+def row_key(row: LogRow) -> tuple[int, int]:
+    """Identify and order rows: conflicting entries come after the main row of their index."""
+    return row.index, (row.term or 0) if row.is_conflict else 0
 
 
 def log_line(row: LogRow, fields: Fields, shift: int = 0, pointer: Span = (" ", "")) -> Line:
@@ -160,7 +182,11 @@ def log_line(row: LogRow, fields: Fields, shift: int = 0, pointer: Span = (" ", 
         pen.field("", fields.term)
     else:
         pen.field(f"t{last_digits(row.term, fields.term - 1)}", fields.term, term_ink(row.term))
-    pen.skip().field(entry_text(row)[shift:], fields.entry, ink).skip()
+    entry = fit(entry_text(row)[shift:], fields.entry)
+    if row.is_overwritten:
+        pen.skip().write(entry.rstrip(), "struck").skip(len(entry) - len(entry.rstrip()) + 1)
+    else:
+        pen.skip().write(entry, ink).skip()
     for place in row.cells:
         text, own = cell_span(place, fields.cell)
         pen.write(text, "quiet" if agreed else own).skip(fields.gap)
@@ -187,19 +213,21 @@ def entry_text(row: LogRow) -> str:
 
 
 def state_text(row: LogRow) -> str:
-    """Who holds something else or, where all agree, how many have it."""
+    """How many have the entry or, for a conflicting one, who does."""
     return row.note or f"{'committed' if row.committed else 'waiting'} {row.holders}/{row.voters}"
 
 
 def cell_span(place: Cell, width: int) -> Span:
     """Filled: committed here. Bare digits: appended here. A dot: not here. A block: compacted into a snapshot."""
-    if place.state == "absent":
+    if place.state == "absent" or place.differs:
         return "·".center(width), "faint"
     if place.state == "compacted":
         return "▤".center(width), "quiet"
     if place.term is None:
         return "…".center(width), "quiet"
     text = last_digits(place.term, width).center(width)
+    if place.state == "deleted":
+        return text, "struck"
     if place.committed:
         return text, term_ink(place.term, cell=True)
     return text, term_ink(place.term)
