@@ -8,6 +8,7 @@ command goes through `as_given`. The launcher gives it back to each task.
 
 from __future__ import annotations
 
+import os
 import resource
 import sys
 from collections.abc import Sequence
@@ -66,3 +67,11 @@ def for_connections() -> int:
     if soft == resource.RLIM_INFINITY:
         soft = WANTED
     return soft - min(SPARE, soft // SPARE_SHARE)
+
+
+def nonblocking_pipe() -> tuple[int, int]:
+    """Opens a pipe for `signal.set_wakeup_fd`."""
+    read, write = os.pipe()
+    os.set_blocking(read, False)
+    os.set_blocking(write, False)
+    return read, write

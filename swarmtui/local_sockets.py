@@ -17,6 +17,8 @@ import errno
 import os
 import sys
 
+from swarmtui.platforms.linux_calls import peer_of
+
 TYPE_CHECKING = False  # type checkers take it for true
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -55,8 +57,7 @@ def is_private(directory: str) -> bool:
 
 def is_own_user(connection: Any) -> bool:
     """The other end of this Unix socket."""
-    credentials = connection.getsockopt(_socket.SOL_SOCKET, _socket.SO_PEERCRED, 12)  # pid, user, group
-    return int.from_bytes(credentials[4:8], sys.byteorder) == os.geteuid()
+    return peer_of(connection)[1] == os.geteuid()
 
 
 def listen_at(path: str) -> int:

@@ -22,9 +22,11 @@ import trio
 from swarmtui.agent.cgroups import Limits
 from swarmtui.agent.launcher_frames import BadFrame, Frame, FrameReader, pack, to_bytes, to_text
 from swarmtui.agent.launcher_program import launcher_program
-from swarmtui.agent.launcher_spawn import become_subreaper
-from swarmtui.agent.launcher_trees import below, kill, scan
+from swarmtui.agent.launcher_trees import kill
 from swarmtui.descriptors import as_given
+from swarmtui.platforms.parenthood import become_subreaper
+from swarmtui.platforms.process_table import below
+from swarmtui.platforms.processes import scan
 from swarmtui.threads import run_in_thread
 
 REQUEST_LIMIT_S = 30.0  # the launcher answers in milliseconds; later, something is very wrong

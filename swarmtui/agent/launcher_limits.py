@@ -14,7 +14,8 @@ from collections.abc import Callable, Iterator
 
 from swarmtui.agent import launcher_usage
 from swarmtui.agent.cgroups import CPU, MEMORY, PIDS, Cgroup, Limits, find_parents, out_of_memory
-from swarmtui.agent.launcher_trees import Process, Table, send
+from swarmtui.agent.launcher_trees import send
+from swarmtui.platforms.process_table import Process, Table
 
 LOOK_S = 0.1
 LOOK_SHARE_MAX = 0.05  # of a processor: where looks cost more, they become rarer

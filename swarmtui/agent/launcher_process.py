@@ -1,7 +1,7 @@
 """The launcher: parent of all tasks of one node, and the one that kills them all when the node dies.
 
 Started by `launcher.start_launcher` as a program of its own, from memory (`launcher_program`): standard library
-only, no package of the project beyond its own files, one thread, about 10 MB. Its standard input is a socket to the
+only (and psutil on macOS), its own files and `platforms`, one thread, about 10 MB. Its standard input is a socket to the
 node; end-of-file there means that the node is dead, whatever killed it. It then kills every process below itself and ends.
 
 It waits in poll() and wakes for a request, a task's output, or SIGCHLD, and every few seconds to see whether a process can
@@ -27,7 +27,9 @@ from swarmtui.agent.launcher_output import Recorder
 from swarmtui.agent.launcher_streams import Streams
 from swarmtui.agent.launcher_tasks import Running, Tasks
 from swarmtui.agent.task_labels import label_for
-from swarmtui.descriptors import raise_limit
+from swarmtui.descriptors import nonblocking_pipe, raise_limit
+from swarmtui.platforms.parenthood import become_subreaper, signal_on_parent_exit
+from swarmtui.platforms.processes import read_process
 
 TASKS_MAX = 2000
 THROTTLE_PAUSE_S = 0.05
@@ -64,7 +66,7 @@ class Launcher:
         self._last_program: list[str] = []
         self._poll = select.poll()
         self._polled: set[int] = set()
-        self._woken, wake = _pipe()
+        self._woken, wake = nonblocking_pipe()
         signal.signal(signal.SIGCHLD, lambda *_: None)
         signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
         self._attachments = Attachments(self._poll)
@@ -235,7 +237,7 @@ class Launcher:
                 before_exec=enter,
             )
             names, entry = streams.keep()
-        row = launcher_trees.read_process(pid)
+        row = read_process(pid)
         root = launcher_trees.Root(pid, mark, row.start if row else 0)
         recorder = Recorder(os.fsdecode(to_bytes(output)), names, is_terminal=streams.is_terminal)
         running = Running(task, root, recorder, {"env": env, "cwd": cwd}, entry, limiter)
@@ -283,19 +285,12 @@ def _want(frame: Frame, key: str, kind: type[T]) -> T:
     return value
 
 
-def _pipe() -> tuple[int, int]:
-    read, write = os.pipe()
-    os.set_blocking(read, False)
-    os.set_blocking(write, False)
-    return read, write
-
-
 def main() -> None:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGPIPE):
         signal.signal(number, signal.SIG_IGN)  # only the node's end, or SIGKILL, ends a launcher
     signal.pthread_sigmask(signal.SIG_SETMASK, ())  # the shell that ran `up` may block SIGCHLD, which we live by
     raise_limit()  # each task has two pipes and a file
-    launcher_spawn.become_subreaper()
-    launcher_spawn.be_woken_by_death_of_parent()
+    become_subreaper()
+    signal_on_parent_exit(signal.SIGCONT)  # if stopped together with the parent, we must still clean up
     with socket.socket(fileno=0) as node:
         Launcher(node).run()

@@ -18,10 +18,12 @@ from functools import cache
 from importlib.machinery import SourceFileLoader
 
 from swarmtui.paths import PACKAGE_PARENT
+from swarmtui.platforms.processes import LIBRARY_PATH
 
 PROGRAM = "swarmtui.agent.launcher_process"
-PACKAGES = ("swarmtui", "swarmtui.agent")  # empty here: what they offer at their top is not for launchers
-IMPORT = re.compile(r"^from (swarmtui[\w.]*) import (\([^)]*\)|.*)$", re.MULTILINE)
+# Left empty: a launcher needs only modules inside them.
+PACKAGES = ("swarmtui", "swarmtui.agent", "swarmtui.platforms")
+IMPORT = re.compile(r"^ *from (swarmtui[\w.]*) import (\([^)]*\)|.*)$", re.MULTILINE)
 WORD = re.compile(r"\w+")
 
 # What the new interpreter runs. Both descriptors are closed first, or every task would inherit them.
@@ -42,6 +44,7 @@ class Memory:
     def exec_module(module):
         exec(codes.pop(module.__name__), module.__dict__)
 sys.meta_path.insert(0, Memory)
+sys.path += filter(None, [{libraries!r}])
 from {program} import main
 main()
 """
@@ -69,7 +72,7 @@ def compiled() -> bytes:
 def launcher_program() -> Iterator[tuple[list[str], tuple[int, ...]]]:
     """The command that runs it, and the descriptors that the new process must be given. Raises OSError."""
     with _unnamed_file(compiled()) as codes:
-        text = SCRIPT.format(codes=codes, packages=PACKAGES, program=PROGRAM)
+        text = SCRIPT.format(codes=codes, packages=PACKAGES, program=PROGRAM, libraries=LIBRARY_PATH)
         with _unnamed_file(text.encode()) as script:
             yield [sys.executable, "-S", "-I", f"/dev/fd/{script}"], (script, codes)
 

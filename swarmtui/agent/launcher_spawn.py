@@ -8,30 +8,19 @@ Plain fork is safe here, and only here: the launcher never has a second thread.
 
 from __future__ import annotations
 
-import ctypes
 import errno
 import fcntl
 import os
 import resource
 import signal
-import sys
 import termios
 from collections.abc import Callable
 
 from swarmtui import descriptors
 from swarmtui.agent import task_labels
+from swarmtui.platforms.parenthood import signal_on_parent_exit
 
-PR_SET_PDEATHSIG = 1  # linux/prctl.h
-PR_SET_CHILD_SUBREAPER = 36
 SIGNALS_RESET = tuple(signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP})
-
-_prctl = ctypes.CDLL(None, use_errno=True).prctl if sys.platform == "linux" else None  # found before any fork
-
-
-def be_woken_by_death_of_parent() -> None:
-    """SIGCONT when the node dies (Linux): a launcher that was stopped together with its node must still hear of it."""
-    if _prctl is not None and _prctl(PR_SET_PDEATHSIG, signal.SIGCONT, 0, 0, 0) != 0:
-        raise OSError(ctypes.get_errno(), "prctl(PR_SET_PDEATHSIG)")
 
 
 class SpawnFailed(Exception):
@@ -40,12 +29,6 @@ class SpawnFailed(Exception):
     def __init__(self, step: str, number: int) -> None:
         super().__init__(f"{step}: {os.strerror(number)}")
         self.step, self.number = step, number
-
-
-def become_subreaper() -> None:
-    """From now on every descendant that loses its parent becomes a child of this process (Linux)."""
-    if _prctl is not None and _prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
-        raise OSError(ctypes.get_errno(), "prctl(PR_SET_CHILD_SUBREAPER)")
 
 
 def spawn(
@@ -100,6 +83,13 @@ def _fork_and_hold(meanwhile: Callable[[int], None]) -> int:
     return pid
 
 
+def die_with(parent: int) -> None:
+    """Makes this new process end when its parent does, where the system can."""
+    signal_on_parent_exit(signal.SIGKILL)
+    if os.getppid() != parent:  # it has died already, so no signal will come
+        os._exit(127)
+
+
 def _child(
     launcher: int,
     argv: list[bytes],
@@ -114,10 +104,7 @@ def _child(
     step = "fork"
     try:
         os.setsid()
-        if _prctl is not None:
-            _prctl(PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
-            if os.getppid() != launcher:  # it died before the line above: no signal will come
-                os._exit(127)
+        die_with(launcher)
         for number in SIGNALS_RESET:
             signal.signal(number, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_SETMASK, ())

@@ -11,12 +11,14 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
-import sys
 import time
 from collections.abc import Callable
 
 from swarmtui.agent import launcher_frames, launcher_limits, launcher_shortage, launcher_trees, launcher_usage
 from swarmtui.agent.launcher_output import Recorder
+from swarmtui.platforms.parenthood import peek_exited_child
+from swarmtui.platforms.process_table import Process, Table
+from swarmtui.platforms.processes import scan
 
 LINGER_S = 5.0  # how long the end of a task waits for processes that not even SIGKILL ends (stuck in the kernel)
 ENDING_PAUSE_S = 0.002  # between two looks at what an ended task left behind; doubles up to
@@ -109,7 +111,7 @@ class Tasks:
         began_s, now = time.process_time(), time.monotonic()
         limited = {one: one.limiter for one in self.by_name.values() if one.limiter is not None}
         watched = {one.root.pid for one, limiter in limited.items() if limiter.watched}
-        table = launcher_trees.Table()
+        table = Table()
         if watched:
             table = launcher_usage.scan_below(self._pid, self._by_pid.keys() - watched)
         for running, limiter in limited.items():
@@ -150,8 +152,7 @@ class Tasks:
 
     def kill_all(self) -> str:
         """Everything below this process. Returns what is beyond reach, a sentence."""
-        marks = [running.root.mark for running in self.by_name.values()]
-        beyond = launcher_trees.kill_all(self._pid, marks[0].rpartition("/")[0] + "/" if marks else "")
+        beyond = launcher_trees.kill_all(self._pid, [running.root for running in self.by_name.values()])
         for running in self.by_name.values():
             running.end_limits()
         return _beyond_text(beyond) if beyond else ""
@@ -159,7 +160,7 @@ class Tasks:
     def _others(self, running: Running) -> list[launcher_trees.Root]:
         return [other.root for other in self.by_name.values() if other is not running]
 
-    def _members(self, running: Running, table: launcher_trees.Table | None = None) -> list[launcher_trees.Process]:
+    def _members(self, running: Running, table: Table | None = None) -> list[Process]:
         return launcher_trees.members(running.root, self._others(running), self._pid, table)
 
     # ----------------------------------------------------------------------------------------------------- ends
@@ -179,19 +180,16 @@ class Tasks:
     def _look_at_next(self) -> int:
         """The next child to collect, -1 if it may be any. What a task's first process leaves in its group is killed before,
         at once, seen or not: until that process is collected, the number of the group is surely the task's."""
-        if sys.platform != "linux":
+        if (ended := peek_exited_child()) is None:
             return -1
-        ended = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
-        if ended is None:
-            return -1
-        running = self._by_pid.get(ended.si_pid)
-        status = ended.si_status if ended.si_code == os.CLD_EXITED else -ended.si_status
+        pid, status = ended
+        running = self._by_pid.get(pid)
         if running is not None and not running.died_of_stop(status, time.monotonic()):
             with contextlib.suppress(ProcessLookupError, PermissionError):
-                os.killpg(ended.si_pid, signal.SIGKILL)
-        return ended.si_pid
+                os.killpg(pid, signal.SIGKILL)
+        return pid
 
-    def _is_proven_empty(self, running: Running, table: launcher_trees.Table | None) -> bool:
+    def _is_proven_empty(self, running: Running, table: Table | None) -> bool:
         """Nothing was found, and nothing can have slipped past the look (or it has looked for long enough)."""
         still = table is not None and not table.vanished
         return running.empty_looks > 0 and (still or running.empty_looks >= EMPTY_LOOKS_MAX)
@@ -200,7 +198,7 @@ class Tasks:
         """Kills what ended tasks left behind; those that left nothing (any more), or nothing that we may end, are
         reported."""
         due = [one for one in self.by_name.values() if one.status is not None and one.look_at <= now]
-        table = launcher_trees.scan() if due else None
+        table = scan() if due else None
         for running in due:
             found = [one for one in self._members(running, table) if one.pid not in self._given_up]
             if found and running.died_of_stop(running.status, now):
@@ -220,7 +218,7 @@ class Tasks:
             del self.by_name[running.task]
             self._ended(running, len(left))
 
-    def _explain(self, running: Running, left: list[launcher_trees.Process]) -> None:
+    def _explain(self, running: Running, left: list[Process]) -> None:
         """A daemon leaves the group of the process that began it, which ends well: to people it looks as if nothing had run."""
         daemons = [one.pid for one in left if one.group != running.root.pid]
         if daemons and running.status == 0 and not running.stop_signal and not running.reason:
@@ -234,7 +232,7 @@ class Tasks:
         elif stuck:
             running.reason = f"killed, but the kernel still holds {_named(stuck)} for a disk or a network"
 
-    def _pass_on_stop(self, running: Running, left: list[launcher_trees.Process], now: float) -> None:
+    def _pass_on_stop(self, running: Running, left: list[Process], now: float) -> None:
         """To those that the first process has left alone; their own children are theirs to tell."""
         orphans = [one for one in left if one.parent in (1, self._pid) and one.pid not in running.orphans]
         launcher_trees.send(orphans, running.stop_signal)

@@ -8,8 +8,10 @@ a process that loses its parent becomes the launcher's own child and is never lo
 3. the mark `SWARMTUI_TASK` in its environment, for those that made a session of their own;
 4. where that is gone, the label that every task starts with (`task_labels`).
 
-An orphan without any of these (macOS has no labels) belongs to no certain task. It is taken for a task's when no other task
+An orphan without any of these belongs to no certain task. It is taken for a task's when no other task
 that lives was there before it; the end of the launcher takes it in any case.
+
+macOS has no subreaper, so the orphans of all programs go to process 1. There only the session or the mark makes one ours.
 
 A number may be another process's the moment its owner has been reaped. So no signal is sent by number alone: a process
 must be the one that was seen (the same start), and a group must have one such process.
@@ -22,14 +24,15 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
-import sys
 import time
+from collections.abc import Callable, Container, Sequence
 
 from swarmtui.agent.task_labels import label_for, label_of
+from swarmtui.platforms.parenthood import ADOPTS_ORPHANS
+from swarmtui.platforms.process_table import TICKS, Process, Table, below
+from swarmtui.platforms.processes import child_pids, pids, read_process, scan, thread_starts, variable_of
 
 MARK = "SWARMTUI_TASK"
-TICKS = os.sysconf("SC_CLK_TCK")  # a second
-PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 FREEZE_PASSES_MAX = 20
 MANY_THREADS = 50
 KILL_ALL_PAUSE_MAX_S = 0.05
@@ -40,130 +43,9 @@ KILL_CHILDREN_PAUSE_S = 0.001
 EMPTY_LOOKS_MAX = 20  # so many looks at a table that changes under our eyes, all finding nothing, are believed
 
 
-class Process:
-    """One row of the process table. `start` is in clock ticks since boot (0 where the system does not say), `mark` None
-    where it has to be asked for. `cpu_s` includes the children that it has collected."""
-
-    __slots__ = (
-        "cpu_s",
-        "group",
-        "known_mark",
-        "parent",
-        "pid",
-        "resident_bytes",
-        "session",
-        "start",
-        "threads",
-        "zombie",
-    )
-
-    def __init__(
-        self,
-        pid: int,
-        parent: int,
-        group: int,
-        session: int,
-        start: int,
-        zombie: bool,
-        threads: int = 1,
-        known_mark: str | None = None,
-    ) -> None:
-        self.pid, self.parent, self.group, self.session = pid, parent, group, session
-        self.start, self.zombie, self.threads, self.known_mark = start, zombie, threads, known_mark
-        self.cpu_s, self.resident_bytes = 0.0, 0
-
-    @property
-    def mark(self) -> str:
-        """The value of SWARMTUI_TASK that it was started with, "" if it has none or may not be looked at."""
-        return mark_of(self.pid) if self.known_mark is None else self.known_mark
-
-
-def read_process(pid: int, thread: int = 0) -> Process | None:
-    """One row, or that of one thread, by /proc; None if there is no such process any more."""
-    try:
-        with open(f"/proc/{pid}/task/{thread}/stat" if thread else f"/proc/{pid}/stat", "rb", buffering=0) as file:
-            line = file.read(1024)
-    except OSError:
-        return None
-    # The name of the program stands in brackets and may hold anything, brackets and blanks included.
-    fields = line[line.rfind(b")") + 2 :].split()
-    if len(fields) < 22:
-        return None
-    zombie = fields[0] in (b"Z", b"X")
-    process = Process(pid, int(fields[1]), int(fields[2]), int(fields[3]), int(fields[19]), zombie, int(fields[17]))
-    process.cpu_s, process.resident_bytes = sum(map(int, fields[11:15])) / TICKS, int(fields[21]) * PAGE_BYTES
-    return process
-
-
-class Table(dict):  # type: ignore[type-arg]  # of Process by pid; generic classes would need typing
-    """The process table. `vanished` counts processes that were listed and gone before they were read: while there are
-    any, that nothing was found proves nothing, for a process that hops (forks and ends, again and again) is like that."""
-
-    vanished = 0
-
-
-def scan() -> Table:
-    """The whole process table, the newest read first."""
-    table = Table()
-    if not os.path.isdir("/proc/self"):
-        return _scan_by_ps(table)
-    try:
-        pids = _pids()
-    except OSError:  # no descriptor left to look with
-        table.vanished = 1
-        return table
-    for pid in pids:
-        process = read_process(pid)
-        if process is not None:
-            table[pid] = process
-        else:
-            table.vanished += 1
-    return table
-
-
-def _pids() -> list[int]:
-    return sorted((int(name) for name in os.listdir("/proc") if name.isdigit()), reverse=True)
-
-
-def _scan_by_ps(table: Table) -> Table:
-    """macOS has no /proc. One `ps` tells all, the environments behind the commands too; it prints no session: a group
-    stands for it."""
-    for line in _ps("-A", "-E", "-ww", "-o", "pid=,ppid=,pgid=,stat=,rss=,time=,command=").splitlines():
-        pid, parent, group, state, kilobytes, used, *words = line.split()
-        zombie = state.startswith(b"Z")
-        mark = _mark_among(words)
-        row = table[int(pid)] = Process(int(pid), int(parent), int(group), int(group), 0, zombie, known_mark=mark)
-        row.resident_bytes = int(kilobytes) * 1024
-        parts = reversed(used.replace(b"-", b":").replace(b",", b".").split(b":"))  # [[days-]hours:]minutes:seconds
-        row.cpu_s = sum(float(part) * unit for part, unit in zip(parts, (1, 60, 3600, 86_400), strict=False))
-    return table
-
-
-def _ps(*options: str) -> bytes:
-    import subprocess  # as heavy as all the rest of the launcher, and Linux never needs it
-
-    try:
-        return subprocess.run(["ps", *options], capture_output=True, check=False).stdout
-    except OSError:  # no process can be had now
-        return b""
-
-
-def _mark_among(words: list[bytes]) -> str:
-    marks = [word for word in words if word.startswith(MARK.encode() + b"=")]
-    return marks[-1].partition(b"=")[2].decode("utf-8", "replace") if marks else ""
-
-
 def mark_of(pid: int) -> str:
     """The value of SWARMTUI_TASK that a process was started with, "" if it has none or may not be looked at."""
-    if sys.platform != "linux":
-        return _mark_among(_ps("-E", "-ww", "-o", "command=", "-p", str(pid)).split())
-    try:
-        with open(f"/proc/{pid}/environ", "rb") as file:
-            environment = file.read()
-    except OSError:
-        return ""
-    found = (b"\0" + environment).rpartition(b"\0" + MARK.encode() + b"=")
-    return found[2].split(b"\0", 1)[0].decode("utf-8", "replace") if found[1] else ""
+    return variable_of(pid, MARK)
 
 
 class Root:
@@ -177,7 +59,7 @@ class Root:
 
     def is_marked(self, *processes: Process) -> bool | None:
         """Whether the first of them that tells whose it is, is this task's. None: no one tells."""
-        mark = next((mark for process in processes if (mark := process.mark)), "")
+        mark = next((mark for process in processes if (mark := mark_of(process.pid))), "")
         if mark:
             return mark == self.mark
         label = next((label for process in processes if (label := label_of(process.pid))), 0)
@@ -204,17 +86,23 @@ def members(root: Root, others: list[Root], launcher: int, table: Table | None =
             no_other = unclaimed_are_mine or all(other.start > top.start for other in others)
             if marked or (marked is None and no_other and top.start >= root.start):
                 found.append(process)
-    return found
+    return list(dict.fromkeys(found + _orphans(table, {root.pid}, lambda mark: mark == root.mark)))
+
+
+def _orphans(table: Table, sessions: Container[int], is_ours: Callable[[str], bool]) -> list[Process]:
+    """Our processes that went to process 1, with their descendants. `is_ours` is given a mark."""
+    if ADOPTS_ORPHANS:
+        return []
+    orphans = [process for process in table.values() if process.parent == 1 and process.pid != os.getpid()]
+    ours = [one for one in orphans if one.session in sessions or ((mark := mark_of(one.pid)) and is_ours(mark))]
+    return [process for process in below(ours, table) if not process.zombie]
 
 
 def _top(process: Process, table: Table, launcher: int) -> Process | None:
-    """The ancestor of a process that is a child of the launcher; None if it does not descend from the launcher.
-    Without a subreaper (macOS) what lost its parent hangs from process 1, and may be ours by group or mark."""
+    """The ancestor of a process that is a child of the launcher; None if it does not descend from the launcher."""
     for _ in range(len(table)):
         if process.parent == launcher:
             return process
-        if process.parent <= 1:
-            return process if sys.platform != "linux" and process.mark else None
         parent = table.get(process.parent)
         if parent is None:
             return None
@@ -246,11 +134,7 @@ def _new_threads(process: Process, since: int) -> int:
         return process.threads
     if process.threads < MANY_THREADS:
         return 0
-    try:
-        threads = [read_process(process.pid, int(name)) for name in os.listdir(f"/proc/{process.pid}/task")]
-    except OSError:
-        return 0
-    return sum(thread is not None and thread.start >= since for thread in threads)
+    return sum(start >= since for start in thread_starts(process.pid))
 
 
 def out_of_reach(process: Process | Root) -> bool:
@@ -260,21 +144,6 @@ def out_of_reach(process: Process | Root) -> bool:
     except OSError as error:
         return isinstance(error, PermissionError)
     return False
-
-
-def below(tops: list[Process], table: Table) -> list[Process]:
-    """These processes and everything that descends from them."""
-    children: dict[int, list[Process]] = {}
-    for process in table.values():
-        children.setdefault(process.parent, []).append(process)
-    found = {process.pid: process for process in tops}
-    pending = list(found)
-    while pending:
-        for child in children.get(pending.pop(), ()):
-            if child.pid not in found:
-                found[child.pid] = child
-                pending.append(child.pid)
-    return list(found.values())
 
 
 def kill(processes: list[Process], launcher_group: int) -> None:
@@ -298,8 +167,6 @@ def send(processes: list[Process], number: int) -> None:
 
 def is_there(process: Process) -> bool:
     """It is still in its group, and no other that was given its number."""
-    if sys.platform != "linux":
-        return True  # the system tells no start; `ps` has just told the rest
     now = read_process(process.pid)
     return now is not None and (now.start, now.group) == (process.start, process.group)
 
@@ -319,25 +186,21 @@ def thaw(root: Root, others: list[Root], launcher: int) -> None:
     send(members(root, others, launcher), signal.SIGCONT)
 
 
-def kill_all(launcher: int, marks: str) -> list[int]:
+def kill_all(launcher: int, roots: Sequence[Root] = ()) -> list[int]:
     """SIGKILL to every descendant of the launcher, until there is none. Gives up only on those that are out of its reach,
-    and names them: were it to end sooner, its orphans would be lost. `marks` is what the marks of this launcher's tasks
-    begin with (for macOS)."""
+    and names them: were it to end sooner, its orphans would be lost. `roots` are its tasks."""
     own_group = os.getpgrp()
-    if _kill_children(launcher, own_group):
+    if ADOPTS_ORPHANS and _kill_children(launcher, own_group):
         return []
+    sessions, marks = {root.pid for root in roots}, {root.mark for root in roots}
     pause_s, began = 0.0005, time.monotonic()
     empty = 0
     while True:
-        _kill_newest_first(launcher)
+        if ADOPTS_ORPHANS:
+            _kill_newest_first(launcher)
         table = scan()
-        living = []
-        for process in table.values():
-            if process.zombie or process.pid == launcher or _top(process, table, launcher) is None:
-                continue
-            if sys.platform != "linux" and process.parent <= 1 and not (marks and process.mark.startswith(marks)):
-                continue
-            living.append(process)
+        living = [process for process in table.values() if not process.zombie and _top(process, table, launcher)]
+        living += _orphans(table, sessions, lambda mark: mark in marks)
         beyond = [process.pid for process in living if out_of_reach(process)]
         living = [process for process in living if process.pid not in beyond]
         empty = 0 if living else empty + 1
@@ -354,18 +217,13 @@ def _kill_children(launcher: int, own_group: int) -> bool:
     """Where the kernel lists our children, what is nearly always enough: kill them and their groups until we have no child,
     for a subreaper without a child has no descendant. A look at the whole process table costs a hundred times as much, at
     the very moment at which the other managers need the processor for an election. False: not all of them in time."""
-    if sys.platform != "linux":
-        return False  # what lost its parent is no child of ours there
     stop_at = time.monotonic() + KILL_CHILDREN_S
     while time.monotonic() < stop_at:
         if _reap_all():
             return True
-        try:
-            with open(f"/proc/self/task/{launcher}/children", "rb", buffering=0) as file:
-                children = [process for pid in file.read().split() if (process := read_process(int(pid))) is not None]
-        except OSError:
+        if (children := child_pids(launcher)) is None:
             return False
-        kill([child for child in children if not child.zombie], own_group)
+        kill([child for child in map(read_process, children) if child and not child.zombie], own_group)
         time.sleep(KILL_CHILDREN_PAUSE_S)
     return False
 
@@ -373,9 +231,7 @@ def _kill_children(launcher: int, own_group: int) -> bool:
 def _kill_newest_first(launcher: int) -> None:
     """Each child of the launcher, the moment it is seen. A process that hops (forks, ends, and its child makes a session
     and does the same) is an orphan of ours all the time, but gone before a whole scan has been looked through."""
-    if not os.path.isdir("/proc/self"):
-        return
-    for pid in _pids():
+    for pid in pids():
         process = read_process(pid)
         if process is not None and process.parent == launcher and not process.zombie:
             send([process], signal.SIGKILL)

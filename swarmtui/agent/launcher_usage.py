@@ -2,36 +2,21 @@
 
 from __future__ import annotations
 
-import contextlib
-import os
-
-from swarmtui.agent.cgroups import read
-from swarmtui.agent.launcher_trees import Process, Table, read_process, scan
-
-# Pages of files do not count: a cgroup gives them up before it kills.
-_RESIDENT = ("RssAnon:", "RssShmem:", "VmSwap:")
-_PROPORTIONAL = ("Pss_Anon:", "Pss_Shmem:", "SwapPss:")
+from swarmtui.platforms.process_table import Process, Table
+from swarmtui.platforms.processes import anonymous_bytes, child_pids, read_process, scan
 
 
 def scan_below(launcher: int, skipped: set[int]) -> Table:
     """The launcher's descendants without the trees of `skipped`; the whole table where the kernel lists no children."""
-    if not os.path.exists(f"/proc/{launcher}/task/{launcher}/children"):
+    if (pending := child_pids(launcher)) is None:
         return scan()
-    table, pending = Table(), _children(launcher)
+    table = Table()
     while pending:
         pid = pending.pop()
         if pid not in skipped and pid not in table and (process := read_process(pid)) is not None:
             table[pid] = process
-            pending += _children(pid)
+            pending += child_pids(pid) or ()
     return table
-
-
-def _children(pid: int) -> list[int]:
-    found: list[int] = []
-    with contextlib.suppress(OSError):
-        for thread in os.listdir(f"/proc/{pid}/task"):
-            found += map(int, read(f"/proc/{pid}/task/{thread}/children").split())
-    return found
 
 
 def cpu_s(processes: list[Process], table: Table) -> float:
@@ -45,14 +30,4 @@ def exceeds_memory(processes: list[Process], limit_bytes: int) -> bool:
     """What forked workers share counts once. To know that the kernel walks all their pages, so the cheap sum comes first."""
     if sum(process.resident_bytes for process in processes) <= limit_bytes:
         return False
-    return sum(map(_own_bytes, processes)) > limit_bytes
-
-
-def _own_bytes(process: Process) -> int:
-    if not os.path.isdir("/proc/self"):
-        return process.resident_bytes
-    for file, names in (("smaps_rollup", _PROPORTIONAL), ("status", _RESIDENT)):
-        text = read(f"/proc/{process.pid}/{file}")
-        if names[0] in text:
-            return 1024 * sum(int(line.split()[1]) for line in text.split("\n") if line.startswith(names))
-    return 0  # it has ended
+    return sum(map(anonymous_bytes, processes)) > limit_bytes

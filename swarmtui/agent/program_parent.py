@@ -1,8 +1,8 @@
 """The parent of one program: whatever that starts, however it tries to get away, ends when its time is over.
 
-Started by `commands.child` as a program of its own (`python -S -E program_parent.py CONTROL GROUP PATH ARGV...`): standard library
-only, one thread, as the launcher (`launcher_process`), whose ways of finding whole trees it uses. CONTROL is a socket to
-the command that ordered the program:
+Started by `commands.child` as a program of its own (`python -S -E program_parent.py LIBRARIES CONTROL GROUP PATH ARGV...`).
+Like the launcher (`launcher_process`), whose ways of finding whole trees it uses, it has one thread and few imports. LIBRARIES is
+`platforms.processes.LIBRARY_PATH`. CONTROL is a socket to the command that ordered the program:
 
     --> signal NUMBER     to the program and all of its session that it has started
     --> left SECONDS      so long it may go on, unless more is said
@@ -18,7 +18,6 @@ It shares its parent's terminal and is not stopped by it: a program that Ctrl-Z 
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import os
 import select
 import signal
@@ -30,8 +29,13 @@ import time
 if __name__ == "__main__":  # run as a file: find the package, but let no file beside it pass for a standard module
     sys.path[0:1] = []
     sys.path.append(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
+    sys.path.extend(filter(None, [sys.argv.pop(1)]))
 
 from swarmtui.agent import launcher_spawn, launcher_trees
+from swarmtui.descriptors import nonblocking_pipe
+from swarmtui.platforms.parenthood import ADOPTS_ORPHANS, become_subreaper, signal_on_parent_exit
+from swarmtui.platforms.process_table import Process, below
+from swarmtui.platforms.processes import scan
 
 SIGNALS_HEARD = (signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP, signal.SIGTSTP)
 REST_GRACE_S = 1.5  # for what the program leaves behind, if it was asked to end
@@ -46,9 +50,7 @@ class Supervisor:
         self._ends_at = float("inf")
         self._asked = False  # it was sent a signal that may end it
         self._received = b""
-        woken, wake = os.pipe()
-        for descriptor in (woken, wake):
-            os.set_blocking(descriptor, False)
+        woken, wake = nonblocking_pipe()
         self._woken = woken
         self._poll = select.poll()  # select() refuses descriptors beyond 1,023, and our parent may have as many open
         for descriptor in (control.fileno(), woken):
@@ -70,7 +72,7 @@ class Supervisor:
         """Until it has ended and nothing is left of it that may not be. Its exit code."""
         code = self._run()
         if code is None:
-            launcher_trees.kill_all(os.getpid(), "")
+            launcher_trees.kill_all(os.getpid())
             return -signal.SIGKILL
         return code
 
@@ -121,13 +123,15 @@ class Supervisor:
             self._asked = self._asked or int(value) != signal.SIGCONT
             launcher_trees.send(self._rest()[0], int(value))
 
-    def _rest(self) -> tuple[list[launcher_trees.Process], bool]:
+    def _rest(self) -> tuple[list[Process], bool]:
         """What lives of the program and its session, and whether the look can have missed nothing."""
-        table = launcher_trees.scan()
+        table = scan()
         own = os.getpid()
         session = os.getsid(0)
         children = [process for process in table.values() if process.parent == own]
-        found = launcher_trees.below(children, table)
+        if not ADOPTS_ORPHANS:  # its orphans went to process 1, and can be found only by their group
+            children += [process for process in table.values() if process.group == self._program.pid]
+        found = below(children, table)
         return [each for each in found if each.session == session and not each.zombie], not table.vanished
 
     def _reap(self) -> int | None:
@@ -143,22 +147,17 @@ class Supervisor:
 def _begin_with(mask: set[int], parent: int):  # type: ignore[no-untyped-def]  # importing typing takes longer than all the rest
     """What the copy does before it becomes the program: it blocks what our parent blocks and, on Linux, ends with us
     even if we are killed."""
-    prctl = ctypes.CDLL(None).prctl if sys.platform == "linux" else None
 
     def begin() -> None:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
-        if prctl is None:
-            return
-        prctl(launcher_spawn.PR_SET_PDEATHSIG, int(signal.SIGKILL), 0, 0, 0)
-        if os.getppid() != parent:  # we were killed before it asked
-            os.kill(os.getpid(), signal.SIGKILL)
+        launcher_spawn.die_with(parent)
 
     return begin
 
 
 def main(control: str, own_group: str, path: str, *argv: str) -> None:
-    launcher_spawn.become_subreaper()
-    launcher_spawn.be_woken_by_death_of_parent()
+    become_subreaper()
+    signal_on_parent_exit(signal.SIGCONT)  # if stopped together with the parent, we must still clean up
     with socket.socket(fileno=int(control)) as orders:
         orders.set_inheritable(False)
         try:

@@ -10,16 +10,17 @@ alone: psutil compares start times before each signal.
 from __future__ import annotations
 
 import os
-import sys
 import time
 from collections.abc import Iterable
 
 import psutil
 
 from swarmtui.agent import cgroups
-from swarmtui.agent.launcher_trees import MARK, Table, below, mark_of, read_process, scan
-from swarmtui.agent.launcher_trees import Process as ProcessRow
+from swarmtui.agent.launcher_trees import MARK, mark_of
 from swarmtui.agent.task_labels import is_of, label_of
+from swarmtui.platforms.process_table import Process as ProcessRow
+from swarmtui.platforms.process_table import Table, below
+from swarmtui.platforms.processes import is_same_user, read_process, scan
 from swarmtui.threads import run_in_thread
 
 SWEEP_LIMIT_S = 5.0
@@ -47,7 +48,7 @@ def find_marked(cluster_id: str, node_id: str | None = None) -> list[psutil.Proc
             process = psutil.Process(row.pid)
         except psutil.Error:
             continue
-        again = read_process(row.pid) if sys.platform == "linux" else row
+        again = read_process(row.pid)
         if again is not None and again.start == row.start:
             found.append(process)  # from here on psutil remembers its start time
     return found
@@ -58,26 +59,11 @@ def _prefix(cluster_id: str, node_id: str | None) -> str:
 
 
 def _is_marked(row: ProcessRow, cluster_id: str, node_id: str) -> bool:
-    if row.zombie or row.pid <= 1:
+    if row.zombie or row.pid <= 1 or not is_same_user(row.pid):
         return False
     prefix = _prefix(cluster_id, node_id)
-    if sys.platform != "linux":
-        return _is_marked_by_psutil(row.pid, prefix)
-    try:
-        if os.stat(f"/proc/{row.pid}").st_uid != os.getuid():
-            return False
-    except OSError:
-        return False
     mark = mark_of(row.pid)
     return mark.startswith(prefix) if mark else is_of(label_of(row.pid), cluster_id, node_id)
-
-
-def _is_marked_by_psutil(pid: int, prefix: str) -> bool:
-    try:
-        process = psutil.Process(pid)
-        return bool(process.uids().real == os.getuid() and process.environ().get(MARK, "").startswith(prefix))
-    except (psutil.Error, OSError):  # gone meanwhile, or not to be looked at: then it is no task's
-        return False
 
 
 def _ancestry(pid: int, table: Table) -> set[int]:

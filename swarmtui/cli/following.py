@@ -29,7 +29,7 @@ async def _until_closed(stream: IO[str]) -> None:
     except OSError:  # no file: a text in memory
         return
     poll = select.poll()
-    poll.register(descriptor, 0)  # the end is told unasked
+    poll.register(descriptor, select.POLLHUP)  # Linux always reports it, macOS only when asked
     while not any(events & (select.POLLERR | select.POLLHUP) for _, events in poll.poll(0)):  # noqa: ASYNC110  (the kernel sets no event)
         await trio.sleep(LOOK_S)
     raise BrokenPipeError

@@ -22,6 +22,7 @@ import time
 from _socket import AF_UNIX, SCM_RIGHTS, SOCK_STREAM, SOL_SOCKET, socket
 
 from swarmtui.local_sockets import STARTING, fingerprint, interpreter_hash, is_own_user, runs_commands, socket_paths
+from swarmtui.platforms.linux_calls import open_path
 
 STARTING_S = 1.0  # for a warm process that is made for us: it has a quarter as much to import as we
 PATIENCE_S = 0.05  # with a warm process that is stopped or busy
@@ -106,7 +107,7 @@ def _send(connection: socket, words: list[str]) -> None:
 
 def _run(connection: socket, pid: int) -> int | None:
     """Lets the copy begin, and ends as it does. None, or OSError, if it has not begun."""
-    here = os.open(".", os.O_PATH | os.O_CLOEXEC)
+    here = open_path(".")
     files = b"".join(number.to_bytes(4, sys.byteorder) for number in (0, 1, 2, here))
     connection.settimeout(None)
     blocked = signal.pthread_sigmask(signal.SIG_BLOCK, PASSED_SIGNALS)  # they wait until they can be passed on

@@ -12,6 +12,8 @@ import gc
 import os
 import sys
 
+from swarmtui.platforms import IS_LINUX
+
 COMPLETE = "__complete"  # how the shells ask, at every press of Tab (`commands.shell_scripts`)
 LASTING = ("up", "down", "console", "run", "exec", "attach", "watch")  # no warm process is woken to decline these
 UP_COLLECTS_AFTER = 100_000  # new objects: it goes on importing until the cluster runs
@@ -20,7 +22,7 @@ UP_COLLECTS_AFTER = 100_000  # new objects: it goes on importing until the clust
 def main() -> int:
     """The console script and `python -m swarmtui`: see `main.main`."""
     words = sys.argv[1:]
-    if sys.platform == "linux" and words and words[0] not in LASTING:
+    if IS_LINUX and words and words[0] not in LASTING:
         from swarmtui.cli.handover import hand_over
 
         status = hand_over(words)

@@ -19,6 +19,7 @@ from swarmtui.cli.grammar import parse
 from swarmtui.cli.handover import GO
 from swarmtui.cli.warm_copy import become_command
 from swarmtui.commands.registry import REGISTRY
+from swarmtui.descriptors import nonblocking_pipe
 from swarmtui.host.layout import Layout
 from swarmtui.local_sockets import is_own_user
 from swarmtui.objects.codec import converter
@@ -67,7 +68,7 @@ class Server:
         self._imported = imported
         self._copies: dict[int, socket.socket] = {}  # by pid, with the connection to whoever it works for
         self._spare: Copy | None = None
-        self._signals, self._signal_writer = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        self._signals, self._signal_writer = nonblocking_pipe()
 
     def serve(self, first: socket.socket | None, idle_s: float | None) -> None:
         """Takes commands until the parent ends or none has come for `idle_s`, and then awaits those that run."""

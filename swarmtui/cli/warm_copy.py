@@ -15,7 +15,6 @@ import os
 import resource
 import signal
 import socket
-import struct
 import sys
 import tempfile
 import time
@@ -31,6 +30,7 @@ from swarmtui.cli.start import asks_what_fits
 from swarmtui.commands.completion import answer
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.host.copies import close_files
+from swarmtui.platforms.linux_calls import limit_of, peer_of
 
 REQUEST_LIMIT_S = 1.0
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}
@@ -167,11 +167,11 @@ def _take_environment(environment: list[str]) -> None:
 
 def _take_limits(connection: socket.socket) -> None:
     """Of whoever asked."""
-    pid, _, _ = struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+    pid, _ = peer_of(connection)
     try:
         for limit in LIMITS:
             try:
-                resource.setrlimit(limit, resource.prlimit(pid, limit))
+                resource.setrlimit(limit, limit_of(pid, limit))
             except ValueError:  # our own is lower, and may not be raised
                 if limit in WITHIN_REACH:
                     raise

@@ -24,6 +24,7 @@ import trio
 from swarmtui.commands.errors import FailedWith
 from swarmtui.host.lent_terminal import LentTerminal
 from swarmtui.paths import PACKAGE_PARENT
+from swarmtui.platforms.processes import LIBRARY_PATH
 
 STANDARD_INPUT = 0
 NOT_FOUND, NOT_EXECUTABLE = 127, 126  # as shells say it
@@ -132,7 +133,7 @@ def _start(argv: Sequence[str], environment: Mapping[str, str], own_group: bool,
         raise FailedWith(f"{argv[0]}: no such program in PATH", NOT_FOUND)
     ours, theirs = socket.socketpair()
     with theirs:
-        words = [str(theirs.fileno()), str(int(own_group)), path, *argv]
+        words = [LIBRARY_PATH, str(theirs.fileno()), str(int(own_group)), path, *argv]
         try:
             supervisor = subprocess.Popen(
                 [sys.executable, "-S", "-E", str(PROGRAM_PARENT), *words],

@@ -15,6 +15,7 @@ from pathlib import Path
 from swarmtui.console.backend import Answer
 from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.host.lent_terminal import LentTerminal
+from swarmtui.platforms import IS_MACOS
 from swarmtui.program import command
 
 POLL_S = 0.05
@@ -84,7 +85,7 @@ async def run_behind(argv: Sequence[str]) -> Answer:
 
 async def open_in_browser(url: str) -> bool:
     """Whether a browser took it. Without a desktop none is tried: one for terminals would draw over the console."""
-    if sys.platform != "darwin" and not any(map(os.environ.get, ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"))):
+    if not IS_MACOS and not any(map(os.environ.get, ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"))):
         return False
     try:
         answer = await asyncio.wait_for(run_behind([sys.executable, "-I", "-c", _OPEN, url]), BROWSER_PATIENCE_S)

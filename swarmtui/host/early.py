@@ -11,9 +11,10 @@ import os
 import subprocess
 import sys
 
+from swarmtui.platforms import IS_LINUX
 from swarmtui.program import command
 
-TITLE_ROOM = (" " * 4096,) if sys.platform.startswith("linux") else ()
+TITLE_ROOM = (" " * 4096,) if IS_LINUX else ()
 """The last argument of a host: room for the longest command line of a copy, which is written over the host's."""
 
 AWAITED = "-"  # in place of the directory

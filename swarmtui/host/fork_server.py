@@ -33,6 +33,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, NoReturn
 
 from swarmtui.code_cache import cached_code
+from swarmtui.descriptors import nonblocking_pipe
 from swarmtui.host.command_socket import CommandSocket
 from swarmtui.host.copies import ENDING_SIGNALS, close_files, forget_signals, set_title, tidy_memory
 from swarmtui.local_sockets import fingerprint, remove_abandoned, runs_commands
@@ -114,7 +115,7 @@ class _ForkServer:
         self._commands: CommandSocket | None = None
         self._nodes: set[str] = set()  # the directories of all that were asked for
         self._seen: set[int] = set()  # by the host, so they may be reaped
-        self._signals, self._signal_writer = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        self._signals, self._signal_writer = nonblocking_pipe()
 
     def serve(self) -> None:
         """Until the host has ended."""

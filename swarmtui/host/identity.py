@@ -7,8 +7,6 @@ process began, and leaves it alone when the clock is set.
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
@@ -17,7 +15,8 @@ from typing import Any
 import attrs
 import psutil
 
-from swarmtui.agent.launcher_trees import read_process
+from swarmtui.platforms import processes
+from swarmtui.platforms.processes import start_ticks
 
 START_TIME_TOLERANCE_S = 2.0  # where there are no ticks
 
@@ -25,14 +24,7 @@ START_TIME_TOLERANCE_S = 2.0  # where there are no ticks
 @cache
 def boot_id() -> str:
     """A text that is new after every boot of this machine, where the system has one."""
-    linux = Path("/proc/sys/kernel/random/boot_id")
-    if linux.exists():
-        return linux.read_text().strip()
-    if sys.platform == "darwin":
-        asked = subprocess.run(["/usr/sbin/sysctl", "-n", "kern.bootsessionuuid"], capture_output=True, text=True)
-        if asked.returncode == 0 and asked.stdout.strip():
-            return asked.stdout.strip()
-    return "this boot"  # the time of the boot would move with the clock; pid and start must do
+    return processes.boot_id() or "this boot"  # the time of the boot would move with the clock; pid and start must do
 
 
 @attrs.frozen
@@ -85,12 +77,6 @@ class ProcessName:
         if self.start_ticks:
             return start_ticks(self.pid) == self.start_ticks
         return abs(process.create_time() - self.start_time) <= START_TIME_TOLERANCE_S
-
-
-def start_ticks(pid: int) -> int:
-    """When this process began, in clock ticks since the boot; 0 if it is gone, or where the system does not count so."""
-    row = read_process(pid)
-    return row.start if row is not None else 0
 
 
 def _names(pid: int, directory: Path) -> bool:

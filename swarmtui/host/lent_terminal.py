@@ -30,6 +30,6 @@ class LentTerminal:
 
 
 def _is_another_job(group: int) -> bool:
-    from swarmtui.agent.launcher_trees import scan
+    from swarmtui.platforms.processes import scan
 
     return group != os.getpgrp() and any(one.group == group and not one.zombie for one in scan().values())

@@ -22,6 +22,7 @@ from swarmtui.host.copies import set_title
 from swarmtui.host.early import AWAITED, TITLE_ROOM, awaited_directory
 from swarmtui.host.fork_server import NODE_PROGRAM, WARM, prepare, start_fork_server
 from swarmtui.host.status import LOCK_NAME, LOCKED_STATUS, LOG_NAME
+from swarmtui.platforms import IS_LINUX
 from swarmtui.program import command as program_command
 
 PRIVATE_FILE = 0o600
@@ -48,7 +49,7 @@ def main(
         print("usage: python -m swarmtui.host DIRECTORY", file=sys.stderr)
         return 2
     _forget_signals()
-    forks = bool(program) and sys.platform.startswith("linux")
+    forks = bool(program) and IS_LINUX
     prepared = None
     if words == [AWAITED]:
         prepared = prepare(program, warm) if forks else None

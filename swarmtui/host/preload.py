@@ -16,6 +16,7 @@ from swarmtui.host.deferred_imports import DeferredImports
 from swarmtui.objects.codec import converter
 from swarmtui.objects.manifest import NodeBirth
 from swarmtui.objects.operations import Transaction
+from swarmtui.platforms import IS_LINUX
 
 SOON = ("encodings.idna", "swarmtui.storage.log", "swarmtui.storage.snapshots")
 SELDOM = {
@@ -49,7 +50,7 @@ def warm_up() -> None:
 
 
 def _defer() -> bool:
-    if sys.platform == "linux":
+    if IS_LINUX:
         with contextlib.suppress(OSError):  # no temporary file can be written
             sys.meta_path.insert(0, DeferredImports(package for packages in SELDOM.values() for package in packages))
             return True

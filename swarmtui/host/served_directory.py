@@ -6,12 +6,10 @@ cluster may also have been made where this one was.
 
 from __future__ import annotations
 
-import fcntl
 import os
-import sys
 from pathlib import Path
 
-PATH_BYTES_MAX = 1024  # macOS: as F_GETPATH wants it
+from swarmtui.platforms.files import path_of
 
 
 class ServedDirectory:
@@ -35,7 +33,7 @@ class ServedDirectory:
     def renamed_to(self) -> Path | None:
         """Where it is now; None if it was deleted, or where the system does not tell."""
         try:
-            now = self._name()
+            now = Path(path_of(self._descriptor))
             return now if now != self._path and self._is_at(now) else None
         except OSError:
             return None
@@ -45,10 +43,3 @@ class ServedDirectory:
             return os.path.samestat(os.stat(path), self._born)
         except (FileNotFoundError, NotADirectoryError):
             return False
-
-    def _name(self) -> Path:
-        """As the system knows it. Raises OSError."""
-        if sys.platform == "darwin":
-            answer = fcntl.fcntl(self._descriptor, fcntl.F_GETPATH, bytes(PATH_BYTES_MAX))
-            return Path(os.fsdecode(answer.partition(b"\0")[0]))
-        return Path(os.readlink(f"/proc/self/fd/{self._descriptor}"))

@@ -25,6 +25,7 @@ from swarmtui.descriptors import as_given
 from swarmtui.host.fork_server import MESSAGE_BYTES_MAX
 from swarmtui.host.identity import ProcessName
 from swarmtui.local_sockets import runs_commands, warm_socket_path
+from swarmtui.platforms.linux_calls import open_process
 
 FORK_LIMIT_S = 15.0  # the fork server may still be importing on a slow machine
 LOOK_S = 0.05  # at a process whose end no signal tells
@@ -56,8 +57,8 @@ class Handle:
     def __init__(self, pid: int) -> None:
         self._name = ProcessName.of(pid)
         self._pidfd = -1
-        with contextlib.suppress(AttributeError, OSError):
-            self._pidfd = os.pidfd_open(pid)
+        with contextlib.suppress(OSError):
+            self._pidfd = open_process(pid)
 
     async def wait(self) -> None:
         """Once, until it has ended."""
@@ -91,7 +92,10 @@ class FreshProcess:
 
     async def wait(self) -> int | None:
         await Handle(self.pid).wait()
-        return self.process.wait()  # it is a zombie by now
+        # On macOS, setting the clock shifts psutil's start times, so the handle may take a live process for gone.
+        while (status := self.process.poll()) is None:  # noqa: ASYNC110
+            await trio.sleep(LOOK_S)
+        return status
 
 
 def spawn_fresh(command: Callable[[Path], Sequence[str]]) -> Spawn:

@@ -6,14 +6,14 @@ most of it.
 
 from __future__ import annotations
 
-import sys
 import time
 from collections.abc import Iterable, Mapping
 
 import attrs
 import psutil
 
-from swarmtui.agent.launcher_trees import Process, Table, below, scan
+from swarmtui.platforms.process_table import Process, Table, below
+from swarmtui.platforms.processes import disk_bytes, proportional_bytes, scan
 
 
 @attrs.frozen
@@ -52,46 +52,7 @@ def _tree(first: Process, table: Table) -> list[Process]:
     return below([first, *session], table)
 
 
-def _sum(rows: Iterable[Process]) -> Usage:
-    total = Usage(time.monotonic())
-    for row in rows:
-        try:
-            one = _one(psutil.Process(row.pid))
-        except psutil.Error:  # gone meanwhile, or another user's
-            continue
-        total = Usage(
-            total.at,
-            total.cpu_s + one.cpu_s,
-            total.memory_bytes + one.memory_bytes,
-            total.read_bytes + one.read_bytes,
-            total.written_bytes + one.written_bytes,
-            total.processes + 1,
-        )
-    return total
-
-
-def _one(process: psutil.Process) -> Usage:
-    with process.oneshot():
-        times = process.cpu_times()
-        ended = getattr(times, "children_user", 0.0) + getattr(times, "children_system", 0.0)
-        read, written = _disk(process)
-        return Usage(0.0, times.user + times.system + ended, _memory(process), read, written)
-
-
-def _memory(process: psutil.Process) -> int:
-    if sys.platform == "linux":
-        try:
-            with open(f"/proc/{process.pid}/smaps_rollup", "rb") as file:
-                line = next(line for line in file if line.startswith(b"Pss:"))
-            return int(line.split()[1]) * 1024
-        except (OSError, StopIteration):
-            pass  # an old kernel, or not ours to look into
-    return int(process.memory_info().rss)
-
-
-def _disk(process: psutil.Process) -> tuple[int, int]:
-    try:
-        counters = process.io_counters()
-    except (AttributeError, psutil.AccessDenied):  # macOS has none
-        return 0, 0
-    return int(counters.read_bytes), int(counters.write_bytes)
+def _sum(rows: list[Process]) -> Usage:
+    read, written = map(sum, zip(*map(disk_bytes, rows), strict=True))
+    cpu_s = sum(row.cpu_s for row in rows)
+    return Usage(time.monotonic(), cpu_s, sum(map(proportional_bytes, rows)), read, written, len(rows))

@@ -13,15 +13,7 @@ import os
 from pathlib import Path
 from typing import Protocol
 
-_FULL_SYNC = None
-with contextlib.suppress(ImportError, AttributeError):
-    import fcntl
-
-    _FULL_SYNC = fcntl.F_FULLFSYNC  # type: ignore[attr-defined,unused-ignore]  # macOS: fsync alone leaves the drive's cache
-_WRITE_AND_SYNC = getattr(os, "RWF_DSYNC", None)  # Linux: a flag of one write that makes it durable
-_CANNOT = frozenset(
-    {errno.ENOSYS, errno.EOPNOTSUPP, errno.EINVAL}
-)  # an old kernel, or a file system that knows no flags
+from swarmtui.platforms import files as system
 
 
 class File(Protocol):
@@ -117,39 +109,23 @@ class RealFile:
             offset += written
 
     def write_durably_at(self, data: bytes, offset: int) -> None:
-        written = self._write_and_sync(data, offset)
+        written = system.write_and_sync(self._descriptor, data, offset)
         if written < len(data):
             self.write_at(data[written:], offset + written)
             self.sync()
-
-    def _write_and_sync(self, data: bytes, offset: int) -> int:
-        """One call of the system where two would do: the thread lets go of the interpreter, and waits for it, once. How many
-        bytes are durable by it."""
-        if _WRITE_AND_SYNC is None or _FULL_SYNC is not None:
-            return 0
-        try:
-            return os.pwritev(self._descriptor, (data,), offset, _WRITE_AND_SYNC)
-        except OSError as error:
-            if error.errno not in _CANNOT:
-                raise
-            return 0
 
     def read_at(self, offset: int, length: int) -> bytes:
         return os.pread(self._descriptor, length, offset)
 
     def look_at_disk(self) -> None:
         self.sync()  # only what is clean can be let go
-        if hasattr(os, "posix_fadvise"):  # macOS has none
-            os.posix_fadvise(self._descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+        system.drop_cache(self._descriptor)
 
     def truncate(self, size: int) -> None:
         os.ftruncate(self._descriptor, size)
 
     def sync(self) -> None:
-        if _FULL_SYNC is not None:
-            fcntl.fcntl(self._descriptor, _FULL_SYNC)
-        else:
-            os.fdatasync(self._descriptor)
+        system.sync(self._descriptor)
 
     def close(self) -> None:
         os.close(self._descriptor)
@@ -168,10 +144,8 @@ class RealFiles:
     def create(self, path: Path, size: int) -> RealFile:
         descriptor = _open(path, os.O_RDWR | os.O_CREAT | os.O_TRUNC)
         try:
-            if size and hasattr(os, "posix_fallocate"):
-                os.posix_fallocate(descriptor, 0, size)  # the blocks are ours: no full disk in the middle of a segment
-            elif size:
-                os.ftruncate(descriptor, size)
+            if size:
+                system.allocate(descriptor, size)
         except BaseException:
             os.close(descriptor)
             raise

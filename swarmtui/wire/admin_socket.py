@@ -14,7 +14,6 @@ import contextlib
 import hmac
 import os
 import socket
-import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -22,6 +21,7 @@ from pathlib import Path
 import trio
 
 from swarmtui.local_sockets import admin_socket_path, is_own_user, is_private, listen_at, remove
+from swarmtui.platforms import IS_LINUX
 from swarmtui.wire.certificates import Credentials, Identity, digest_of
 from swarmtui.wire.roles import PeerRole
 from swarmtui.wire.stream import SocketStream
@@ -34,7 +34,7 @@ ANSWER_BYTES = 128  # padded with spaces, so that no frame is read with it; a Un
 def listening(own: Identity, address: str) -> Iterator[trio.SocketListener | None]:
     """For the process that has the port of this address. None where there can be no socket."""
     listener = None
-    if sys.platform == "linux":
+    if IS_LINUX:
         with contextlib.suppress(OSError):
             path = admin_socket_path(own.cluster, own.node_id, address)
             listener = socket.socket(fileno=listen_at(path))
@@ -63,12 +63,13 @@ async def admit(transport: trio.SocketStream, own: Identity, admin_pem: Path) ->
 async def connect(address: str, credentials: Credentials, node_id: str) -> tuple[SocketStream, Identity] | None:
     """The stream and who is at its other end; None if the port has to be dialled. Has no timeout of its own."""
     own = credentials.identity
-    if sys.platform != "linux" or own.role is not PeerRole.ADMIN or own.until <= time.time():
+    if not IS_LINUX or own.role is not PeerRole.ADMIN or own.until <= time.time():
         return None
-    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as sock:
+    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as sock:
         path = admin_socket_path(own.cluster, node_id, address)
         if not is_private(os.path.dirname(path)):
             return None
+        sock.setblocking(False)
         sock.connect(path)  # at once or not at all
         if not is_own_user(sock):
             return None

@@ -20,6 +20,7 @@ import attrs
 import trio
 
 from swarmtui import descriptors
+from swarmtui.platforms.ports import check_before_bind
 from swarmtui.wire import admin_socket
 from swarmtui.wire.admission import Refusal
 from swarmtui.wire.certificates import Credentials, Identity
@@ -217,6 +218,7 @@ async def serve(
     its own for every connection that is admitted; the connection is closed when the handler returns. Starts with the
     address that is listened on. Raises OSError when it cannot be (taken). With `admin_pem` there is an `admin_socket` as well."""
     host, port = parse_address(address)
+    check_before_bind(host, port)
     listeners = await trio.open_tcp_listeners(port, host=host, backlog=BACKLOG)
     acceptor = _Acceptor(credentials, handler, limits, faults, on_refused, wall, admin_pem)
     bound = f"{host}:{listeners[0].socket.getsockname()[1]}"

@@ -23,8 +23,9 @@ import trio
 from swarmtui.agent.launcher import Ended, LauncherLink, LauncherRefused, start_launcher
 from swarmtui.agent.launcher_frames import FRAME_BYTES_MAX, FrameReader, pack
 from swarmtui.agent.launcher_program import launcher_program
-from swarmtui.agent.launcher_trees import kill, read_process, send
+from swarmtui.agent.launcher_trees import kill, send
 from swarmtui.agent.sweep import find_marked, kill_marked, kill_marked_blocking
+from swarmtui.platforms.processes import read_process
 from tests.agent.helpers import ROOT, Herd, is_gone, until, wait_until
 
 pytestmark = pytest.mark.cluster
@@ -438,7 +439,7 @@ async def test_a_launcher_is_small(tmp_path: Path) -> None:
 NO_SCAN = """
 import os, sys, time
 from swarmtui.agent import launcher_trees
-from swarmtui.agent.launcher_spawn import become_subreaper
+from swarmtui.platforms.parenthood import become_subreaper
 become_subreaper()
 for number in range(3):
     if os.fork() == 0:
@@ -446,9 +447,9 @@ for number in range(3):
         if os.fork():
             os._exit(0)  # the sleeper is an orphan in a group of another's
         os.execv("/bin/sleep", ["sleep", "600"])
-launcher_trees.scan = launcher_trees._pids = None  # a look at the whole table would fail
+launcher_trees.scan = launcher_trees.pids = None  # a look at the whole table would fail
 launcher_trees.KILL_CHILDREN_S = 15  # on a busy machine
-launcher_trees.kill_all(os.getpid(), "")
+launcher_trees.kill_all(os.getpid())
 try:
     os.waitpid(-1, os.WNOHANG)
 except ChildProcessError:

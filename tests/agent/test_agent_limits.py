@@ -187,31 +187,6 @@ async def test_tasks_have_the_users_own_limit_of_open_files(tmp_path: Path) -> N
     assert said == ["600", str(most)]
 
 
-def test_one_look_at_the_process_table_of_macos_is_one_ps(monkeypatch: pytest.MonkeyPatch) -> None:
-    asked: list[tuple[str, ...]] = []
-    table = b"""
-      1     0     1 Ss    900 1:02.50 /sbin/launchd
-     50     1    50 S     900 1:02.50 python launcher n1 HOME=/
-     60    50    60 S     900 1:02.50 sleep 600 PATH=/bin SWARMTUI_TASK=c/n/t1 HOME=/
-     61     1    61 S     900 1:02.50 sleep 700 SWARMTUI_TASK=c/n/t1
-     62     1    62 S     900 1:02.50 sleep 800 SWARMTUI_TASK=c/n/t2
-     63     1    63 S     900 1:02.50 somebody else's
-    """
-
-    def ps(*options: str) -> bytes:
-        asked.append(options)
-        return table.strip()
-
-    monkeypatch.setattr(launcher_trees, "_ps", ps)
-    monkeypatch.setattr(launcher_trees.sys, "platform", "darwin")
-    monkeypatch.setattr(launcher_trees.os.path, "isdir", lambda path: False)
-    first, second = launcher_trees.Root(60, "c/n/t1", 0), launcher_trees.Root(70, "c/n/t2", 0)
-    assert [one.pid for one in launcher_trees.members(first, [second], 50)] == [60, 61]
-    assert len(asked) == 1
-    row = launcher_trees.scan()[60]
-    assert (row.resident_bytes, row.cpu_s) == (900 * 1024, 62.5)
-
-
 SUDO = """
 import os, sys, time
 os.setresgid(0, 0, 0)

@@ -182,7 +182,7 @@ def test_a_version_is_named_by_its_settings_and_its_tag():
 
 
 def test_without_a_desktop_no_browser_is_started(monkeypatch):
-    monkeypatch.setattr(programs.sys, "platform", "linux")
+    monkeypatch.setattr(programs, "IS_MACOS", False)
     for name in ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"):
         monkeypatch.delenv(name, raising=False)
     assert not asyncio.run(programs.open_in_browser("about:blank"))

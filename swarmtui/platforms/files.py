@@ -1,0 +1,54 @@
+"""Operations on open files that differ between systems. All raise OSError."""
+
+from __future__ import annotations
+
+import errno
+import fcntl
+import os
+import sys
+
+PATH_BYTES_MAX = 1024  # the buffer that F_GETPATH expects
+_UNSUPPORTED = frozenset({errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTSUP, errno.EINVAL})  # by kernel or file system
+
+
+def sync(descriptor: int) -> None:
+    """Makes the file's data durable."""
+    if sys.platform == "linux":
+        os.fdatasync(descriptor)
+    elif hasattr(fcntl, "F_FULLFSYNC"):  # on macOS, fsync leaves the data in the drive's cache
+        fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+    else:
+        os.fsync(descriptor)
+
+
+def write_and_sync(descriptor: int, data: bytes, offset: int) -> int:
+    """Writes durably in one system call, so the thread waits for the GIL only once. Returns the number of bytes written,
+    0 if there is no such call."""
+    if sys.platform == "linux" and hasattr(os, "RWF_DSYNC"):
+        try:
+            return os.pwritev(descriptor, (data,), offset, os.RWF_DSYNC)
+        except OSError as error:
+            if error.errno not in _UNSUPPORTED:
+                raise
+    return 0
+
+
+def allocate(descriptor: int, size: int) -> None:
+    """Grows the file. Linux also reserves its blocks, so a later write cannot find the disk full."""
+    if sys.platform == "linux":
+        os.posix_fallocate(descriptor, 0, size)
+    else:
+        os.ftruncate(descriptor, size)
+
+
+def drop_cache(descriptor: int) -> None:
+    """Makes the next read of synced data come from the disk, where the system can."""
+    if sys.platform == "linux":
+        os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def path_of(descriptor: int) -> str:
+    """The file's current path, which follows renames."""
+    if hasattr(fcntl, "F_GETPATH"):
+        return os.fsdecode(fcntl.fcntl(descriptor, fcntl.F_GETPATH, bytes(PATH_BYTES_MAX)).partition(b"\0")[0])
+    return os.readlink(f"/proc/self/fd/{descriptor}")

@@ -1,0 +1,46 @@
+"""System calls for optimizations that only Linux has. Elsewhere each raises OSError, and its caller takes the ordinary way.
+
+Every command imports this module, so it imports next to nothing.
+"""
+
+from __future__ import annotations
+
+import _socket
+import errno
+import os
+import sys
+
+
+def peer_of(connection: _socket.socket) -> tuple[int, int]:
+    """The pid and uid at the other end of a Unix socket."""
+    if sys.platform == "linux":
+        pid, uid, _ = memoryview(connection.getsockopt(_socket.SOL_SOCKET, _socket.SO_PEERCRED, 12)).cast("I")
+        return pid, uid
+    raise _unsupported()
+
+
+def open_path(path: str) -> int:
+    """Opens a descriptor that only names the path, which needs no read permission."""
+    if sys.platform == "linux":
+        return os.open(path, os.O_PATH)
+    raise _unsupported()
+
+
+def open_process(pid: int) -> int:
+    """Opens a descriptor that becomes readable when the process exits."""
+    if sys.platform == "linux" and hasattr(os, "pidfd_open"):  # Conda's Python lacks it
+        return os.pidfd_open(pid)
+    raise _unsupported()
+
+
+def limit_of(pid: int, limit: int) -> tuple[int, int]:
+    """Like `resource.getrlimit`, for another process."""
+    if sys.platform == "linux":
+        import resource
+
+        return resource.prlimit(pid, limit)
+    raise _unsupported()
+
+
+def _unsupported() -> OSError:
+    return OSError(errno.ENOSYS, os.strerror(errno.ENOSYS))

@@ -1,0 +1,35 @@
+"""Ties between parent and child that only Linux offers. Elsewhere these functions do nothing, and orphans go to process 1."""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import sys
+
+ADOPTS_ORPHANS: bool = sys.platform == "linux"
+PR_SET_PDEATHSIG = 1  # linux/prctl.h
+PR_SET_CHILD_SUBREAPER = 36
+
+_prctl = ctypes.CDLL(None, use_errno=True).prctl if ADOPTS_ORPHANS else None  # looked up before any fork
+
+
+def become_subreaper() -> None:
+    """From now on every descendant that loses its parent becomes a child of this process."""
+    _set(PR_SET_CHILD_SUBREAPER, 1)
+
+
+def signal_on_parent_exit(number: int) -> None:
+    """Asks the kernel to send this process the signal when its parent exits."""
+    _set(PR_SET_PDEATHSIG, number)
+
+
+def peek_exited_child() -> tuple[int, int] | None:
+    """The pid and exit code of a child that has exited, without reaping it. Raises ChildProcessError."""
+    if sys.platform == "linux" and (child := os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)):
+        return child.si_pid, child.si_status if child.si_code == os.CLD_EXITED else -child.si_status
+    return None
+
+
+def _set(option: int, value: int) -> None:
+    if _prctl is not None and _prctl(option, value, 0, 0, 0) != 0:
+        raise OSError(ctypes.get_errno(), f"prctl({option})")

@@ -1,0 +1,79 @@
+"""Processes on macOS, read with psutil. See `procfs` for what each function means."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import subprocess
+
+import psutil
+
+from swarmtui.platforms.process_table import TICKS, Process
+
+LIBRARY_PATH = os.path.dirname(os.path.dirname(psutil.__file__))
+
+
+def pids() -> list[int]:
+    return sorted(filter(None, psutil.pids()), reverse=True)  # 0 is the kernel, but means "this process" to getsid
+
+
+def child_pids(pid: int) -> list[int] | None:
+    return None
+
+
+def read_process(pid: int) -> Process | None:
+    try:
+        process = psutil.Process(pid)
+        with process.oneshot():
+            zombie = process.status() == psutil.STATUS_ZOMBIE
+            group, session = (0, 0) if zombie else (os.getpgid(pid), os.getsid(pid))  # both fail for a zombie
+            row = Process(pid, process.ppid(), group, session, round(process.create_time() * TICKS), zombie)
+            with contextlib.suppress(psutil.AccessDenied, psutil.ZombieProcess):  # only root sees other users' usage
+                row.cpu_s = sum(process.cpu_times()[:4])
+                row.resident_bytes, row.threads = process.memory_info().rss, process.num_threads()
+    except (psutil.Error, OSError):
+        return None
+    return row
+
+
+def thread_starts(pid: int) -> list[int]:
+    return []
+
+
+def variable_of(pid: int, name: str) -> str:
+    """macOS may hide the environment of its own programs, such as /bin/sh."""
+    try:
+        return psutil.Process(pid).environ().get(name, "")
+    except (psutil.Error, OSError):
+        return ""
+
+
+def is_same_user(pid: int) -> bool:
+    try:
+        return psutil.Process(pid).uids().real == os.getuid()
+    except (psutil.Error, OSError):
+        return False
+
+
+def anonymous_bytes(process: Process) -> int:
+    return process.resident_bytes
+
+
+def proportional_bytes(process: Process) -> int:
+    return process.resident_bytes
+
+
+def disk_bytes(process: Process) -> tuple[int, int]:
+    return 0, 0
+
+
+def start_ticks(pid: int) -> int:
+    return 0
+
+
+def boot_id() -> str:
+    command = ["/usr/sbin/sysctl", "-n", "kern.bootsessionuuid"]
+    try:
+        return subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
+    except (FileNotFoundError, subprocess.CalledProcessError):
+        return ""

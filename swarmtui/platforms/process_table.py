@@ -1,0 +1,43 @@
+"""A snapshot of the system's processes, in the same form on every system."""
+
+from __future__ import annotations
+
+import os
+
+TICKS = os.sysconf("SC_CLK_TCK")  # per second
+
+
+class Process:
+    """One row. `start` is in clock ticks from an origin that depends on the system. On Linux, `cpu_s` includes the children
+    that it has reaped."""
+
+    __slots__ = ("cpu_s", "group", "parent", "pid", "resident_bytes", "session", "start", "threads", "zombie")
+
+    def __init__(
+        self, pid: int, parent: int, group: int, session: int, start: int, zombie: bool, threads: int = 1
+    ) -> None:
+        self.pid, self.parent, self.group, self.session = pid, parent, group, session
+        self.start, self.zombie, self.threads = start, zombie, threads
+        self.cpu_s, self.resident_bytes = 0.0, 0
+
+
+class Table(dict[int, Process]):
+    """Processes by pid. `vanished` counts those that were listed but exited before they were read. Unless it is 0, the table
+    may have missed a process that keeps forking and exiting."""
+
+    vanished = 0
+
+
+def below(tops: list[Process], table: Table) -> list[Process]:
+    """These processes and everything that descends from them."""
+    children: dict[int, list[Process]] = {}
+    for process in table.values():
+        children.setdefault(process.parent, []).append(process)
+    found = {process.pid: process for process in tops}
+    pending = list(found)
+    while pending:
+        for child in children.get(pending.pop(), ()):
+            if child.pid not in found:
+                found[child.pid] = child
+                pending.append(child.pid)
+    return list(found.values())

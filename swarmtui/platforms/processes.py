@@ -1,0 +1,42 @@
+"""Reads the process table. `procfs` and `portable` define the same functions; `procfs` documents them."""
+
+from __future__ import annotations
+
+import sys
+
+from swarmtui.platforms.process_table import Table
+
+if sys.platform == "linux":
+    from swarmtui.platforms import procfs as _system
+else:
+    from swarmtui.platforms import portable as _system
+
+LIBRARY_PATH = _system.LIBRARY_PATH
+pids = _system.pids
+child_pids = _system.child_pids
+read_process = _system.read_process
+thread_starts = _system.thread_starts
+variable_of = _system.variable_of
+is_same_user = _system.is_same_user
+anonymous_bytes = _system.anonymous_bytes
+proportional_bytes = _system.proportional_bytes
+disk_bytes = _system.disk_bytes
+start_ticks = _system.start_ticks
+boot_id = _system.boot_id
+
+
+def scan() -> Table:
+    """Reads every process, the newest first."""
+    table = Table()
+    try:
+        listed = pids()
+    except OSError:  # out of file descriptors
+        table.vanished = 1
+        return table
+    for pid in listed:
+        process = read_process(pid)
+        if process is not None:
+            table[pid] = process
+        else:
+            table.vanished += 1
+    return table

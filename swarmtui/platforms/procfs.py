@@ -1,0 +1,106 @@
+"""Processes on Linux, read from /proc. Importing psutil would slow down the start of every launcher and add to its memory."""
+
+from __future__ import annotations
+
+import os
+
+from swarmtui.platforms.process_table import TICKS, Process
+
+LIBRARY_PATH = ""  # what `python -S` must append to sys.path to import this module
+PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
+
+
+def pids() -> list[int]:
+    """Lists all processes, highest pid first. Raises OSError."""
+    return sorted((int(name) for name in os.listdir("/proc") if name.isdigit()), reverse=True)
+
+
+def child_pids(pid: int) -> list[int] | None:
+    """Lists a process's children without a scan. None if it is gone or the kernel keeps no such list."""
+    if not os.path.exists(f"/proc/{pid}/task/{pid}/children"):
+        return None
+    return [int(child) for thread in _threads(pid) for child in _read(f"{thread}/children").split()]
+
+
+def read_process(pid: int) -> Process | None:
+    """Reads one row. None if the process is gone."""
+    return _parse_stat(pid, _read(f"/proc/{pid}/stat", 1024))
+
+
+def thread_starts(pid: int) -> list[int]:
+    """When each thread started, as `Process.start`. Empty if unknown."""
+    return [row.start for thread in _threads(pid) if (row := _parse_stat(pid, _read(f"{thread}/stat")))]
+
+
+def variable_of(pid: int, name: str) -> str:
+    """A variable of the environment that a process started with; "" if it is unset or cannot be read."""
+    _, found, rest = (b"\0" + _read(f"/proc/{pid}/environ")).rpartition(f"\0{name}=".encode())
+    return rest.partition(b"\0")[0].decode("utf-8", "replace") if found else ""
+
+
+def is_same_user(pid: int) -> bool:
+    try:
+        return os.stat(f"/proc/{pid}").st_uid == os.getuid()
+    except OSError:
+        return False
+
+
+def anonymous_bytes(process: Process) -> int:
+    """The memory that counts against a limit. File pages do not: a cgroup reclaims them before it kills."""
+    kilobytes = _sum(process, "smaps_rollup", b"Pss_Anon:", b"Pss_Shmem:", b"SwapPss:")
+    return 1024 * (kilobytes or _sum(process, "status", b"RssAnon:", b"RssShmem:", b"VmSwap:"))
+
+
+def proportional_bytes(process: Process) -> int:
+    """Resident memory, with shared pages divided among the processes that share them."""
+    return 1024 * _sum(process, "smaps_rollup", b"Pss:") or process.resident_bytes
+
+
+def disk_bytes(process: Process) -> tuple[int, int]:
+    """Bytes read and written; 0 if unknown."""
+    return _sum(process, "io", b"read_bytes:"), _sum(process, "io", b"write_bytes:")
+
+
+def start_ticks(pid: int) -> int:
+    """When a process started, in clock ticks since boot; 0 if it is gone or the system does not count them."""
+    process = read_process(pid)
+    return process.start if process is not None else 0
+
+
+def boot_id() -> str:
+    """A text that changes at every boot; "" if the system has none."""
+    return _read("/proc/sys/kernel/random/boot_id").decode().strip()
+
+
+def _parse_stat(pid: int, line: bytes) -> Process | None:
+    # The program's name is in parentheses and may itself contain parentheses and spaces.
+    fields = line[line.rfind(b")") + 2 :].split()
+    if len(fields) < 22:
+        return None
+    zombie = fields[0] in (b"Z", b"X")
+    process = Process(pid, int(fields[1]), int(fields[2]), int(fields[3]), int(fields[19]), zombie, int(fields[17]))
+    process.cpu_s, process.resident_bytes = sum(map(int, fields[11:15])) / TICKS, int(fields[21]) * PAGE_BYTES
+    return process
+
+
+def _threads(pid: int) -> list[str]:
+    try:
+        return [f"/proc/{pid}/task/{name}" for name in os.listdir(f"/proc/{pid}/task")]
+    except OSError:
+        return []
+
+
+def _sum(process: Process, file: str, *fields: bytes) -> int:
+    """Adds up these fields; 0 if the first is missing, as on older kernels."""
+    text = _read(f"/proc/{process.pid}/{file}")
+    if fields[0] not in text:
+        return 0
+    return sum(int(line.split()[1]) for line in text.split(b"\n") if line.startswith(fields))
+
+
+def _read(path: str, size: int = -1) -> bytes:
+    try:
+        with open(path, "rb", buffering=0) as file:
+            return file.read(size)
+    except OSError:
+        return b""
