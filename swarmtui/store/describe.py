@@ -20,8 +20,9 @@ from swarmtui.objects.operations import (
 )
 from swarmtui.objects.records import TABLES, Config, KeyValue, Lease, Node, Record, Secret, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
-from swarmtui.objects.states import Availability, TaskState
+from swarmtui.objects.states import Availability, TaskState, UpdateState
 from swarmtui.objects.transactions import decode_transactions
+from swarmtui.objects.updates import current_update
 from swarmtui.store.store import Store
 
 LINE_LENGTH_MAX = 200  # characters
@@ -82,7 +83,7 @@ def _operation(operation: Operation, store: Store | None) -> str:
 def _put(put: Put) -> str:
     if put.expected is None:
         return f"put {put.key} = {_value(put.value)}"
-    return f"cas {put.key} {put.expected} = {_value(put.value)}"
+    return f"put {put.key} = {_value(put.value)} if version {put.expected}"
 
 
 def _value(value: bytes) -> str:
@@ -116,9 +117,28 @@ def _mode(service: Service) -> str:
     return f"replicas {service.mode.replicas}" if isinstance(service.mode, ReplicatedMode) else service.mode.WORD
 
 
+def _progress(service: Service) -> str:
+    """The state of the service's update, if it is unfinished or finishes with this write."""
+    status = service.update_status
+    # A finished status stays in the record, whose `updated_at` is still the time of the previous write.
+    if status is None or (current_update(service) is None and status.completed_at <= service.updated_at):
+        return ""
+    return f"{_UPDATE_WORDS[status.state]}, "
+
+
+_UPDATE_WORDS = {
+    UpdateState.UPDATING: "updating",
+    UpdateState.PAUSED: "update paused",
+    UpdateState.COMPLETED: "update completed",
+    UpdateState.ROLLBACK_STARTED: "rolling back",
+    UpdateState.ROLLBACK_PAUSED: "rollback paused",
+    UpdateState.ROLLBACK_COMPLETED: "rollback completed",
+}
+
+
 def _update(record: Record, store: Store | None) -> str:
     if isinstance(record, Service):
-        return f"service {record.name} {'stopped, ' if record.stopped else ''}{_mode(record)}"
+        return f"service {record.name} {'stopped, ' if record.stopped else ''}{_progress(record)}{_mode(record)}"
     if isinstance(record, Node):
         availability = "" if record.spec.availability is Availability.ACTIVE else f" {record.spec.availability.value}"
         return f"node {record.name} {record.status.state.value}{availability}{_colon(record.status.message)}"

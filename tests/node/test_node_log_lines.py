@@ -12,5 +12,5 @@ async def test_a_refused_compare_and_swap_says_that_it_changed_nothing(alone):
         await consensus.proposals.submit([transaction], consensus.status().term, 5.0)
     core, store = consensus.core, consensus.store
     told = [line.text for line in log_lines(core, store, 1, core.log.last, core.log.commit).lines]
-    assert told[-2:] == ["put a = 1", "no change: cas a 9 = 2"]
+    assert told[-2:] == ["put a = 1", "no change: put a = 2 if version 9"]
     assert not told[1].startswith("no change")  # a leader's first entry is not meant to change anything

@@ -33,7 +33,7 @@ N3 = Node(id="abcdefghijklmnop", spec=NodeSpec("n3"))
         (Put("color", b"\xff\x00"), "put color = 2 bytes"),
         (Put("color", b"a\nb"), "put color = 3 bytes"),
         (Put("color", b"x" * 300), f"put color = {'x' * 39}… (300 bytes)"),
-        (Put("color", b"green", expected=7), "cas color 7 = green"),
+        (Put("color", b"green", expected=7), "put color = green if version 7"),
         (Create(WEB), "create service web replicas 5"),
         (Create(AGENT), "create service agent global"),
         (Create(TASK), "create task web.2"),
