@@ -28,7 +28,7 @@ from swarmtui.lessons.player import Player
 
 def open_lesson(context: Context, order: OpenLesson) -> int:
     """The exit code. Raises what commands do."""
-    lesson, player = find_lesson(order.word, context.place.start, check_command), Player(_run_command)
+    lesson = find_lesson(order.word, context.place.start, check_command)
     if order.only_read:
         steps = counted(len(lesson.steps), "step")
         context.out.show(
@@ -39,14 +39,17 @@ def open_lesson(context: Context, order: OpenLesson) -> int:
         lesson = attrs.evolve(lesson, cluster=with_check_timings(lesson.cluster))
     elif not context.place.has_screen:
         raise CommandFailed(f"a lesson needs a terminal; without one: swarmtui lesson run --check {order.word}")
-    context.out.show(Line(f"{lesson.title}: starting a cluster of {counted(len(lesson.cluster.nodes), 'node')}"))
-    with _signals_interrupt(), own_cluster(context, lesson, player) as directory:
-        if order.check:
-            trio.run(_play_through, context, directory, lesson, player)
-            return DONE
-        from swarmtui.console.lesson_app import show_lesson
+    code = None
+    while code is None:  # the user asked for a restart
+        player = Player(_run_command)
+        context.out.show(Line(f"{lesson.title}: starting a cluster of {counted(len(lesson.cluster.nodes), 'node')}"))
+        with _signals_interrupt(), own_cluster(context, lesson, player) as directory:
+            if order.check:
+                trio.run(_play_through, context, directory, lesson, player)
+                return DONE
+            from swarmtui.console.lesson_app import show_lesson
 
-        code = show_lesson(directory, lesson, player, notes=order.notes)
+            code = show_lesson(directory, lesson, player, notes=order.notes)
     if code == DONE:
         after = f"; next: swarmtui lesson run {lesson.number + 1}" if 0 < lesson.number < len(packaged()) else ""
         context.out.show(Line(f"the lesson's cluster is deleted{after}"))
@@ -90,7 +93,7 @@ async def _play_through(context: Context, directory: Path, lesson: Lesson, playe
     async with connect_to(directory) as cluster:
         while not (page := course.page).is_last:
             context.out.show(Line(" ".join(filter(None, (f"{page.place}:", page.verdict, page.text)))))
-            if (step := page.plays) is not None:
+            for step in page.steps:
                 try:
                     await player.play(step, cluster)
                     if step.read and step.read not in player.figures:

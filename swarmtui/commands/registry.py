@@ -24,6 +24,7 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("recordings", "record, replay"),
     ("faults", "kill, stop, start, restart, pause, resume, partition, cut, link, heal, undo"),
     ("timers", "pace, timeout"),
+    ("experiments", "offer, fill"),
     ("nodes", "drain, activate, node ls, node inspect, node ps, node update"),
     ("members", "node promote, node demote, node rm, swarm join, swarm leave"),
     ("recovery", "swarm init"),

@@ -53,6 +53,7 @@ class ClusterScreen(Screen[None]):
         super().__init__()
         self.pane_layout = layout
         self.is_full = False  # the active pane has the whole screen
+        self.hides_services = False  # in the Raft layout, until one of their panes is chosen
         self.active = RAFT
         self._turned_to = ""  # the service whose tasks were brought into sight
         self._banner_since = 0.0
@@ -194,6 +195,10 @@ class ClusterScreen(Screen[None]):
         shown = (
             (self.active,) if self.is_full else panes_shown(self.pane_layout, width, height, self.active, self._lower)
         )
+        log_on_top = for_raft and self.hides_services and len(shown) > 1 and self.active not in (SERVICES, TASKS)
+        if log_on_top:
+            shown = (RAFT, self._lower)
+        self.set_class(log_on_top, "-log-on-top")
         has_tabs = for_raft and width < WIDE and not self.is_full
         hidden = tuple(self.panes[number] for number in PANES if number not in shown)
         for number, pane in self.panes.items():
@@ -202,7 +207,7 @@ class ClusterScreen(Screen[None]):
             pane.behind = hidden if number == shown[-1] and not self.is_full else ()
         left, right = self.query_one("#left"), self.query_one("#right")
         left.display, right.display = RAFT in shown, shown != (RAFT,)
-        side_by_side = left.display and right.display
+        side_by_side = left.display and right.display and not log_on_top
         right.styles.width = width * 12 // 25 if side_by_side else "1fr"
         self.update_classes({"-untabbed": not has_tabs, "-full": self.is_full, "-services": not for_raft})
         self._is_stacked = len(shown) > 1

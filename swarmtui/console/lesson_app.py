@@ -51,6 +51,8 @@ class LessonApp(ConsoleApp):
         super().__init__(manifest, backend, **options)
         self.course = Course(lesson, player.figures)
         self.panel = LessonPanel(self.course, player, notes=notes)
+        self.wants_restart = False
+        self.cluster.hides_services = not lesson.cluster.services
         self._player, self._play = player, play
 
     @on(Ready)
@@ -89,18 +91,22 @@ class LessonApp(ConsoleApp):
             self.action_hold()
         elif pages < 0 or not course.is_at_newest:
             course.leaf(pages)
+        elif course.page.is_off_course:
+            self.wants_restart = True
+            self.exit()
         elif panel.is_busy or course.page.is_last or (course.page.asks and self.focused is not panel.answer):
             pass
-        elif course.page.plays is None:
+        elif not course.page.steps:
             self._turn()
         else:
             panel.is_busy = True
-            self.run_worker(self._play_page(course.page.plays))
+            self.run_worker(self._play_page(course.page.steps))
         self._open_page()
 
-    async def _play_page(self, step: Step) -> None:
+    async def _play_page(self, steps: list[Step]) -> None:
         try:
-            await self._play(step)
+            for step in steps:
+                await self._play(step)
             self._turn()
         except (CommandFailed, TrioStopped) as error:
             self._turn(str(error))
@@ -134,8 +140,8 @@ class _LessonLink(ClusterLink):
         await self._trio.ask(partial(player.play, step, self._cluster))
 
 
-def show_lesson(directory: Path, lesson: Lesson, player: Player, *, notes: bool) -> int:
-    """The exit code when it was left."""
+def show_lesson(directory: Path, lesson: Lesson, player: Player, *, notes: bool) -> int | None:
+    """Return the exit code, or None if the user wants to restart the lesson."""
     link = _LessonLink(directory)
     app = LessonApp(
         read_manifest(directory), link, lesson, player, partial(link.play, player), notes=notes, directory=directory
@@ -143,4 +149,4 @@ def show_lesson(directory: Path, lesson: Lesson, player: Player, *, notes: bool)
     hang_up_with_the_terminal()
     app.run()
     signal.alarm(0)  # the console has left in time; the cluster is still to be deleted
-    return app.return_code or 0
+    return None if app.wants_restart else app.return_code or 0

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator
+from itertools import zip_longest
 
 import attrs
 
@@ -12,7 +13,10 @@ from swarmtui.lessons.lesson import Lesson, Step
 
 @attrs.frozen
 class Page:
-    """`asks`: what is to be typed here. `plays`: what is carried out when the page is left. `verdict` stands before the text."""
+    """`asks`: what is to be typed here. `plays`: what is carried out when the page is left. `verdict` stands before the text.
+
+    `leads_to` is the next step, whose requirements must hold before the page is turned.
+    """
 
     place: str
     text: str
@@ -23,6 +27,19 @@ class Page:
     verdict: str = ""
     is_good: bool = True
     is_last: bool = False
+    leads_to: Step | None = None
+
+    @property
+    def is_off_course(self) -> bool:
+        return self.is_last and not self.is_good
+
+    @property
+    def steps(self) -> list[Step]:
+        """What has to succeed before the next page is shown."""
+        steps = [] if self.plays is None else [self.plays]
+        if self.leads_to is not None and self.leads_to.requires:
+            steps.append(Step(requires=self.leads_to.requires, line=self.leads_to.line))
+        return steps
 
 
 @attrs.frozen
@@ -55,9 +72,12 @@ class Course:
         self._at = max(0, min(len(self._seen) - 1, self._at + pages))
 
     def turn(self, turn: Turn) -> None:
-        """The newest page is done, and is not the last."""
+        """The newest page is done, and is not the last. A failure ends the lesson: later pages would not be true."""
         self._figures = turn.figures
-        self._seen.append(self._filled(self._coming.send(turn)))
+        if turn.failure:
+            self._seen.append(_off_course(self._seen[-1].place, turn.failure))
+        else:
+            self._seen.append(self._filled(self._coming.send(turn)))
         self._at = len(self._seen) - 1
 
     def _filled(self, page: Page) -> Page:
@@ -66,27 +86,28 @@ class Course:
     def _pages(self) -> Generator[Page, Turn, None]:
         lesson, prediction = self.lesson, self.lesson.prediction
         yield Page("start", lesson.goal, lesson.notes, lesson.steps[0].pane)
-        said = (yield Page("predict", prediction.question, asks="your prediction")).typed
-        for number, step in enumerate(lesson.steps, 1):
-            place = f"step {number}/{len(lesson.steps)}"
-            turn = yield Page(place, step.text, step.notes, step.pane, "the number" if step.read else "", step)
-            if turn.failure:
-                yield _failed(place, turn)
-            elif step.read:
+        said = (yield Page("predict", prediction.question, asks="your prediction", leads_to=lesson.steps[0])).typed
+        for number, (step, following) in enumerate(zip_longest(lesson.steps, lesson.steps[1:]), 1):
+            place, asks = f"step {number}/{len(lesson.steps)}", "the number" if step.read else ""
+            turn = yield Page(place, step.text, step.notes, step.pane, asks, step, leads_to=following)
+            result = Page(place, step.then, step.notes, leads_to=following)
+            if step.read:
                 found = turn.figures.get(step.read, NONE)
-                yield _judged(Page(place, step.then, step.notes), turn.typed, found, turn.typed == found)
+                yield _judged(result, turn.typed, found, turn.typed == found)
             elif step.then:
-                yield Page(place, step.then, step.notes)
+                yield result
         answer = Page("your prediction", prediction.because, plays=lesson.reset)
-        turn = yield _judged(answer, said, prediction.answers[0], prediction.is_right(said))
-        if turn.failure:
-            yield _failed("reset", turn)
-        free = "That was the lesson. The cluster is yours to try: K kills the chosen node, X cuts the network, H heals, - slows everything down, space and [ go back in time, e says why. q leaves and deletes this cluster."
+        yield _judged(answer, said, prediction.answers[0], prediction.is_right(said))
+        free = (
+            "That was the lesson. Now experiment: K kills the selected node, X partitions the network, H heals, - slows "
+            "everything down, space and [ go back in time, e explains. q leaves and deletes this cluster."
+        )
         yield Page("end", free, is_last=True)
 
 
-def _failed(place: str, turn: Turn) -> Page:
-    return Page(place, turn.failure, verdict="That did not go as planned:", is_good=False)
+def _off_course(place: str, failure: str) -> Page:
+    text = f"The rest would not match the screen. Restart it on a new cluster, or explore this one. Cause: {failure}"
+    return Page(place, text, verdict="The lesson has gone off course.", is_good=False, is_last=True)
 
 
 def _judged(page: Page, typed: str, answer: str, is_right: bool) -> Page:

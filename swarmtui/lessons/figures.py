@@ -8,19 +8,22 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import attrs
 
+from swarmtui.console.model.versions import version_of
 from swarmtui.objects.cluster_file import ClusterFile
 from swarmtui.objects.records import AnyRecord, KeyValue, Node, Service, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import NodeReport
 
 NONE = "none"  # what is not there, or is of a node that does not answer
 KEYS = "kv."
-OF_CLUSTER = ("leader", "leaders", "term", "commit")
+OF_CLUSTER = ("leader", "leaders", "term", "commit", "faults")
 OF_LOG = ("term", "first", "last", "commit", "snapshot")
 OF_NODE = ("role", *OF_LOG, "status", "tasks")
-OF_SERVICE = ("running", "failed", "update")
+OF_SERVICE = ("running", "failed", "update", "version")
 PLACEHOLDER = re.compile(r"(?<![${])\{([A-Za-z][\w./-]*)\}")  # neither ${VARIABLE} nor {{.Template}}
 _ORDERS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
+_SIGN_WORDS = {"==": "", "!=": "other than ", "<": "below ", "<=": "at most ", ">": "above ", ">=": "at least "}
 
 Figures = Mapping[str, str]
 
@@ -34,8 +37,9 @@ def figure_names(cluster: ClusterFile) -> list[str]:
     ]
 
 
-def figures_of(reports: Sequence[NodeReport], records: Sequence[AnyRecord]) -> Figures:
+def figures_of(reports: Sequence[NodeReport], records: Sequence[AnyRecord], faults: Sequence[FaultReport]) -> Figures:
     found: dict[str, object] = {"leaders": sum(report.raft_role == "leader" for report in reports)}
+    found["faults"] = sum(fault.kind != "pace" for fault in faults)
     for report in sorted(reports, key=lambda report: report.term):
         found |= {f"{report.name}.{what}": getattr(report, what) for what in OF_LOG}
         found |= {f"{report.name}.role": report.raft_role, "term": report.term}
@@ -52,6 +56,7 @@ def figures_of(reports: Sequence[NodeReport], records: Sequence[AnyRecord]) -> F
             own = [task for task in tasks if task.service_id == record.id]
             found[f"{record.name}.running"] = _running(own)
             found[f"{record.name}.failed"] = sum(task.status.state is TaskState.FAILED for task in own)
+            found[f"{record.name}.version"] = version_of(record.spec.task_template)
             found[f"{record.name}.update"] = record.update_status.state if record.update_status else NONE
     return {name: str(value) for name, value in found.items()}
 
@@ -92,4 +97,10 @@ class Condition:
         return (found == wanted) == (self.sign == "==")
 
     def told(self, figures: Figures) -> str:
-        return f"{self.figure} {self.sign} {filled(self.value, figures)} (it is {figures.get(self.figure, NONE)})"
+        """The condition in words, to follow "waiting for" or "expected"."""
+        found, wanted = figures.get(self.figure, NONE), filled(self.value, figures)
+        if (self.figure, self.sign) == ("leader", "!="):
+            return "a leader" if wanted == NONE else f"a leader other than {wanted}"
+        if (self.figure, self.sign) == ("faults", "=="):
+            return f"{wanted} active {'fault' if wanted == '1' else 'faults'} (found {found})"
+        return f"{self.figure} to be {_SIGN_WORDS[self.sign]}{wanted} (it is {found})"

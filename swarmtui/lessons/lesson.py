@@ -14,9 +14,10 @@ WITHIN_S = 30.0
 @attrs.frozen(kw_only=True)
 class Step:
     """`text` is shown, figures are remembered, commands run, conditions awaited, `then` is shown. With `read`, the text asks
-    for that figure instead."""
+    for that figure instead. `requires` is what the text takes for granted: without it the lesson is off course."""
 
     text: str = ""
+    requires: tuple[Condition, ...] = ()
     remember: tuple[tuple[str, str], ...] = ()  # (name, figure)
     run: tuple[str, ...] = ()
     until: tuple[Condition, ...] = ()

@@ -24,10 +24,9 @@ CheckCommand = Callable[[Sequence[str]], None]
 STEPS_MAX = 50
 TEXT_LETTERS_MAX = 400  # more leaves no room for the cluster at 80x24
 WITHIN_MAX_S = 600
-FILL_MAX = 1000
 CLUSTER_KEYS = ("cluster", "raft", "nodes", "services")
 LESSON_KEYS = ("title", "goal", "notes", "setup", "reset", "prediction", "step", *CLUSTER_KEYS)
-STEP_KEYS = ("text", "remember", "run", "until", "within", "then", "read", "pane", "notes")
+STEP_KEYS = ("text", "requires", "remember", "run", "until", "within", "then", "read", "pane", "notes")
 FAULTS = (
     "kill",
     "stop",
@@ -118,6 +117,7 @@ class _Reader:
         return Step(
             text=table.read("text", self._text, ""),
             notes=table.read("notes", self._text, ""),
+            requires=table.read("requires", _each(self._condition), ()),
             remember=table.read("remember", self._remembered, ()),
             run=table.read("run", _each(self._command), ()),
             until=table.read("until", _each(self._condition), ()),
@@ -159,19 +159,13 @@ class _Reader:
         return condition
 
     def _command(self, text: str) -> str:
-        match shlex.split(PLACEHOLDER.sub("1", self._text(text))):
-            case ["offer", *words]:
-                if len(words) != 3:
-                    raise ValueError("write: offer NODE KEY VALUE")
-                self._check_nodes(words[:1])
-            case ["fill", *_]:
-                if not (count := re.fullmatch(r"fill (\d+)", text)) or int(count[1]) > FILL_MAX:
-                    raise ValueError(f"write: fill COUNT, with at most {FILL_MAX}")
-            case words:
-                self._check_command(words)
-                self._has_grown |= words[:2] == ["swarm", "join"]
-                if words and words[0] in FAULTS:
-                    self._check_nodes(words[1:])
+        words = shlex.split(PLACEHOLDER.sub("1", self._text(text)))
+        self._check_command(words)
+        self._has_grown |= words[:2] == ["swarm", "join"]
+        if words[:1] == ["offer"]:
+            self._check_nodes(words[1:2])
+        elif words and words[0] in FAULTS:
+            self._check_nodes(words[1:])
         return text
 
     def _check_nodes(self, words: Sequence[str]) -> None:

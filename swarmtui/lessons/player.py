@@ -4,21 +4,19 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
 
 import trio
 
 from swarmtui.client import Cluster
-from swarmtui.client.errors import ClientError, Unknown
+from swarmtui.client.errors import ClientError
 from swarmtui.commands.errors import CommandFailed
-from swarmtui.lessons.figures import NONE, Figures, figures_of, filled
+from swarmtui.lessons.figures import NONE, Condition, Figures, figures_of, filled
 from swarmtui.lessons.lesson import Step
-from swarmtui.objects.operations import Put, Transaction
-from swarmtui.wire.node_calls import Consistency, ListRecords, Propose
+from swarmtui.wire.node_calls import Consistency, ListRecords
 
 LOOK_S = 0.1
 REPORT_S = 1.0
-OFFER_S = 0.5  # for the answer, which a leader without a majority never gives
+REQUIRE_LOOKS = 5  # a node that is slow to answer once does not end a lesson
 EVERYTHING = ListRecords(("node", "service", "task", "kv"), Consistency.STALE)
 
 RunCommand = Callable[[Cluster, Sequence[str]], Awaitable[str]]
@@ -39,21 +37,24 @@ class Player:
         reports = await cluster.reports(timeout_s=REPORT_S)
         best = max(reports, key=lambda report: report.applied, default=None)
         found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None
-        self.figures = {**figures_of(reports, found.records if found is not None else ()), **self._remembered}
+        faults = (await cluster.host.report()).faults
+        self.figures = {**figures_of(reports, found.records if found is not None else (), faults), **self._remembered}
         return self.figures
 
     async def play(self, step: Step, cluster: Cluster) -> None:
         """Its time limit is stretched by slow motion. Raises CommandFailed."""
-        self.doing = "looking at the cluster"
+        self.doing = "checking the cluster"
         try:
             with cluster.clock.move_on_after(step.within_s):
-                figures = await self.look(cluster)
+                figures = await self._require(step.requires, cluster)
                 self._remembered |= {name: figures.get(figure, NONE) for name, figure in step.remember}
                 for command in step.run:
                     words = [filled(word, {**figures, **self._remembered}) for word in shlex.split(command)]
                     self.doing = f"running {shlex.join(words)}"
-                    await self._run(cluster, words)
-                await self._wait(step, cluster)
+                    if why := await self._run_command(cluster, words):
+                        raise CommandFailed(why)
+                if step.run or step.until:
+                    await self._wait(step, cluster)
                 return
         except (ClientError, CommandFailed) as error:
             raise CommandFailed(f"{self.doing}: {error}") from None
@@ -68,14 +69,11 @@ class Player:
             self.doing = f"waiting for {unmet.told(figures)}"
             await trio.sleep(LOOK_S)
 
-    async def _run(self, cluster: Cluster, words: list[str]) -> None:
-        match words:
-            case ["offer", node, key, value]:  # `kv put` would find the true leader, and send it again there
-                with suppress(Unknown):
-                    await cluster.ask(node, Propose.of(Transaction((Put(key, value.encode()),))), OFFER_S)
-            case ["fill", count]:
-                for number in range(1, int(count) + 1):
-                    await cluster.kv.put("count", str(number))
-            case _:
-                if why := await self._run_command(cluster, words):
-                    raise CommandFailed(why)
+    async def _require(self, conditions: Sequence[Condition], cluster: Cluster) -> Figures:
+        for _ in range(REQUIRE_LOOKS):
+            figures = await self.look(cluster)
+            unmet = [condition for condition in conditions if not condition.holds(figures)]
+            if not unmet:
+                return figures
+            await trio.sleep(LOOK_S)
+        raise CommandFailed(f"expected {unmet[0].told(figures)}")

@@ -44,14 +44,16 @@ class RealTerminal:
 
 
 @contextmanager
-def on_terminal(cluster: RealCluster, word: str, columns: int, rows: int, **variables: str) -> Iterator[RealTerminal]:
+def on_terminal(
+    cluster: RealCluster, command: str, columns: int, rows: int, **variables: str
+) -> Iterator[RealTerminal]:
     main, side = pty.openpty()
     termios.tcsetwinsize(side, (rows, columns))
     environment = {
         name: value for name, value in cluster.environment.items() if name not in ("NO_COLOR", "COLUMNS", "LINES")
     }
     environment |= {"TERM": "xterm-256color", "COLORTERM": "truecolor", "LANG": "C.UTF-8", **variables}
-    argv = [sys.executable, "-c", _ON_ITS_TERMINAL, "-m", "swarmtui", word]
+    argv = [sys.executable, "-c", _ON_ITS_TERMINAL, "-m", "swarmtui", *command.split()]
     process = subprocess.Popen(argv, stdin=side, cwd=cluster.directory, env=environment)
     os.close(side)
     try:

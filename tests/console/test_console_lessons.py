@@ -19,7 +19,7 @@ def test_a_lesson_by_its_keys():
     cluster, lesson, player = FakeCluster(), find_lesson("kill-leader", Path()), Player(AsyncMock())
     cluster.run = AsyncMock(return_value=Answer(0))
     player.figures = {"leader": "n4", "term": "3"}
-    play = AsyncMock(side_effect=[None, CommandFailed("[b]too late"), None, None, None])
+    play = AsyncMock()
     app = LessonApp(cluster.manifest, cluster, lesson, player, play, now=lambda: cluster.now, paint_interval_s=None)
 
     async def teach():
@@ -42,12 +42,36 @@ def test_a_lesson_by_its_keys():
             assert "by pages" not in app.screen.text
             await after("escape")
             assert "runs: kv put colour blue" in await after("pagedown", "K", "q", "enter")
-            assert not play.called
-            assert "as planned: [b]too late" in await after(".", "pageup", ".", ".", ".")
+            assert not any(call.args[0].run for call in play.call_args_list)
+            assert "n4 sent RequestVote" in await after(".", "pageup", ".", ".", ".")
             assert "Right: 3." in await after(".", "3", "enter")
             assert 'You said "Kq"; the answer is no.' in await after(".", ".", ".")
             assert "That was the lesson" in await after(".", ".", "-", "-", "+")
 
     asyncio.run(teach())
-    assert [call.args[0] for call in play.call_args_list] == [*lesson.steps, lesson.reset]
+    played = [call.args[0] for call in play.call_args_list]
+    assert [step for step in played if step.text or step.run] == [*lesson.steps, lesson.reset]
     assert [" ".join(call.args[0]) for call in cluster.run.call_args_list] == ["pace 2", "pace 5", "pace 2"]
+
+
+def test_a_failed_step_ends_the_lesson_and_offers_a_restart():
+    cluster, lesson = FakeCluster(), find_lesson("kill-leader", Path())
+    play = AsyncMock(side_effect=[None, CommandFailed("[b]too late")])
+    app = LessonApp(cluster.manifest, cluster, lesson, Player(AsyncMock()), play, paint_interval_s=None)
+
+    async def teach():
+        async with app.run_test(size=(160, 48)) as pilot:
+            for key in ("pagedown", "pagedown", "pagedown", "pageup", "pagedown"):
+                await pilot.press(key)
+                await app.workers.wait_for_complete()
+            await pilot.pause()
+            for text in ("gone off course", "[b]too late", "restart"):
+                assert text in screen_text(app)
+            assert (app.cluster.log_grid.size.width, app.cluster.task_list.display) == (160, False)
+            await pilot.press("3")
+            assert app.cluster.task_list.display
+            assert not app.wants_restart
+            await pilot.press("pagedown")
+
+    asyncio.run(teach())
+    assert (app.wants_restart, play.call_count) == (True, 2)

@@ -48,7 +48,7 @@ def test_the_example_for_teachers_is_a_lesson():
         ('run = "pace 0"', "is no pace"),
         ('run = "kv put \'a"', "quotation"),
         ('run = "fill 5000"', "at most 1000"),
-        ('run = "offer n1"', "NODE KEY VALUE"),
+        ('run = "offer n1"', "missing argument 'KEY'"),
         ('run = "pause n9"', "no node n9"),
         ('run = "partition n1 / n9"', "no node n9"),
         ('run = "offer n9 a b"', "no node n9"),

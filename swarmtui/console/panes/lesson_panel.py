@@ -72,6 +72,8 @@ class LessonPanel(Vertical):
         keys = [("pgup", "back"), ("- +", "speed"), ("t", "theme"), ("?", "help"), ("q", "leave")]
         if self.answer.has_focus:
             keys = [("enter", "answer"), ("pgdn", "skip"), ("pgup", "back"), ("esc", "look around first")]
+        elif page.is_off_course:
+            keys.insert(0, ("pgdn or .", "restart"))
         elif not page.is_last:
             keys.insert(0, ("pgdn or .", "answer" if self.answer.display else onward))
         for shown, word in keys:
