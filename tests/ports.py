@@ -13,6 +13,8 @@ import tempfile
 from functools import cache
 from pathlib import Path
 
+import pytest
+
 FIRST_PORT, LAST_PORT = 30_000, 32_700  # above those of tasks; those of nodes are below
 BLOCK = 100
 
@@ -65,3 +67,14 @@ def _is_free(port: int) -> bool:
         except OSError:
             return False
         return True
+
+
+def _has_ipv6() -> bool:
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        return False
+    return True
+
+
+needs_ipv6 = pytest.mark.skipif(not _has_ipv6(), reason="this machine has no IPv6 loopback address")

@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
+import trio
+
+from swarmtui import loopback
 from swarmtui.agent.container_config import Made
 from swarmtui.agent.engine import Engine, EngineAway, EngineRefused
+from swarmtui.agent.port_probes import NotConnected, NothingListens
 from swarmtui.agent.probes import Probe, probe_from_outside
 from swarmtui.objects.health import Kind
+from swarmtui.objects.states import PublishMode
 
 SHELL = "/bin/sh"
 HANG_UP_S = 0.1  # within which an engine hangs up on who asks for a port that nobody listens on
@@ -23,7 +29,22 @@ def make_container_probe(made: Made, engine: Engine, container: Callable[[], str
         case (Kind.COMMAND, *argv):
             return _Program(engine, container, tuple(argv)).look
         case test:
-            return probe_from_outside(test, made.port, made.directory, made.mapped, HANG_UP_S)
+            return probe_from_outside(test, partial(_connect, made), made.directory, HANG_UP_S)
+
+
+async def _connect(made: Made, named: int) -> tuple[trio.SocketStream, int]:
+    """Connects through a port that the engine has bound for this container; on any other, another program would answer.
+    `named` is a port inside the container, or else a published one."""
+    published = [one for one in made.task.ports if one.protocol == "tcp"]
+    bound = [*made.ports, *(one for one in published if one.publish_mode is PublishMode.HOST)]
+    targets = [named, *(one.target_port for one in published if one.published_port == named)]
+    binding = next((one for target in targets for one in bound if target in (0, one.target_port)), None)
+    if binding is None:
+        what = f"container port {named}" if named else "the container's TCP port"
+        raise NotConnected(f"{what} is not published; add it to `ports`")
+    if stream := await loopback.connect(binding.published_port, loopback.reaching(binding.address or loopback.IPV4)):
+        return stream, binding.published_port
+    raise NothingListens(binding.published_port)
 
 
 async def _nothing() -> str:

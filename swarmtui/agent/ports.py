@@ -6,9 +6,11 @@ each begins to look at a place that the task's id decides, and two that look at 
 
 from __future__ import annotations
 
+import errno
 import socket
 import zlib
 
+from swarmtui import loopback
 from swarmtui.agent.executor import TaskRejected
 from swarmtui.platforms.ports import check_before_bind
 
@@ -43,11 +45,19 @@ class Ports:
 def is_free(port: int) -> bool:
     """True if a server could listen there now. Connections of an earlier server that are winding down do not count, as
     they do not for servers: SO_REUSEADDR."""
-    with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        try:
-            check_before_bind("127.0.0.1", port)
-            probe.bind(("127.0.0.1", port))
-        except OSError:
-            return False
+    try:
+        _try_bind(socket.AF_INET, loopback.IPV4, port)
+    except OSError:
+        return False
+    try:
+        _try_bind(socket.AF_INET6, loopback.IPV6, port)
+    except OSError as error:
+        return error.errno != errno.EADDRINUSE  # the machine may have no IPv6
     return True
+
+
+def _try_bind(family: socket.AddressFamily, address: str, port: int) -> None:
+    with socket.socket(family, socket.SOCK_STREAM) as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        check_before_bind(address, port)
+        probe.bind((address, port))

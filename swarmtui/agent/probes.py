@@ -5,23 +5,26 @@ Each returns "" if all is well, else a few words about what is wrong. They may b
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Protocol
-from urllib.parse import urlsplit
 
 import trio
 
+from swarmtui import loopback
 from swarmtui.agent.environment import Program
 from swarmtui.agent.launcher import Child, LauncherLost, LauncherRefused
 from swarmtui.agent.launcher_output import OUTPUT_NAME
 from swarmtui.agent.output import OutputReader
+from swarmtui.agent.port_probes import Connect, NotConnected, NothingListens, check_http, check_tcp
 from swarmtui.agent.sweep import MARK
+from swarmtui.agent.task_listeners import TaskListeners
 from swarmtui.objects.health import Kind
+from swarmtui.objects.specs import PortConfig
+from swarmtui.screen_text import one_line
 from swarmtui.threads import run_in_thread
 
-ADDRESS = "127.0.0.1"
-STATUS_LINE_BYTES_MAX = 8 * 1024
 KILL_LIMIT_S = 5.0
 OUTPUT_LINES = 10_000  # that are looked through for the word of readiness at the first look
 DIRECTORY = "health"  # in the task's: what the command of its health check writes
@@ -34,93 +37,62 @@ class Launcher(Protocol):
     async def kill(self, task_id: str) -> None: ...
 
 
-def make_probe(task_id: str, program: Program, port: int, directory: Path, launcher: Launcher) -> Probe:
+class ProcessPorts:
+    """Connects to a task that runs as a process, and to nothing else. `port` is its $PORT (0: none)."""
+
+    def __init__(self, port: int, published: Sequence[PortConfig], listeners: TaskListeners) -> None:
+        self._port, self._listeners = port, listeners
+        # Any task of the service may answer on a published port, so a check that names one goes to this task's port instead.
+        self._targets = {0: port} | {one.published_port: one.target_port or port for one in published}
+
+    async def connect(self, named: int) -> tuple[trio.SocketStream, int]:
+        """Implements `port_probes.Connect`."""
+        port = self._targets.get(named, named)
+        own = await self._own_addresses(port)
+        if stream := await loopback.connect(port, (address for address in loopback.ADDRESSES if address in own)):
+            return stream, port
+        raise NothingListens(port)
+
+    async def unless_taken(self, probe: Probe) -> str:
+        """Fails while another process has the task's port: a command such as `curl` would get that process's answer."""
+        if (why := await probe()) or not self._port:
+            return why
+        try:
+            await self._own_addresses(self._port)
+        except NotConnected as error:
+            return str(error)
+        return ""
+
+    async def _own_addresses(self, port: int) -> set[str]:
+        """Empty if nothing listens. Raises NotConnected if only another process does."""
+        if own := await run_in_thread(self._listeners.find, port):
+            return own
+        if (stream := await loopback.connect(port)) is None:
+            return set()
+        await stream.aclose()
+        if own := await run_in_thread(self._listeners.search, port):
+            return own
+        raise NotConnected(f"port {port} is in use by another process")
+
+
+def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: Path, launcher: Launcher) -> Probe:
     """What the health check of `program` asks for. `directory` is the task's."""
     match program.test:
         case (Kind.COMMAND, *argv):
-            return _Command(task_id, argv, program, directory / DIRECTORY, launcher).look
-    return probe_from_outside(program.test, port, directory)
+            return partial(ports.unless_taken, _Command(task_id, argv, program, directory / DIRECTORY, launcher).look)
+    return probe_from_outside(program.test, ports.connect, directory)
 
 
-def probe_from_outside(
-    test: tuple[str, ...],
-    port: int,
-    directory: Path,
-    mapped: Callable[[int], int] = lambda port: port,
-    lasts_s: float = 0.0,
-) -> Probe:
-    """A look that needs no program. `mapped` gives the port of this machine that leads to one of the task's. A connection counts
-    as accepted if it lasts so long: whoever forwards it accepts first, and hangs up if nobody listens."""
+def probe_from_outside(test: tuple[str, ...], connect: Connect, directory: Path, open_for_s: float = 0.0) -> Probe:
+    """A check that runs no command. A `tcp` check passes if its connection stays open for `open_for_s`."""
     match test:
         case (Kind.TCP, *rest):
-            number = mapped(int(rest[0])) if rest else port
-            return lambda: _listens(ADDRESS, number, lasts_s)
+            return partial(check_tcp, connect, int(rest[0]) if rest else 0, open_for_s)
         case (Kind.HTTP, address):
-            parts = urlsplit(address if "://" in address else f"http://{ADDRESS}{address}")
-            number = mapped(parts.port or 80) if "://" in address else port
-            path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
-            return lambda: _answers(parts.hostname or ADDRESS, number, path)
+            return partial(check_http, connect, address)
         case (Kind.OUTPUT, text):
             return _Output(directory / OUTPUT_NAME, text).look
     raise ValueError(f"{test} tests nothing")
-
-
-async def _listens(host: str, port: int, lasts_s: float) -> str:
-    nobody = f"nothing listens on port {port}"
-    try:
-        stream = await trio.open_tcp_stream(host, port)
-    except OSError:
-        return nobody
-    async with stream:
-        if not lasts_s:
-            return ""
-        with trio.move_on_after(lasts_s):
-            try:
-                return "" if await stream.receive_some(1) else nobody
-            except trio.BrokenResourceError:
-                return nobody
-    return ""
-
-
-async def _answers(host: str, port: int, path: str) -> str:
-    """Any status below 400 is a good one."""
-    name = f"[{host}]" if ":" in host else host
-    request = f"GET {path} HTTP/1.1\r\nHost: {name}:{port}\r\nUser-Agent: swarmtui\r\nAccept: */*\r\nConnection: close\r\n\r\n"
-    try:
-        stream = await trio.open_tcp_stream(host, port)
-    except OSError:
-        return f"nothing listens on port {port}"
-    async with stream:
-        try:
-            await stream.send_all(request.encode())
-            status = await _final_status(stream)
-        except (trio.BrokenResourceError, OSError):
-            status = 0
-    if not status:
-        return f"port {port} does not speak HTTP"
-    return "" if status < 400 else f"{path} answers {status}"
-
-
-async def _final_status(stream: trio.SocketStream) -> int:
-    """The number in the first line of the answer, behind those that only say that one is to come; 0 if that is none."""
-    data = b""
-    while True:
-        while b"\n" not in data and len(data) < STATUS_LINE_BYTES_MAX:
-            more = await stream.receive_some(STATUS_LINE_BYTES_MAX)
-            if not more:
-                return 0
-            data += more
-        words = data.partition(b"\n")[0].split()
-        if len(words) < 2 or not words[0].startswith(b"HTTP/") or not words[1].isdigit():
-            return 0
-        if not 100 <= int(words[1]) < 200:
-            return int(words[1])
-        while b"\r\n\r\n" not in data and len(data) < STATUS_LINE_BYTES_MAX:
-            more = await stream.receive_some(STATUS_LINE_BYTES_MAX)
-            if not more:
-                return 0
-            data += more
-        data = data.partition(b"\r\n\r\n")[2]
 
 
 class _Output:
@@ -140,7 +112,7 @@ class _Output:
             self._reader = OutputReader(self._path)
             self._reader.begin(OUTPUT_LINES)
         while lines := self._reader.more()[0]:
-            if any(self._text in line.text for line in lines):
+            if any(one_line(self._text) in one_line(line.text) for line in lines):
                 self._reader.close()
                 return True
         return False

@@ -17,9 +17,11 @@ from swarmtui.agent.environment import Program, Surroundings, make_program
 from swarmtui.agent.executor import Exit, TaskAction, TaskFailed, TaskRejected, Tell, silent
 from swarmtui.agent.launcher import Child, LauncherLost, LauncherRefused
 from swarmtui.agent.ports import Ports
-from swarmtui.agent.probes import make_probe
+from swarmtui.agent.probes import Probe, ProcessPorts, make_probe
+from swarmtui.agent.sweep import MARK
 from swarmtui.agent.task_credentials import make_task_credentials
 from swarmtui.agent.task_directory import TaskDirectory
+from swarmtui.agent.task_listeners import TaskListeners
 from swarmtui.objects.health import check_of, has_own_port
 from swarmtui.objects.notations import check_signal
 from swarmtui.objects.quantities import SECOND_NS
@@ -86,7 +88,7 @@ class ProcessExecutor:
         stop = StopOrder(stop_signal, grace_s)
         check = check_of(task.spec.container_spec)
         return ProcessWorkload(
-            task.id, program, directory.path, port, check, stop, _limits(task), self._launcher, release
+            task.id, program, directory.path, port, task.ports, check, stop, _limits(task), self._launcher, release
         )
 
     def _choose_port(self, task: Task) -> int:
@@ -127,6 +129,7 @@ class ProcessWorkload:
         program: Program,
         directory: Path,
         port: int,
+        published: tuple[PortConfig, ...],
         check: HealthConfig | None,
         stop: StopOrder,
         limits: Limits,
@@ -139,7 +142,8 @@ class ProcessWorkload:
         self._release = release
         self._child: Child | None = None
         self._paused = False
-        self._probe = make_probe(task_id, program, port, directory, launcher) if program.test else None
+        self._published = published
+        self._probe: Probe | None = None
 
     @property
     def port(self) -> int:
@@ -180,6 +184,9 @@ class ProcessWorkload:
             raise TaskFailed(f"{what}: {error}") from None
         except LauncherLost as error:
             raise TaskFailed(str(error)) from None
+        if program.test:
+            ports = ProcessPorts(self._port, self._published, TaskListeners(self._child.pid, program.env[MARK]))
+            self._probe = make_probe(self._task_id, program, ports, self._directory, self._launcher)
         return self._child.pid
 
     async def probe(self) -> str:

@@ -10,11 +10,11 @@ from collections.abc import Awaitable, Callable, Iterable
 import attrs
 import trio
 
+from swarmtui import loopback
 from swarmtui.objects.fixed_ports import is_own
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 
-ADDRESSES = ("127.0.0.1", "::1")  # a program that is told `localhost` may take either
 CONNECT_LIMIT_S = 1.0
 HANG_UP_S = 0.05
 ASKED_MAX = 100  # tasks; so many say enough
@@ -59,24 +59,11 @@ async def silent_tasks(
 async def accepts(port: int) -> bool:
     """Something of this machine accepts a connection there, and does not hang up at once: so does an engine that finds nobody
     listening in its container."""
-    for address in ADDRESSES:
-        with trio.move_on_after(CONNECT_LIMIT_S):
-            try:
-                stream = await trio.open_tcp_stream(address, port)
-            except OSError:
-                continue
+    with trio.move_on_after(CONNECT_LIMIT_S):
+        if stream := await loopback.connect(port):
             async with stream:
-                return await _lasts(stream)
+                return await loopback.stays_open(stream, HANG_UP_S)
     return False
-
-
-async def _lasts(stream: trio.SocketStream) -> bool:
-    with trio.move_on_after(HANG_UP_S):
-        try:
-            return bool(await stream.receive_some(1))
-        except trio.BrokenResourceError:
-            return False
-    return True
 
 
 def _asked(service: Service, task: Task) -> tuple[Silent, set[int]] | None:

@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterator
 import attrs
 import trio
 
-from swarmtui import descriptors
+from swarmtui import descriptors, loopback
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
 from swarmtui.objects.fixed_ports import is_own
@@ -297,13 +297,9 @@ def port_of(task: Task, config: PortConfig) -> int:
 
 
 async def _dial(port: int) -> trio.SocketStream | None:
-    stream: trio.SocketStream | None = None
     with trio.move_on_after(CONNECT_LIMIT_S):
-        try:
-            stream = await trio.open_tcp_stream(ADDRESS, port)
-        except OSError:
-            return None
-    return stream
+        return await loopback.connect(port)
+    return None
 
 
 async def both_ways(client: trio.SocketStream, backend: trio.SocketStream) -> None:

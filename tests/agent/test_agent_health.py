@@ -16,7 +16,8 @@ import trio
 
 from swarmtui.agent.executor import Exit, TaskAction
 from swarmtui.agent.health import Health, HealthState
-from swarmtui.agent.probes import make_probe
+from swarmtui.agent.probes import ProcessPorts, probe_from_outside
+from swarmtui.agent.task_listeners import TaskListeners
 from swarmtui.agent.task_runner import TaskRunner
 from swarmtui.objects.health import Pace, check_of, pace_of
 from swarmtui.objects.records import Task, TaskStatus
@@ -224,9 +225,8 @@ async def server(answer: bytes) -> AsyncIterator[int]:
 
 
 def probe(test: tuple[str, ...], port: int = 0, directory: Path = Path()) -> Callable[[], Awaitable[str]]:
-    from swarmtui.agent.environment import Program
-
-    return make_probe("t1", Program((), {}, "/", test=test), port, directory, None)  # type: ignore[arg-type]
+    """Of a task that is this process."""
+    return probe_from_outside(test, ProcessPorts(port, (), TaskListeners(os.getpid(), "c/n/t1")).connect, directory)
 
 
 @pytest.mark.parametrize(

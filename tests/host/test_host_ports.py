@@ -22,6 +22,7 @@ from swarmtui.objects.states import NodeRole, TaskState
 from swarmtui.wire.host_calls import PublishedPort
 from swarmtui.wire.node_calls import RecordsChanged
 from tests.host.helpers import until
+from tests.ports import needs_ipv6
 
 Serve = Callable[[trio.SocketStream], Awaitable[None]]
 
@@ -39,6 +40,7 @@ class World:
 
     port: int
     nursery: trio.Nursery
+    task_address: str = "127.0.0.1"
     view: View = attrs.field(factory=View)
     dead: set[str] = attrs.field(factory=set)
     events: EventRing = attrs.field(factory=EventRing)
@@ -76,7 +78,7 @@ class World:
                 return
 
         with scope:
-            listeners = await trio.open_tcp_listeners(0, host="127.0.0.1")
+            listeners = await trio.open_tcp_listeners(0, host=self.task_address)
             async with trio.open_nursery() as nursery:
                 await nursery.start(partial(trio.serve_listeners, handle, listeners))
                 task_status.started(listeners[0].socket.getsockname()[1])
@@ -127,6 +129,15 @@ async def silent(stream: trio.SocketStream) -> None:
 
 
 # ------------------------------------------------------------------------------------------------------------- choosing
+
+
+@needs_ipv6
+async def test_a_task_that_listens_on_ipv6_only_is_reached() -> None:
+    async with world() as w:
+        w.task_address = "::1"
+        await w.task(1, named(b"one"))
+        await w.listening()
+        assert await w.get() == b"one"
 
 
 async def test_round_robin_over_running_tasks() -> None:

@@ -1,0 +1,80 @@
+"""The `http` and `tcp` health checks, for processes and containers. Each returns "" if it passes, or else the reason."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from urllib.parse import urlsplit
+
+import trio
+
+from swarmtui import loopback
+
+STATUS_LINE_BYTES_MAX = 8 * 1024
+
+Connect = Callable[[int], Awaitable[tuple[trio.SocketStream, int]]]
+"""Connects to the task itself, given the port that its check names (0: its first port). Returns the connection and the port
+of this machine that it went to. Raises NotConnected."""
+
+
+class NotConnected(Exception):
+    """The task did not accept a connection. The message is the result of the check."""
+
+
+class NothingListens(NotConnected):
+    def __init__(self, port: int) -> None:
+        super().__init__(f"nothing listens on port {port}")
+
+
+async def check_tcp(connect: Connect, port: int, open_for_s: float) -> str:
+    try:
+        stream, port = await connect(port)
+    except NotConnected as error:
+        return str(error)
+    async with stream:
+        if open_for_s and not await loopback.stays_open(stream, open_for_s):
+            return str(NothingListens(port))
+    return ""
+
+
+async def check_http(connect: Connect, address: str) -> str:
+    """`address` is a path or a URL. Any status below 400 passes."""
+    is_path = address.startswith("/")
+    parts = urlsplit(f"http://{loopback.IPV4}{address}" if is_path else address)
+    path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
+    host = f"[{loopback.IPV6}]" if parts.hostname == loopback.IPV6 else parts.hostname
+    try:
+        stream, port = await connect(0 if is_path else parts.port or 80)
+    except NotConnected as error:
+        return str(error)
+    request = f"GET {path} HTTP/1.1\r\nHost: {host}:{port}\r\nUser-Agent: swarmtui\r\nAccept: */*\r\nConnection: close\r\n\r\n"
+    async with stream:
+        try:
+            await stream.send_all(request.encode())
+            status = await _final_status(stream)
+        except (trio.BrokenResourceError, OSError):
+            status = 0
+    if not status:
+        return f"port {port} does not speak HTTP"
+    return "" if status < 400 else f"{path} answers {status}"
+
+
+async def _final_status(stream: trio.SocketStream) -> int:
+    """The number in the first line of the answer, behind those that only say that one is to come; 0 if that is none."""
+    data = b""
+    while True:
+        while b"\n" not in data and len(data) < STATUS_LINE_BYTES_MAX:
+            more = await stream.receive_some(STATUS_LINE_BYTES_MAX)
+            if not more:
+                return 0
+            data += more
+        words = data.partition(b"\n")[0].split()
+        if len(words) < 2 or not words[0].startswith(b"HTTP/") or not words[1].isdigit():
+            return 0
+        if not 100 <= int(words[1]) < 200:
+            return int(words[1])
+        while b"\r\n\r\n" not in data and len(data) < STATUS_LINE_BYTES_MAX:
+            more = await stream.receive_some(STATUS_LINE_BYTES_MAX)
+            if not more:
+                return 0
+            data += more
+        data = data.partition(b"\r\n\r\n")[2]

@@ -1,0 +1,66 @@
+"""Finds where a task's own processes listen. Processes share the machine's ports, so an answer on a task's port may come from the
+task that it replaces, or from any other program.
+
+Sockets are listed process by process, because macOS shows the system-wide list only to root. All methods block.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable
+
+import psutil
+
+from swarmtui import loopback
+from swarmtui.agent.launcher_trees import Root, below, scan
+
+ENGINE_CLIENTS = frozenset({"docker", "docker-compose", "com.docker.cli", "podman", "podman-remote", "nerdctl"})
+"""With `docker run -p` as a task's command, the engine listens on the task's behalf."""
+
+
+class TaskListeners:
+    """`pid` is the task's first process, and `mark` its SWARMTUI_TASK."""
+
+    def __init__(self, pid: int, mark: str) -> None:
+        self._root = Root(pid, mark, 0)
+        self._last_listener = pid
+
+    def find(self, port: int) -> set[str]:
+        """The addresses at which the task accepts connections on this port. Cheap, but misses a process in a session of its own
+        until `search` has found it."""
+        return self._among([self._last_listener], port) or self._among(filter(self._is_in_session, psutil.pids()), port)
+
+    def search(self, port: int) -> set[str]:
+        """Like `find`, but reads the whole process table."""
+        table = scan()
+        known = [row for row in table.values() if self._is_in_session(row.pid) or self._root.is_marked(row)]
+        return self._among((row.pid for row in below(known, table)), port)
+
+    def _is_in_session(self, pid: int) -> bool:
+        try:
+            return os.getsid(pid) == self._root.pid
+        except OSError:
+            return False
+
+    def _among(self, pids: Iterable[int], port: int) -> set[str]:
+        for pid in pids:
+            if addresses := _addresses(pid, port):
+                self._last_listener = pid
+                return addresses
+        return set()
+
+
+def _addresses(pid: int, port: int) -> set[str]:
+    """Where a process listens. If that cannot be known, assume that it does: the alternative would stop a healthy task."""
+    try:
+        process = psutil.Process(pid)
+        if process.status() == psutil.STATUS_ZOMBIE:
+            return set()
+        if process.name() in ENGINE_CLIENTS:
+            return set(loopback.ADDRESSES)
+        bound = [one.laddr for one in process.net_connections("tcp") if one.status == psutil.CONN_LISTEN]
+    except (psutil.NoSuchProcess, FileNotFoundError, ProcessLookupError):
+        return set()
+    except (psutil.AccessDenied, OSError):  # started by sudo, for example
+        return set(loopback.ADDRESSES)
+    return {address for one in bound if one and one.port == port for address in loopback.reaching(one.ip)}
