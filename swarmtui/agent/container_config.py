@@ -5,7 +5,6 @@ A container gets what its service names and nothing of the shell's.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
@@ -13,6 +12,7 @@ from typing import Any
 import attrs
 
 from swarmtui.agent.container_labels import CLUSTER, NODE, RUN, SERVICE, TASK, own_name
+from swarmtui.agent.container_volumes import engine_mount
 from swarmtui.agent.environment import Surroundings, fill_for_task
 from swarmtui.agent.executor import TaskRejected
 from swarmtui.agent.process_names import HostsFile
@@ -20,7 +20,7 @@ from swarmtui.agent.secret_files import SECRETS_NAME, container_mounts
 from swarmtui.objects.containers import ALIASES_LABEL, HOSTNAME_LABEL
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_DIRECTORY, SECRETS_VARIABLE
-from swarmtui.objects.specs import HealthConfig, Mount, PortConfig
+from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.stacks import names_within, stack_of
 from swarmtui.objects.states import MountType, PublishMode
 
@@ -39,6 +39,7 @@ class Made:
     ports: tuple[PortConfig, ...]
     check: HealthConfig | None
     image_id: str = ""
+    slot_volumes: tuple[str, ...] = ()
 
     @property
     def port(self) -> int:
@@ -90,7 +91,7 @@ def make_config(
         "ExposedPorts": {key: {} for key in bindings},
         "HostConfig": {
             "PortBindings": bindings,
-            "Mounts": [_mount(mount, around) for mount in mounts],
+            "Mounts": [engine_mount(mount, around) for mount in mounts],
             "Tmpfs": {mount.target: "" for mount in spec.mounts if mount.type is MountType.TMPFS},
             "LogConfig": {"Type": "none"},  # what it writes is kept with the task, as of every other
             "NanoCpus": limits.nano_cpus,
@@ -126,29 +127,3 @@ def on_network(made: Made, network: str, hosts: HostsFile | None, *, by_name: bo
     if hosts is not None and all(mount["Target"] != HOSTS for mount in outside["Mounts"]):
         outside["Mounts"] = [*outside["Mounts"], {"Type": "bind", "Source": str(hosts.path), "Target": HOSTS}]
     return {**made.config, "HostConfig": outside, "NetworkingConfig": place}
-
-
-def is_own_volume(mount: Mount) -> bool:
-    """It outlives its container, and is deleted with the cluster."""
-    return mount.type is MountType.VOLUME and bool(mount.source) and not mount.external
-
-
-def _mount(mount: Mount, around: Surroundings) -> dict[str, Any]:
-    source = mount.source
-    made: dict[str, Any] = {"Type": mount.type.value, "Target": mount.target, "ReadOnly": mount.read_only}
-    if mount.type is MountType.BIND:
-        source = os.path.normpath(os.path.join(around.base, os.path.expanduser(source)))
-        if not os.path.lexists(source):
-            _make_directory(source)
-    elif is_own_volume(mount):
-        source = own_name(source, around.manifest)
-        made["VolumeOptions"] = {"Labels": {CLUSTER: around.manifest.id}}
-    return {**made, "Source": source}
-
-
-def _make_directory(path: str) -> None:
-    """As `docker run -v` does, but for this user."""
-    try:
-        os.makedirs(path, exist_ok=True)
-    except OSError as error:
-        raise TaskRejected(f"{path}, which it is to find inside, cannot be made: {error.strerror or error}") from None

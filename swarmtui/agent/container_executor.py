@@ -15,6 +15,7 @@ import trio
 
 from swarmtui.agent.container_config import Made, add_secrets, make_config
 from swarmtui.agent.container_labels import container_name
+from swarmtui.agent.container_volumes import add_slot_volumes
 from swarmtui.agent.container_workload import ContainerWorkload, Launcher, patiently
 from swarmtui.agent.engine import Engine, EngineRefused
 from swarmtui.agent.environment import Surroundings
@@ -54,6 +55,7 @@ class ContainerExecutor:
             ports = self._choose_ports(task, taken)
             config = make_config(task, self._around, self._run, ports, image)
             add_secrets(config, task, directory.path, image)
+            slot_volumes = add_slot_volumes(config, task, self._around, image)
         except BaseException:
             self._release(taken)
             raise
@@ -65,6 +67,7 @@ class ContainerExecutor:
             ports,
             laid_over(task.spec.container_spec.healthcheck, _check_of_image(image)),
             str(image.get("Id", "")),
+            slot_volumes,
         )
         return ContainerWorkload(
             made, engine, self._launcher, self._around, tell, functools.partial(self._release, taken)

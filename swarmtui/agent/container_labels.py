@@ -1,10 +1,11 @@
 """The labels by which containers, networks and volumes are found again, and the names that people see.
 
-Imports nothing: whoever removes containers is in a hurry.
+Imports little: whoever removes containers is in a hurry.
 """
 
 from __future__ import annotations
 
+import zlib
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -28,4 +29,14 @@ def network_labels(cluster_id: str, stack: str) -> dict[str, str]:
 
 def container_name(task: Task, manifest: Manifest) -> str:
     """What `docker ps` shows."""
-    return f"{manifest.name}.{task.service_name}.{task.slot or task.node_id[:8]}.{task.id}"
+    return f"{manifest.name}.{slot_name(task)}.{task.id}"
+
+
+def slot_name(task: Task) -> str:
+    """`db.1`. The slot of a global service is its node."""
+    return f"{task.service_name}.{task.slot or task.node_id[:8]}"
+
+
+def slot_volume_key(slot: str, target: str) -> str:
+    """Identifies a slot's anonymous volume at this path, in characters that a volume's name may have."""
+    return f"{slot}.{zlib.crc32(target.encode()):08x}"

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
 
 import trio
 
-from swarmtui.agent.container_labels import CLUSTER
+from swarmtui.agent.container_labels import CLUSTER, TASK
 from swarmtui.agent.engine import Engine, EngineAway, EngineRefused
 
 
@@ -27,10 +28,12 @@ async def remove_containers(address: str, labels: Mapping[str, str], *, with_net
             troubles.append(error)
 
     try:
+        # Only `run` selects its container by task, and its anonymous volumes belong to no slot.
+        remove_container = partial(engine.remove, with_volumes=TASK in labels)
         found = await engine.containers(labels)
         async with trio.open_nursery() as nursery:
             for id in found:
-                nursery.start_soon(remove, engine.remove, id)
+                nursery.start_soon(remove, remove_container, id)
         for id in await engine.networks(labels) if with_networks else ():
             await remove(engine.remove_network, id)
     finally:

@@ -12,17 +12,17 @@ import os
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import Protocol
+from typing import Any, Protocol
 
 import trio
 
-from swarmtui.agent.container_config import Made, is_own_volume
+from swarmtui.agent.container_config import Made
 from swarmtui.agent.container_labels import CLUSTER, NODE, RUN, network_labels, own_name
 from swarmtui.agent.engine import Engine
 from swarmtui.agent.environment import Surroundings
-from swarmtui.agent.left_containers import ENGINE_NAME, VOLUME_ENGINES_NAME, read_note, volume_engines
+from swarmtui.agent.left_containers import ENGINE_NAME, read_note
 from swarmtui.agent.process_names import BRIDGE_NAME, HostsFile, file_of, local_bridge, until_forwarded
-from swarmtui.objects.records import Task
+from swarmtui.agent.volume_engines import note_volume_engine
 from swarmtui.objects.stacks import prefix_of
 from swarmtui.program import command
 from swarmtui.storage.files import replace_file
@@ -42,14 +42,12 @@ async def provide_removal(engine: Engine, around: Surroundings, run: str, launch
     await launcher.run_at_death(removal_command(engine.address, labels))
 
 
-def note_engine(engine: Engine, around: Surroundings, task: Task) -> None:
-    """Where `down` will have to look for what this task leaves. Raises OSError: then no container may be made."""
+def note_engine(engine: Engine, around: Surroundings, config: Mapping[str, Any]) -> None:
+    """Where `down` will have to look for what this container leaves. Raises OSError: then no container may be made."""
     if read_note(around.directory / ENGINE_NAME) != engine.address:
         replace_file(around.directory / ENGINE_NAME, engine.address.encode(), durable=False)
-    has_volumes = any(map(is_own_volume, task.spec.container_spec.mounts))
-    if has_volumes and engine.address not in volume_engines(around.state_directory):
-        with (around.state_directory / VOLUME_ENGINES_NAME).open("a", encoding="utf-8") as file:
-            file.write(f"{engine.address}\n")
+    if any("Labels" in mount.get("VolumeOptions", {}) for mount in config["HostConfig"]["Mounts"]):
+        note_volume_engine(around.state_directory, engine.address)
 
 
 def removal_command(address: str, labels: Mapping[str, str]) -> list[str]:

@@ -2,7 +2,7 @@
 
 Its output goes through the node as it comes, into pipes that the launcher reads: a container that writes without end is slowed down
 there, as a process is. When the engine goes away its containers end with it, or run on unseen; either way the task goes on with the
-same container once the engine is back, and says meanwhile what it lacks.
+same container once the engine is back, and says meanwhile what it lacks. A container that ended by itself is never started again.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from swarmtui.agent.container_config import Made, on_network
 from swarmtui.agent.container_labels import RUN, TASK
 from swarmtui.agent.container_probe import make_container_probe
 from swarmtui.agent.container_traces import join_network, note_engine, provide_removal
+from swarmtui.agent.container_volumes import check_volumes, wait_for_handover
 from swarmtui.agent.engine import Engine, EngineAway, EngineRefused, Output
 from swarmtui.agent.environment import Surroundings
 from swarmtui.agent.executor import Exit, TaskAction, TaskFailed, Tell
@@ -39,6 +40,7 @@ KILL_LIMIT_S = 5.0  # in which an engine must have ended what it was told to kil
 REMOVE_LIMIT_S = 10.0
 SHUTDOWN_LIMIT_S = 15.0  # that an engine gives its containers
 _REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # as engines count
+KILLED_CODES = (137, 143, 255)  # by SIGKILL, by SIGTERM, and what an engine reports after its machine went down
 CANNOT_RUN = 125  # as the exit code of `docker run`
 
 
@@ -99,6 +101,7 @@ class ContainerWorkload:
         self._life = trio.CancelScope()
         self._lost = False  # its launcher was killed
         self._ordered = False  # its end was asked for
+        self._interrupted = False  # its engine was seen to stop it while shutting down
         self._probe = make_container_probe(made, engine, lambda: self._id)
 
     @property
@@ -125,7 +128,7 @@ class ContainerWorkload:
 
     async def start(self) -> int:
         try:
-            note_engine(self._engine, self._around, self._made.task)
+            note_engine(self._engine, self._around, self._made.config)
             await provide_removal(self._engine, self._around, self._made.config["Labels"][RUN], self._launcher)
         except (OSError, LauncherLost, LauncherRefused) as error:
             raise TaskFailed(f"no container can be made now: {error}") from None
@@ -157,12 +160,32 @@ class ContainerWorkload:
         """Makes the container and starts it, as far as that is not done yet, and listens to it."""
         await self._stop_listening()
         state = await self._state()
+        if self._id and await self._has_finished(state):
+            return
         if state is None:
             self._id = await self._create()
         self._output = await self._engine.output(self._id, is_terminal=self._made.config["Tty"])
         if state is None or not state.get("Running"):
             await self._copy_synced()
             await self._engine.start(self._id)
+        self._interrupted = False
+
+    async def _has_finished(self, state: dict[str, Any] | None) -> bool:
+        """True if it ended while the engine could not be reached, and not because the engine stopped. One that was removed
+        meanwhile may have done its work, so the restart policy decides."""
+        if state is None:
+            return True
+        if state.get("Running"):
+            return False
+        if self._ordered:
+            return True
+        if state.get("Status") == "created" or self._interrupted:
+            return False
+        return state.get("ExitCode") not in KILLED_CODES and not await self._got_stop_signal(state)
+
+    async def _got_stop_signal(self, state: dict[str, Any]) -> bool:
+        sent = await self._engine.signals(self._id, state.get("StartedAt", ""))
+        return signal_number(self._made.config["StopSignal"]) in sent
 
     async def _copy_synced(self) -> None:
         task = self._made.task
@@ -189,6 +212,8 @@ class ContainerWorkload:
             raise
 
     async def _create(self) -> str:
+        await check_volumes(self._engine, self._made.task, self._made.config)
+        await wait_for_handover(self._engine, self._made.slot_volumes, self._made.config["Labels"])
         network, self._hosts = await join_network(self._engine, self._around, self._made)
         try:
             return await self._engine.create(self._made.name, on_network(self._made, network, self._hosts))
@@ -246,7 +271,7 @@ class ContainerWorkload:
             code = await self._engine.wait(self._id)
             state = await self._state() or {}
             if not self._ordered:
-                await self._see_whether_engine_ends()
+                await self._see_whether_engine_ends(state)
         except EngineAway as error:
             return error
         except EngineRefused as error:
@@ -256,10 +281,11 @@ class ContainerWorkload:
         limit = self._made.task.spec.resources.limits.memory_bytes
         return Exit(code, out_of_memory(limit) if state.get("OOMKilled") else "")
 
-    async def _see_whether_engine_ends(self) -> None:
+    async def _see_whether_engine_ends(self, state: dict[str, Any]) -> None:
         """An engine that shuts down ends its containers first, and answers all the while: so what was asked to stop, and not by
         us, has ended only if the engine stays. Raises EngineAway."""
-        if signal_number(self._made.config["StopSignal"]) not in await self._engine.signals(self._id):
+        self._interrupted = await self._got_stop_signal(state)
+        if not self._interrupted:
             return
         with trio.move_on_after(SHUTDOWN_LIMIT_S):
             while not (await self._state() or {}).get("Running"):  # noqa: ASYNC110  (the engine sets no event)
@@ -267,7 +293,9 @@ class ContainerWorkload:
             raise EngineAway("somebody started it again")
 
     async def _keep_output(self, all_kept: trio.Event) -> None:
-        assert self._output is not None
+        if self._output is None:  # it ended while the engine could not be reached
+            all_kept.set()
+            return
         with contextlib.suppress(EngineAway, trio.BrokenResourceError):
             async for stream, data in self._output:
                 if stream in self._pipes:

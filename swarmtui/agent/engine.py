@@ -9,13 +9,14 @@ from __future__ import annotations
 import json
 import os
 import re
-import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from contextlib import aclosing, asynccontextmanager, suppress
+from datetime import datetime
 from typing import IO, Any
 from urllib.parse import quote, urlencode, urlsplit
 
 import httpcore
+import trio
 
 from swarmtui.agent.engine_answers import (
     AWAY,
@@ -38,6 +39,7 @@ API_MINOR = 41
 _TOO_OLD = re.compile(r"Minimum supported API version is 1\.(\d+)")  # Docker 29 begins at 1.44
 ANSWER_LIMIT_S = 60.0  # for what is done at once; a removal from a slow disk takes long
 CONNECT_LIMIT_S = 5.0
+EVENTS_LIMIT_S = 3.0  # for past events, which come at once unless the engine has forgotten them
 NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # nobody types these; with its default an engine holds back each Ctrl-P
 PIECE_BYTES = 64 * 1024
 CONNECTIONS_MAX = 4096  # each container that runs holds two
@@ -77,12 +79,7 @@ class Engine:
 
     async def image(self, name: str) -> Json | None:
         """What it is; None if it is not here."""
-        try:
-            return await self._ask("GET", f"/images/{name}/json")
-        except EngineRefused as error:
-            if error.status == 404:
-                return None
-            raise
+        return await self._find(f"/images/{name}/json")
 
     async def pull(self, name: str, login: str) -> AsyncIterator[Json]:
         """Its progress, one object after the other. `login` is the header X-Registry-Auth."""
@@ -99,10 +96,10 @@ class Engine:
     # ----------------------------------------------------------------------------------------------------- containers
 
     async def create(self, name: str, config: Mapping[str, Any]) -> str:
-        """Its id. Volumes that are to have labels are made first: Podman would leave the labels out."""
+        """Its id. Volumes that have labels or a driver are created first: Podman would leave those out."""
         for mount in config.get("HostConfig", {}).get("Mounts", ()):
-            if labels := mount.get("VolumeOptions", {}).get("Labels"):
-                await self._create_volume(mount["Source"], labels)
+            if options := mount.get("VolumeOptions"):
+                await self._create_volume(mount["Source"], options)
         return str((await self._ask("POST", "/containers/create", {"name": name}, config))["Id"])
 
     async def start(self, id: str) -> None:
@@ -144,14 +141,21 @@ class Engine:
     async def signal(self, id: str, name: str) -> None:
         await self._ask("POST", f"/containers/{id}/kill", {"signal": name})
 
-    async def signals(self, id: str) -> list[str]:
-        """The numbers of those that anybody had it sent, as far as the engine remembers."""
-        filters = json.dumps({"container": [id], "event": ["kill"]})
-        query = {"since": "0", "until": f"{time.time():.3f}", "filters": filters}
-        async with self._answer("GET", "/events", query) as answer:
-            events = [as_object(line) async for line in lines_of(answer)]
-        details = [(event.get("Actor") or {}).get("Attributes") or {} for event in events]
-        return [str(one["signal"]) for one in details if "signal" in one]  # the API promises no attribute
+    async def signals(self, id: str, started_at: str = "") -> list[str]:
+        """Returns the signals that a stopped container was sent since its `State.StartedAt`, as far as the engine remembers.
+        Reads up to its `die` event instead of up to a time, because the engine's clock may be minutes off ours."""
+        since = max(0.0, datetime.fromisoformat(started_at).timestamp()) if started_at else 0.0
+        query = {"since": f"{since:.6f}", "filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
+        found = []
+        with trio.move_on_after(EVENTS_LIMIT_S), suppress(EngineRefused):
+            async with self._answer("GET", "/events", query) as answer, aclosing(lines_of(answer)) as lines:
+                async for line in lines:
+                    event = as_object(line)
+                    if event.get("Action") == "die":
+                        break
+                    if signal := ((event.get("Actor") or {}).get("Attributes") or {}).get("signal"):
+                        found.append(str(signal))
+        return found
 
     async def pause(self, id: str) -> None:
         await self._ask("POST", f"/containers/{id}/pause")
@@ -159,18 +163,21 @@ class Engine:
     async def unpause(self, id: str) -> None:
         await self._ask("POST", f"/containers/{id}/unpause")
 
-    async def remove(self, id: str) -> None:
-        """Whether it runs or not, with its unnamed volumes. One that is gone, or going, is as good."""
+    async def remove(self, id: str, *, with_volumes: bool = False) -> None:
+        """Whether it runs or not. `with_volumes`: its anonymous volumes too. One that is gone, or going, is as good."""
         try:
-            await self._ask("DELETE", f"/containers/{id}", {"force": "1", "v": "1"})
+            await self._ask("DELETE", f"/containers/{id}", {"force": "1", "v": str(int(with_volumes))})
         except EngineRefused as error:
             if error.status not in (404, 409):
                 raise
 
     async def containers(self, labels: Mapping[str, str]) -> list[str]:
         """The ids of all that have these labels, running or not."""
-        found = await self._ask_any("GET", "/containers/json", {"all": "1", "filters": _with_labels(labels)})
-        return [str(one["Id"]) for one in found]
+        return [str(one["Id"]) for one in await self.list_containers(labels)]
+
+    async def list_containers(self, labels: Mapping[str, str], **filters: Sequence[str]) -> list[Json]:
+        query = {"all": "1", "filters": _with_labels(labels, **filters)}
+        return list(await self._ask_any("GET", "/containers/json", query))
 
     async def output(self, id: str, *, is_terminal: bool = False) -> Output:
         """What it writes from now on, until it ends. To be closed by the caller."""
@@ -192,12 +199,18 @@ class Engine:
         said = await self._ask("GET", "/volumes", {"filters": _with_labels(labels)})
         return sorted(str(one["Name"]) for one in said.get("Volumes") or ())
 
-    async def _create_volume(self, name: str, labels: Mapping[str, str]) -> None:
+    async def volume(self, name: str) -> Json | None:
+        return await self._find(f"/volumes/{name}")
+
+    async def _create_volume(self, name: str, options: Json) -> None:
         """One that is there stays as it is; of two that ask at once, one may be refused."""
+        body = {"Name": name, "Labels": options.get("Labels", {})}
+        if driver := options.get("DriverConfig"):
+            body |= {"Driver": driver["Name"], "DriverOpts": driver["Options"]}
         try:
-            await self._ask("POST", "/volumes/create", None, {"Name": name, "Labels": labels})
+            await self._ask("POST", "/volumes/create", None, body)
         except EngineRefused:
-            if name not in await self.volumes(labels):
+            if await self.volume(name) is None:
                 raise
 
     async def volume_sizes(self) -> dict[str, int]:
@@ -254,6 +267,14 @@ class Engine:
         return None if said.get("Running") else int(said.get("ExitCode") or 0)
 
     # ------------------------------------------------------------------------------------------------------- requests
+
+    async def _find(self, path: str) -> Json | None:
+        try:
+            return await self._ask("GET", path)
+        except EngineRefused as error:
+            if error.status == 404:
+                return None
+            raise
 
     async def _ask(
         self,
@@ -355,8 +376,8 @@ def _encoded(body: Mapping[str, Any] | IO[bytes] | None) -> tuple[bytes | AsyncI
     return pieces(), body.seek(0, os.SEEK_END), "application/x-tar"
 
 
-def _with_labels(labels: Mapping[str, str]) -> str:
-    return json.dumps({"label": [f"{key}={value}" for key, value in labels.items()]})
+def _with_labels(labels: Mapping[str, str], **more: Sequence[str]) -> str:
+    return json.dumps({"label": [f"{key}={value}" for key, value in labels.items()], **more})
 
 
 def _split_image(name: str) -> tuple[str, str]:

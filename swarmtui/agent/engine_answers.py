@@ -85,7 +85,7 @@ async def all_of(answer: httpcore.Response) -> bytes:
     return data
 
 
-async def lines_of(answer: httpcore.Response) -> AsyncIterator[bytes]:
+async def lines_of(answer: httpcore.Response) -> AsyncGenerator[bytes, None]:
     rest = b""
     async for chunk in chunks_of(answer):
         *whole, rest = (rest + chunk).split(b"\n")

@@ -3,47 +3,52 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from contextlib import aclosing
 from pathlib import Path
 
 from swarmtui.agent.container_labels import CLUSTER, NODE
 
 ENGINE_NAME = "engine"  # in the node's directory: the address
-VOLUME_ENGINES_NAME = "volume-engines"  # in the cluster's: an address a line, which outlive `down` as volumes do
 
 
-def volume_engines(directory: Path) -> list[str]:
-    """The engines that may keep volumes of the cluster in this directory."""
-    return sorted(set(read_note(directory / VOLUME_ENGINES_NAME).splitlines()))
+def node_engines(directory: Path) -> list[str]:
+    """The engines that may have containers of the cluster in this directory."""
+    return sorted({read_note(note) for note in directory.glob(f"nodes/*/{ENGINE_NAME}")} - {""})
 
 
 async def remove_left_containers(directory: Path, cluster_id: str, node_id: str, tell: Callable[[str], object]) -> None:
     """Of a node that starts, before it makes any."""
     if address := read_note(directory / ENGINE_NAME):
-        await _remove(address, {CLUSTER: cluster_id, NODE: node_id}, tell, with_networks=False)
+        await _remove(directory.parents[1], address, {CLUSTER: cluster_id, NODE: node_id}, tell, with_networks=False)
 
 
 async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, tell: Callable[[str], object]) -> None:
     """Of a cluster of which no node runs, with its network."""
     files = [directory / ENGINE_NAME for directory in nodes]
     for address in sorted({read_note(file) for file in files} - {""}):
-        if await _remove(address, {CLUSTER: cluster_id}, tell, with_networks=True):
+        if await _remove(files[0].parents[2], address, {CLUSTER: cluster_id}, tell, with_networks=True):
             for file in files:
                 if read_note(file) == address:
                     file.unlink(missing_ok=True)
 
 
-async def _remove(address: str, labels: dict[str, str], tell: Callable[[str], object], *, with_networks: bool) -> bool:
+async def _remove(
+    cluster: Path, address: str, labels: dict[str, str], tell: Callable[[str], object], *, with_networks: bool
+) -> bool:
     """False if some may be left: the next one tries again."""
     left = f"containers may be left at {address}, which is tried again at the next start"
     try:
+        from swarmtui.agent.adopted_volumes import adopt_volumes
         from swarmtui.agent.container_removal import remove_containers  # HTTP, for those alone who had containers
-        from swarmtui.agent.engine import EngineAway, EngineRefused
+        from swarmtui.agent.engine import Engine, EngineAway, EngineRefused
     except (ImportError, OSError) as error:
         tell(f"{left}: {error}")
         return False
     try:
+        async with aclosing(Engine(address)) as engine:
+            await adopt_volumes(engine, cluster, labels)
         count = await remove_containers(address, labels, with_networks=with_networks)
-    except (EngineAway, EngineRefused) as error:
+    except (EngineAway, EngineRefused, OSError) as error:
         tell(f"{left}: {error}")
         return False
     if count:

@@ -53,7 +53,9 @@ class RecordingWriter:
         self._packer = zlib.compressobj(wbits=GZIP)
         self._lines: list[bytes] = []
         self.add(now, Header(RECORDING_FORMAT, __version__))
-        self.add(now, attrs.evolve(manifest, home="", cluster_file="", later_files=(), base_directory=".."))
+        self.add(
+            now, attrs.evolve(manifest, home="", former_homes=(), cluster_file="", later_files=(), base_directory="..")
+        )
         self.flush()
 
     def add(self, now: float, item: object) -> None:

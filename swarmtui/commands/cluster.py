@@ -47,6 +47,9 @@ async def run_down(context: Context, arguments: Arguments) -> None:
     except CopiedCluster as copy:
         if not volumes:
             raise
+        from swarmtui.commands.volumes import agree_to_delete
+
+        await agree_to_delete(context, arguments, copy.directory)
         machine.remove(copy.directory)
         context.out.show(Line(f"the copy is deleted: {copy.directory}; the cluster in {copy.original.parent} goes on"))
         return
@@ -55,7 +58,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
     if volumes:
         from swarmtui.commands.volumes import agree_to_delete, container_volumes, delete_container_volumes
 
-        agree_to_delete(context, arguments, directory, await container_volumes(directory, manifest.id))
+        await agree_to_delete(context, arguments, directory, await container_volumes(directory, manifest.id))
     if await machine.wake_host(directory):
         await shut_down(context, directory, name)
     elif await machine.end_leftovers(directory):
@@ -124,6 +127,7 @@ UP_FOREIGN = {
     "--force-recreate": "start services anew with: swarmtui restart SERVICE",
     "--no-color": "set NO_COLOR=1",
     "--remove-orphans": "what is no longer in the file is removed by: swarmtui service rm SERVICE",
+    "--renew-anon-volumes": "a service gets new anonymous volumes after: swarmtui service rm SERVICE",
     "--scale": "say how many with: swarmtui service scale SERVICE=N",
     "--wait": "-d waits until everything is healthy, as long as '--wait-timeout' says",
 }

@@ -72,9 +72,10 @@ class ThisMachine:
         plant = None
         is_copy = backup is not None and backup.is_copy
         if backup is not None:
+            from swarmtui.host.copied_paths import with_relative_paths
             from swarmtui.host.restore import Planter
 
-            plant = Planter(backup)
+            plant = Planter(with_relative_paths(backup))
 
         def may_replace(directory: Path) -> bool:
             return is_copy and self.original_of(directory) is not None  # what it held is in `backup`

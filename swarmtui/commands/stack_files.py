@@ -26,10 +26,12 @@ from swarmtui.commands.stack_removal import remove_services
 from swarmtui.commands.stopped import start_or_say
 from swarmtui.commands.up_plan import NO_PROJECT, name_of
 from swarmtui.commands.views import fetch
+from swarmtui.commands.volume_check import check_declared_volumes
 from swarmtui.objects.cluster_file import ClusterFile, InvalidClusterFile
 from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.project_paths import from_directory
 from swarmtui.objects.secret_sources import in_namespace
-from swarmtui.objects.stacks import STACK_LABEL, from_directory, in_stack, prefix_of
+from swarmtui.objects.stacks import STACK_LABEL, in_stack, prefix_of
 from swarmtui.objects.swarm_file import as_yaml, swarm_file
 from swarmtui.objects.text_files import decode_text
 from swarmtui.objects.yaml_text import YAML_BYTES_MAX
@@ -41,6 +43,9 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     """In docker's order: what is pruned goes first, and so leaves its ports to what comes."""
     stack, began = arguments.text("stack"), context.wall()
     file = await _read(context, arguments, stack)
+    await check_declared_volumes(
+        context, file.services.values(), context.cluster.directory.parent, context.cluster.manifest
+    )
     if arguments.flag("prune"):
         services = (await fetch(context, "service", consistent=True)).services
         await remove_services(context, orphans_of(services, {*file.services, *file.others}, stack))
@@ -73,8 +78,9 @@ async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFi
     for note in file.notes:
         context.out.show(Note(note))
     file = await with_images(context, file, directory, again=False)
-    if directory != (cluster.directory / cluster.manifest.base_directory).resolve():
-        moved = {name: from_directory(spec, str(directory)) for name, spec in file.services.items()}
+    project = (cluster.directory / cluster.manifest.base_directory).resolve()
+    if directory != project:
+        moved = {name: from_directory(spec, directory, project) for name, spec in file.services.items()}
         file = attrs.evolve(file, services=moved)
     return _as_stack(file, stack) if stack else file
 

@@ -1,4 +1,4 @@
-"""Named volumes, which go with `down --volumes`: directories under `.swarmtui/volumes/`, and those that an engine keeps for containers."""
+"""Volumes, which go with `down --volumes`: directories under `.swarmtui/volumes/`, and those that an engine keeps for containers."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from swarmtui.commands.asking import is_typed
 from swarmtui.commands.command import YES, Arguments, Context
 from swarmtui.commands.errors import CommandFailed
 from swarmtui.commands.output import Note
+from swarmtui.commands.unsaved_state import describe_unsaved
 from swarmtui.host.attached import NotReached
 from swarmtui.host.containers import remove_volumes, volume_sizes
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
@@ -73,15 +74,17 @@ def _sizes(path: Path) -> Iterator[int]:
                 continue
 
 
-def agree_to_delete(context: Context, arguments: Arguments, directory: Path, more: Sequence[Volume] = ()) -> None:
-    """Names the volumes that go with the cluster, and asks whoever typed the order. Raises CommandFailed if they mean to keep them."""
+async def agree_to_delete(context: Context, arguments: Arguments, directory: Path, more: Sequence[Volume] = ()) -> None:
+    """Lists the volumes that go with the cluster. A person at a terminal is also told what else no file brings back, and is asked.
+    Raises CommandFailed if they decline."""
     volumes = [*volumes_of(directory), *more]
-    if not volumes:
-        return
-    context.out.show(Note(f"volumes that are deleted with it: {', '.join(map(str, volumes))}"))
+    if volumes:
+        context.out.show(Note(f"volumes that are deleted with it: {', '.join(map(str, volumes))}"))
     if arguments.flag(YES.name) or context.confirm is None or not is_typed():
         return
-    if not context.confirm("Delete them?"):
+    if unsaved := await describe_unsaved(context, directory):
+        context.out.show(Note(unsaved))
+    if (volumes or unsaved) and not context.confirm("Delete them?"):
         raise CommandFailed("nothing was changed")
 
 

@@ -14,10 +14,12 @@ from typing import Any
 import attrs
 import trio
 
+from swarmtui.agent.adopted_volumes import adopt_volumes, adopted_volumes
 from swarmtui.agent.container_labels import CLUSTER, network_labels
-from swarmtui.agent.engine import Attachment, Engine, EngineAway, EngineRefused
-from swarmtui.agent.left_containers import ENGINE_NAME, VOLUME_ENGINES_NAME, read_note, volume_engines
+from swarmtui.agent.engine import CONNECT_LIMIT_S, Attachment, Engine, EngineAway, EngineRefused
+from swarmtui.agent.left_containers import node_engines
 from swarmtui.agent.process_names import BRIDGE_NAME, file_of
+from swarmtui.agent.volume_engines import VOLUME_ENGINES_NAME, volume_engines
 from swarmtui.host.attached import NotReached, relay_terminal
 from swarmtui.host.usage import Usage
 
@@ -39,7 +41,7 @@ async def engine_at(address: str) -> AsyncIterator[Engine]:
 
 async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> None:
     """Of a stack whose tasks have ended: an engine has addresses for some thirty networks. Raises NotReached."""
-    for address in sorted({read_note(note) for note in directory.glob(f"nodes/*/{ENGINE_NAME}")} - {""}):  # noqa: ASYNC240
+    for address in node_engines(directory):
         async with engine_at(address) as engine:
             for network in await engine.networks(network_labels(cluster_id, stack)):
                 await engine.remove_network(network)
@@ -115,12 +117,29 @@ def read_usage(stats: Mapping[str, Any]) -> Usage:
 # ------------------------------------------------------------------------------------------------------------- volumes
 
 
+async def hold_anonymous_volumes(directory: Path, cluster_id: str) -> None:
+    """Keeps a cluster that runs 0.5.0 from deleting them when it shuts down. An engine that does not answer deletes nothing.
+    Raises NotReached and OSError."""
+    for address in node_engines(directory):
+        async with engine_at(address) as engine:
+            with contextlib.suppress(EngineAway):
+                with trio.move_on_after(CONNECT_LIMIT_S) as ping:
+                    await engine.ping()
+                if not ping.cancelled_caught:
+                    await adopt_volumes(engine, directory, {CLUSTER: cluster_id}, hold=True)
+
+
+async def _own_volumes(engine: Engine, directory: Path, cluster_id: str) -> list[str]:
+    adopted = [name for name in sorted(adopted_volumes(directory)) if await engine.volume(name)]
+    return [*await engine.volumes({CLUSTER: cluster_id}), *adopted]
+
+
 async def volume_sizes(directory: Path, cluster_id: str) -> dict[str, int | None]:
-    """The volumes with this cluster's label, and their bytes where the engine tells them in time. Raises NotReached."""
+    """This cluster's volumes, and their bytes where the engine tells them in time. Raises NotReached."""
     found: dict[str, int | None] = {}
     for address in volume_engines(directory):
         async with _keeper(address, directory) as engine:
-            names, sizes = await engine.volumes({CLUSTER: cluster_id}), {}
+            names, sizes = await _own_volumes(engine, directory, cluster_id), {}
             with trio.move_on_after(SIZES_LIMIT_S), contextlib.suppress(EngineRefused):
                 sizes = await engine.volume_sizes() if names else {}
             found |= {name: sizes.get(name) for name in names}
@@ -131,7 +150,7 @@ async def remove_volumes(directory: Path, cluster_id: str) -> None:
     """Of a cluster that is down. Raises NotReached."""
     for address in volume_engines(directory):
         async with _keeper(address, directory) as engine:
-            for name in await engine.volumes({CLUSTER: cluster_id}):
+            for name in await _own_volumes(engine, directory, cluster_id):
                 await engine.remove_volume(name)
 
 

@@ -115,7 +115,7 @@ def change_role(
 
 def adopt_own(layout: Layout, manifest: Manifest) -> Manifest:
     """The manifest as the nodes' own files have it, at home where it lies now. Raises OSError."""
-    adopted = attrs.evolve(manifest, home=str(layout.directory))
+    adopted = manifest.with_home(str(layout.directory))
     for entry in manifest.nodes:
         own = own_entry(layout.node(entry.name))
         if own is not None and own != entry and (own.id, own.name) == (entry.id, entry.name):

@@ -1,6 +1,6 @@
 """A container like those of a service that is none of its tasks: what `run` starts.
 
-It has their image, variables and volumes, and where the cluster runs their network. With the service's own command it stands in for
+It has their image, variables and named volumes, and where the cluster runs their network. With the service's own command it stands in for
 a service that was stopped: it takes the published ports that are free, and then its name. It is removed when `run` ends, even by SIGKILL.
 """
 
@@ -16,11 +16,12 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.container_config import Made, add_secrets, is_own_volume, make_config, on_network
+from swarmtui.agent.container_config import Made, add_secrets, make_config, on_network
 from swarmtui.agent.container_executor import have_image
 from swarmtui.agent.container_labels import CLUSTER, NODE, TASK
 from swarmtui.agent.container_removal import remove_containers
 from swarmtui.agent.container_traces import join_network, note_engine, removal_command
+from swarmtui.agent.container_volumes import check_volumes, is_own_volume
 from swarmtui.agent.container_workload import REMOVE_LIMIT_S
 from swarmtui.agent.executor import TaskRejected, Tell
 from swarmtui.agent.ports import is_free
@@ -64,7 +65,8 @@ async def one_off_container(
                 add_secrets(config, task, Path(private), image)
                 name = f"{around.manifest.name or 'swarmtui'}.{service.name}.run.{task.id}"
                 if project.manifest is not None:
-                    note_engine(engine, around, task)
+                    note_engine(engine, around, config)
+                await check_volumes(engine, task, config)
                 if running_host(around.state_directory) is not None:
                     made = Made(task, name, config, Path(private), ports, None)
                     config = on_network(made, *await join_network(engine, around, made), by_name=bool(ports))

@@ -26,6 +26,9 @@ ALIASES_LABEL, HOSTNAME_LABEL = (
 CONTAINER_KEYS = ("user", "volumes", "tmpfs")
 """What a process has no use for."""
 
+VOLUME_KEYS = ("name", "external", "driver", "driver_opts")
+"""What a top-level `volumes` entry says of a volume. The long form of a mount takes the same keys."""
+
 _VOLUME_VALID = 'write one such as "./data:/data", "name:/data" or "/data"'
 _PORT_VALID = 'write one such as "8080:80", the published port before the one in the container'
 _PROTOCOLS = ("tcp", "udp")
@@ -96,15 +99,28 @@ def _short_mount(value: Any, path: str) -> Mount:
 
 
 def _long_mount(value: object, path: str, problems: Problems) -> Mount:
-    skipped = ("bind", "volume", "tmpfs", "consistency")
-    table = Table(value, path, ("type", "source", "target", "read_only", "external"), problems, skipped=skipped)
+    skipped = ("bind", "volume", "tmpfs", "consistency", "labels")
+    table = Table(value, path, ("type", "source", "target", "read_only", *VOLUME_KEYS), problems, skipped=skipped)
     kind, source = table.choice("type", MountType, MountType.VOLUME), table.text("source", "")
     if kind is MountType.BIND and not source:
         table.refuse("source", "is missing", _VOLUME_VALID)
-    external = table.flag("external", False)
-    if kind is MountType.VOLUME and source and not external:
+    name, external = table.text("name", ""), table.flag("external", False)
+    driver, options = table.text("driver", ""), table.pairs("driver_opts")
+    if external and options:
+        table.refuse("driver_opts", "cannot be set for an external volume")
+    if kind is MountType.VOLUME and source and not (external or name):
         source = _volume(source, path)
-    return Mount(kind, source, table.text("target"), table.flag("read_only", False), external)
+    mount = Mount(kind, source, table.text("target"), table.flag("read_only", False))
+    if kind is not MountType.VOLUME or not source:
+        return mount
+    return attrs.evolve(
+        mount,
+        source=name or source,
+        external=external or bool(name),
+        must_exist=external,
+        driver="" if external or driver == "local" else driver,
+        driver_opts=options,
+    )
 
 
 def _volume(name: str, path: str) -> str:

@@ -8,6 +8,7 @@ replicated log alone.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from pathlib import Path
 
 import attrs
 
@@ -77,7 +78,7 @@ def node_record(entry: NodeEntry) -> Node:
 
 @attrs.frozen(kw_only=True)
 class Manifest:
-    """One cluster. Durations in seconds; paths relative, all but one, so that the directory can be moved."""
+    """One cluster. Durations in seconds; paths relative, except the homes, so that the directory can be moved."""
 
     id: str  # the cluster's
     name: str
@@ -96,7 +97,17 @@ class Manifest:
     later_files: tuple[str, ...] = ()  # what was laid over it, relative to the same directory
     base_directory: str = ".."  # where tasks start, relative to `.swarmtui/`
     home: str = ""  # where `.swarmtui/` lay when it was last started: tells a copy from one that was moved
+    former_homes: tuple[str, ...] = ()  # where it was before it was moved
     format: int = MANIFEST_FORMAT
+
+    @property
+    def project_directories(self) -> set[Path]:
+        """Every directory that the cluster is known to have been started in."""
+        return {Path(home).parent for home in (self.home, *self.former_homes) if home}
+
+    def with_home(self, home: str) -> Manifest:
+        former = tuple(one for one in (*self.former_homes, self.home) if one not in ("", home))
+        return attrs.evolve(self, home=home, former_homes=former)
 
     @property
     def managers(self) -> tuple[NodeEntry, ...]:

@@ -5,15 +5,16 @@ from __future__ import annotations
 import posixpath
 from typing import Any
 
-from swarmtui.objects.containers import ALIASES_LABEL, HOSTNAME_LABEL, is_path
+from swarmtui.objects.containers import ALIASES_LABEL, HOSTNAME_LABEL, VOLUME_KEYS, is_path
 from swarmtui.objects.merging import as_table
+from swarmtui.objects.project_paths import bound_device
 from swarmtui.objects.states import MountType
 from swarmtui.objects.written import Written
 
 
 def project_mounts(service: Written, root: Written) -> Written | None:
-    """Its `volumes`. Paths are seen from the project's directory; a volume that the
-    project names, or that it did not make (`external`), goes by that name."""
+    """Its `volumes`. Paths are seen from the project's directory; a mount of a named volume gets what the top-level
+    `volumes` says of it."""
     top = (root.get("volumes") or root.with_value({})).table()
     mounts = [_volume(item, top) for item in items_of(service.get("volumes"))]
     return service.with_value(mounts) if mounts else None
@@ -33,8 +34,7 @@ def _volume(item: Written, top: dict[str, Written]) -> Written:
         kind = item.get("type")
         if kind is not None and kind.value == MountType.BIND:
             return item.with_keys(source=_from_project(source.value, item))
-        own = _own_name(source.value, top)
-        return item.with_keys(source=own, external=True) if own else item
+        return item.with_keys(**_declared(top.get(source.value)))
     if not isinstance(item.value, str):
         return item
     source_text, colon, rest = item.value.partition(":")
@@ -42,20 +42,32 @@ def _volume(item: Written, top: dict[str, Written]) -> Written:
         return item
     if is_path(source_text):
         return item.with_value(f"{_from_project(source_text, item)}:{rest}")
-    own = _own_name(source_text, top)
-    if not own:
+    declared = _declared(top.get(source_text))
+    if not declared:
         return item
     target, _, options = rest.partition(":")
-    long: dict[str, Any] = {"type": "volume", "source": own, "target": target, "external": True}
+    long: dict[str, Any] = {"type": "volume", "source": source_text, "target": target, **declared}
     return item.with_value({}).with_keys(**long, read_only="ro" in options.split(","))
 
 
-def _own_name(name: str, top: dict[str, Written]) -> str:
-    """What the project calls it outside, "" if it leaves that to us."""
-    said = top[name].plain() if name in top else None
-    if not isinstance(said, dict):
-        return ""
-    return str(said.get("name") or (name if said.get("external") else ""))
+def _declared(volume: Written | None) -> dict[str, Written]:
+    """Returns the keys of a top-level volume, with a bound directory as the project's directory sees it."""
+    if volume is None:
+        return {}
+    keys = {key: item for key, item in volume.table().items() if key in (*VOLUME_KEYS, "labels")}
+    if (external := keys.get("external")) and isinstance(external.value, dict):  # the older `external: {name: NAME}`
+        keys |= {**external.table(), "external": external.with_value(True)}
+    if options := keys.get("driver_opts"):
+        texts = {key: str(item.value or "") for key, item in options.table().items()}
+        if device := bound_device(volume.plain().get("driver", ""), texts):
+            keys["driver_opts"] = options.with_keys(device=_from_project(device, options))
+    return keys
+
+
+def ignored_by_process(service: Written, root: Written) -> set[str]:
+    """Returns the keys of its named volumes that only a container engine can obey."""
+    mounts = items_of(project_mounts(service, root))
+    return {key for mount in mounts for key in ("external", "driver_opts") if mount.get(key)}
 
 
 def _from_project(path: str, item: Written) -> str:

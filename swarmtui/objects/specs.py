@@ -50,14 +50,17 @@ class HealthConfig:
 
 @attrs.frozen
 class Mount:
-    """What a container finds at `target`: for a bind `source` is a path of this machine, for a volume its name ("": one of the
-    container's own). `external`: the volume is not this cluster's, and its name is taken as it is."""
+    """What a container finds at `target`: for a bind `source` is a path of this machine, for a volume its name ("": an anonymous
+    one). `external`: the volume is not this cluster's, and its name is taken as it is. `must_exist`: it is never created."""
 
     type: MountType
     source: str
     target: str
     read_only: bool = False
     external: bool = False
+    must_exist: bool = attrs.field(default=False, metadata=ADDED)
+    driver: str = attrs.field(default="", metadata=ADDED)
+    driver_opts: Mapping[str, str] = attrs.field(default={}, metadata=ADDED)
 
 
 @attrs.frozen

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 
 import attrs
@@ -51,21 +50,6 @@ def in_stack(spec: ServiceSpec, stack: str) -> ServiceSpec:
         labels={**spec.labels, STACK_LABEL: stack},
         depends_on=tuple(attrs.evolve(one, service=prefix + one.service) for one in spec.depends_on),
     )
-
-
-def from_directory(spec: ServiceSpec, directory: str) -> ServiceSpec:
-    """Its paths begin at the directory of its own file, which is not the cluster's."""
-    container = spec.task_template.container_spec
-
-    def placed(path: str) -> str:
-        return path if path.startswith(("~", "{{")) else os.path.normpath(os.path.join(directory, path))
-
-    if not spec.task_template.is_container:
-        return _with_container(spec, attrs.evolve(container, dir=placed(container.dir)))
-    mounts = [
-        attrs.evolve(one, source=placed(one.source)) if one.type is MountType.BIND else one for one in container.mounts
-    ]
-    return _with_container(spec, attrs.evolve(container, mounts=tuple(mounts)))
 
 
 def _with_container(spec: ServiceSpec, container: ContainerSpec) -> ServiceSpec:

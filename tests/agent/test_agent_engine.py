@@ -155,7 +155,7 @@ async def test_only_what_has_the_cluster_label_is_removed(tmp_path: Path) -> Non
         fake.answers["DELETE /containers/c2"] = Answer(204)
         assert await remove_containers(address, {"swarmtui.cluster": "x"}) == 2
         assert "swarmtui.cluster%3Dx" in fake.asked[0]
-        assert sorted(fake.asked[1:]) == [f"DELETE /containers/{id}?force=1&v=1" for id in ("c1", "c2")]
+        assert sorted(fake.asked[1:]) == [f"DELETE /containers/{id}?force=1&v=0" for id in ("c1", "c2")]
         with pytest.raises(ValueError, match="of which cluster"):
             await remove_containers(address, {"swarmtui.cluster": ""})
         assert len(fake.asked) == 3

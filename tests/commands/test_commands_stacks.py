@@ -38,8 +38,8 @@ async def test_all_of_a_stack_has_its_name_and_its_files_directory(deploy, order
     assert await deploy(BOTH) == []
     await deploy(DB, "blog")
     db, web = (cluster.store.by_name(Service, name).spec for name in ("shop_db", "shop_web"))
-    assert [mount.source for mount in db.task_template.container_spec.mounts] == ["shop_data", f"{tmp_path}/app/seed"]
-    assert (web.depends_on[0].service, web.task_template.container_spec.dir) == ("shop_db", f"{tmp_path}/app")
+    assert [mount.source for mount in db.task_template.container_spec.mounts] == ["shop_data", "./app/seed"]
+    assert (web.depends_on[0].service, web.task_template.container_spec.dir) == ("shop_db", "./app")
     assert web.task_template.restart_policy.condition is RestartCondition.ANY
     assert (await column(order, "stack ls"), await column(order, "stack ls", "Services")) == (
         ["blog", "shop"],

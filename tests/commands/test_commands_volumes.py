@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -32,7 +33,7 @@ def test_sizes_are_those_of_all_files_and_of_nothing_elsewhere(directory: Path, 
 
 
 @pytest.mark.parametrize(("answer", "typed", "asked"), [(True, True, 1), (False, True, 1), (False, False, 0)])
-def test_who_types_it_is_asked_and_a_script_is_not(directory: Path, monkeypatch, answer, typed, asked) -> None:
+async def test_who_types_it_is_asked_and_a_script_is_not(directory: Path, monkeypatch, answer, typed, asked) -> None:
     questions, shown = [], []
 
     class Out:
@@ -44,11 +45,12 @@ def test_who_types_it_is_asked_and_a_script_is_not(directory: Path, monkeypatch,
         return answer
 
     monkeypatch.setattr(volumes, "is_typed", lambda: typed)
+    monkeypatch.setattr(volumes, "describe_unsaved", AsyncMock(return_value=""))
     context = Context(out=Out(), place=None, machine=None, confirm=confirm)
     if typed and not answer:
         with pytest.raises(CommandFailed, match="nothing was changed"):
-            agree_to_delete(context, Arguments({}), directory)
+            await agree_to_delete(context, Arguments({}), directory)
     else:
-        agree_to_delete(context, Arguments({}), directory)
+        await agree_to_delete(context, Arguments({}), directory)
     assert shown == [Note("volumes that are deleted with it: cache (0 B), pgdata (1.23 MB)")]
     assert len(questions) == asked

@@ -48,7 +48,7 @@ def test_a_service_with_an_image_is_a_container() -> None:
         Mount(MountType.VOLUME, "data", "/var/lib/data"),
         Mount(MountType.BIND, "./init", "/init", read_only=True),
         Mount(MountType.VOLUME, "", "/scratch"),
-        Mount(MountType.VOLUME, "of_all", "/shared", external=True),
+        Mount(MountType.VOLUME, "of_all", "/shared", external=True, must_exist=True),
         Mount(MountType.BIND, "~/x", "/home/x"),
         Mount(MountType.TMPFS, "", "/run"),
     )

@@ -1,0 +1,82 @@
+"""Keeps the anonymous volumes of containers that swarmtui 0.5.0 started.
+
+Those volumes have random names and no label, and an engine can change neither. So each is recorded in a file of the cluster's
+directory, named after its slot and path, before its container is removed.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from collections.abc import Mapping
+from pathlib import Path
+
+from swarmtui.agent.container_labels import CLUSTER, NODE, SERVICE, slot_volume_key
+from swarmtui.agent.engine import Engine, EngineRefused
+from swarmtui.agent.engine_answers import Json
+from swarmtui.agent.volume_engines import note_volume_engine
+from swarmtui.storage.files import replace_file
+
+DIRECTORY_NAME = "adopted-volumes"
+_RANDOM_NAME = re.compile("[0-9a-f]{64}")
+
+
+async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, str], *, hold: bool = False) -> None:
+    """Records the anonymous volumes of the tasks with these labels. A running 0.5.0 node deletes them with its containers unless
+    they are in use: `hold` mounts them in a container that never starts and that `down` removes last. Raises EngineAway,
+    EngineRefused and OSError."""
+    for container in await engine.list_containers(labels):
+        try:
+            volumes = await _anonymous_volumes(engine, container)
+            for target, name in volumes.items():
+                _record(directory, engine.address, slot_volume_key(_slot_of(container), target), name)
+            if volumes and hold:
+                await engine.create(f"swarmtui-volumes-{container['Id'][:12]}", _holder(container, volumes))
+        except EngineRefused as error:
+            if error.status not in (404, 409):  # it has just ended, or an interrupted attempt holds its volumes
+                raise
+
+
+async def _anonymous_volumes(engine: Engine, container: Json) -> dict[str, str]:
+    """Returns their names by path. A volume that was mounted by its name is somebody else's, however random that name looks."""
+    mounts = [one for one in container.get("Mounts") or () if _RANDOM_NAME.fullmatch(one.get("Name") or "")]
+    if not mounts or not container["Labels"].get(NODE):
+        return {}
+    asked = (await engine.inspect(container["Id"]))["HostConfig"].get("Mounts") or ()
+    named = {one.get("Source") for one in asked}
+    return {one["Destination"]: one["Name"] for one in mounts if one["Name"] not in named}
+
+
+def _slot_of(container: Json) -> str:
+    """Only the container's name, PROJECT.SERVICE.SLOT.TASK, has the slot."""
+    slot = container["Names"][0].rpartition(".")[0].rpartition(".")[2]
+    return f"{container['Labels'][SERVICE]}.{slot}"
+
+
+def _holder(container: Json, volumes: Mapping[str, str]) -> Json:
+    mounts = [{"Type": "volume", "Source": name, "Target": target} for target, name in volumes.items()]
+    return {
+        "Image": container["ImageID"],
+        "Cmd": ["true"],
+        "Labels": {CLUSTER: container["Labels"][CLUSTER]},
+        "HostConfig": {"Mounts": mounts, "NetworkMode": "none"},
+    }
+
+
+def _record(directory: Path, address: str, key: str, name: str) -> None:
+    note_volume_engine(directory, address)
+    (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
+    replace_file(directory / DIRECTORY_NAME / key, name.encode())
+
+
+def claim_volume(directory: Path, key: str, name: str) -> str:
+    """Returns the adopted volume that stands in for the slot volume `name`, or "". The first use renames the record, so that a later
+    service of the same name does not inherit it. Raises OSError."""
+    record = directory / DIRECTORY_NAME / name
+    with contextlib.suppress(FileNotFoundError):
+        record.with_name(key).rename(record)
+    return record.read_text("utf-8") if record.exists() else ""
+
+
+def adopted_volumes(directory: Path) -> set[str]:
+    return {record.read_text("utf-8") for record in (directory / DIRECTORY_NAME).glob("*")}

@@ -1,0 +1,22 @@
+"""Where a path in a task's spec leads on this machine."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from pathlib import Path
+
+from swarmtui.objects.codec import MalformedObject, decode_json
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.project_paths import after_move
+
+
+def locate(stored: str, state_directory: Path, manifest: Manifest) -> str:
+    """Returns the absolute path. One that is stored absolute follows the project if that was moved."""
+    project = Path(os.path.normpath(state_directory / manifest.base_directory))
+    if not os.path.isabs(stored):
+        return str(project / os.path.expanduser(stored))
+    former = manifest.project_directories
+    with contextlib.suppress(OSError, MalformedObject):  # a node's own manifest knows of no later move
+        former |= decode_json((state_directory / "cluster.json").read_bytes(), Manifest).project_directories
+    return str(after_move(Path(os.path.normpath(stored)), project, former))

@@ -1,0 +1,21 @@
+"""Which engines hold volumes of a cluster, so that `down --volumes` finds them whatever DOCKER_HOST is by then."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+VOLUME_ENGINES_NAME = "volume-engines"  # in the cluster's directory: one address a line
+
+
+def volume_engines(directory: Path) -> list[str]:
+    try:
+        return sorted(set((directory / VOLUME_ENGINES_NAME).read_text("utf-8").splitlines()))
+    except (OSError, ValueError):
+        return []
+
+
+def note_volume_engine(directory: Path, address: str) -> None:
+    """Raises OSError."""
+    if address not in volume_engines(directory):
+        with (directory / VOLUME_ENGINES_NAME).open("a", encoding="utf-8") as file:
+            file.write(f"{address}\n")

@@ -1,0 +1,74 @@
+"""The paths of this machine in a stored spec, and how they follow a project that is moved or copied.
+
+They are a process's working directory, and a container's bind sources and bound volume devices. Relative ones start at the
+project's directory. Paths inside commands and variables are the user's text and are never changed.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+
+import attrs
+
+from swarmtui.objects.notations import with_image_label
+from swarmtui.objects.specs import Mount, ServiceSpec, TaskSpec
+from swarmtui.objects.states import MountType
+
+Rewrite = Callable[[str], str]
+
+
+def bound_device(driver: str, options: Mapping[str, str]) -> str:
+    """Returns the directory that these driver options bind a volume to, or ""."""
+    is_bind = driver in ("", "local") and {"bind", "rbind"} & set(options.get("o", "").split(","))
+    return options.get("device", "") if is_bind else ""
+
+
+def rewrite_mount(mount: Mount, rewrite: Rewrite) -> Mount:
+    if mount.type is MountType.BIND:
+        return attrs.evolve(mount, source=rewrite(mount.source))
+    if device := bound_device(mount.driver, mount.driver_opts):
+        return attrs.evolve(mount, driver_opts={**mount.driver_opts, "device": rewrite(device)})
+    return mount
+
+
+def rewrite_task(spec: TaskSpec, rewrite: Rewrite) -> TaskSpec:
+    container = spec.container_spec
+    if spec.is_container:
+        container = attrs.evolve(container, mounts=tuple(rewrite_mount(one, rewrite) for one in container.mounts))
+    else:
+        container = attrs.evolve(container, dir=rewrite(container.dir))
+    if container == spec.container_spec:
+        return spec
+    return with_image_label(attrs.evolve(spec, container_spec=container), before=spec)
+
+
+def rewrite_service(spec: ServiceSpec, rewrite: Rewrite) -> ServiceSpec:
+    return attrs.evolve(spec, task_template=rewrite_task(spec.task_template, rewrite))
+
+
+def relative_if_inside(path: str, project: Path) -> str:
+    """Makes an absolute path inside the project relative. Any other path is returned unchanged."""
+    normal = Path(os.path.normpath(path))
+    return f"./{normal.relative_to(project)}" if normal.is_relative_to(project) else path
+
+
+def from_directory(spec: ServiceSpec, directory: Path, project: Path) -> ServiceSpec:
+    """Rewrites the paths of a service whose file is in `directory` as the project sees them."""
+
+    def rewrite(path: str) -> str:
+        if path.startswith(("~", "{{")):
+            return path
+        return relative_if_inside(os.path.normpath(directory / path), project)
+
+    return rewrite_service(spec, rewrite)
+
+
+def after_move(path: Path, project: Path, former: Iterable[Path]) -> Path:
+    """Returns where an absolute path into a former directory of the project leads now. What was left behind stays there."""
+    roots = [root for root in (project, *former) if path.is_relative_to(root)]
+    if not roots:
+        return path
+    moved = project / path.relative_to(max(roots, key=lambda root: len(root.parts)))
+    return path if os.path.lexists(path) and not os.path.lexists(moved) else moved
