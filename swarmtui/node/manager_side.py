@@ -21,7 +21,7 @@ from swarmtui.node.events import Events
 from swarmtui.node.heap import HeapMover
 from swarmtui.node.leadership import ConsensusMembers, LeadershipKeeper, NodeLeadership
 from swarmtui.node.peers import Peers
-from swarmtui.node.refusals import data_of
+from swarmtui.node.refusals import data_of, in_real_time
 from swarmtui.node.sessions import Sessions
 from swarmtui.node.store_events import tell_store_events
 from swarmtui.node.wiring import Wiring
@@ -293,7 +293,7 @@ class ManagerSide:
         elected = {"votes": list(effect.votes), "voters": [core.name(id) for id in core.members.voters]}
         self.events.tell(
             "election",
-            f"{text}: {effect.cause}" if effect.cause else text,
+            f"{text}: {in_real_time(effect.why)}",
             term=effect.term,
             data={**data_of(effect), **(elected if effect.votes else {})},
         )

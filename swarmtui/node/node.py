@@ -167,7 +167,9 @@ class Node:
 
     def _gap(self, seconds: float) -> None:
         self.events.tell(
-            "gap", f"gap {duration_text(seconds)}: this machine slept", data={"seconds": round(seconds, 3)}
+            "gap",
+            f"gap {duration_text(seconds)}: this node was paused or its machine slept",
+            data={"seconds": round(seconds, 3)},
         )
         self.agent.gap()
         if self._side is not None:

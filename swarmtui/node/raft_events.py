@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import attrs
+
 from swarmtui.node.events import Events
 from swarmtui.node.log_lines import entry_text
-from swarmtui.node.refusals import ConsensusRefusals, data_of
+from swarmtui.node.refusals import ConsensusRefusals, data_of, in_real_time
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Node
 from swarmtui.raft.core import RaftCore
@@ -36,7 +38,8 @@ class RaftEvents:
             }
             self._events.tell(effect.topic, str(effect), term=effect.term, index=effect.index, data=data)
         else:
-            self._events.tell(effect.topic, effect, term=effect.term, index=effect.index, data=data_of(effect))
+            line = attrs.evolve(effect, why=in_real_time(effect.why)) if effect.why else effect
+            self._events.tell(effect.topic, line, term=effect.term, index=effect.index, data=data_of(effect))
 
     def with_target_named(self, why: Why) -> Why:
         heir = why.operands.get("heir")

@@ -42,10 +42,22 @@ def figures(why: Why | None) -> dict[str, Any]:
     """A reason in the data of an event: its rule, and the operands of that. In slow motion their times count `pace` times."""
     if why is None:
         return {}
-    operands: dict[str, Any] = dict(why.operands)
-    passed_ms = next((ms for key, ms in operands.items() if key.endswith("_ms") and key != "left_ms"), 0)
-    pace = round(NODE_CLOCK.factor_of_last(passed_ms / 1000), 3)
-    return {"rule": why.rule, "operands": operands, **({} if pace == 1 else {"pace": pace})}
+    pace = _pace_of(why)
+    return {"rule": why.rule, "operands": dict(why.operands), **({} if pace == 1 else {"pace": pace})}
+
+
+def in_real_time(why: Why) -> Why:
+    """A reason for the text of an event: its times are those that an observer measures, also in slow motion."""
+    pace = _pace_of(why)
+    if pace == 1:
+        return why
+    times = {key: round(ms * pace) for key, ms in why.operands.items() if key.endswith("_ms")}
+    return Why(why.name, **{**why.operands, **times})
+
+
+def _pace_of(why: Why) -> float:
+    passed_ms = next((ms for key, ms in why.operands.items() if key.endswith("_ms") and key != "left_ms"), 0)
+    return round(NODE_CLOCK.factor_of_last(passed_ms / 1000), 3)
 
 
 @attrs.frozen
@@ -76,7 +88,7 @@ class ConsensusRefusals:
         self._told_at[name] = now
         untold = self._untold.pop(name, 0)
         data = {"what": what, "untold": untold, **figures(why)}
-        self._events.tell("refused", _Line(what, why, untold), term=term, data=data)
+        self._events.tell("refused", _Line(what, in_real_time(why), untold), term=term, data=data)
 
 
 def data_of(effect: Narrate | RoleChanged) -> Mapping[str, Any]:

@@ -40,8 +40,8 @@ REASONS: Mapping[str, str] = {
     "installing": "the snapshot up to {index} is being installed",
     # a vote or pre-vote is refused
     "living-leader": "{voter} hears {leader}, {age_ms} ms ago",
-    "living-leader/itself": "{voter} leads with a quorum, {age_ms} ms ago",
-    "rival": "{rival} stands in term {mine}",
+    "living-leader/itself": "{voter} leads, and heard a quorum {age_ms} ms ago",
+    "rival": "{rival} is a candidate in term {mine}",
     "old-term/pre-vote": "term {asked} is not new, mine is {mine}",
     "old-term/vote": "term {asked} is over, mine is {mine}",
     "voted": "voted for {vote} in term {mine}",

@@ -1,0 +1,21 @@
+"""In slow motion an event's text gives the same times as its explanation."""
+
+from __future__ import annotations
+
+import trio
+
+from swarmtui.explain.elections import because
+from swarmtui.node import refusals
+from swarmtui.objects.events import Event
+from swarmtui.raft.reasons import Why
+from swarmtui.stretched_clock import StretchedClock
+
+
+async def test_an_age_is_told_in_real_time(monkeypatch, autojump_clock):
+    clock = StretchedClock()
+    monkeypatch.setattr(refusals, "NODE_CLOCK", clock)
+    clock.set(20)
+    await trio.sleep(10)
+    why = Why("living-leader/itself", voter="n1", age_ms=400)
+    assert str(refusals.in_real_time(why)).endswith("8000 ms ago")
+    assert because(Event(0.0, "n1", 1, "election", "", data=refusals.figures(why))).endswith("8.0 s ago")
