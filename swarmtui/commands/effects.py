@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import attrs
 
+from swarmtui.commands.cluster_health import Health, quorum_of
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
@@ -164,17 +165,14 @@ def standing(view: View) -> str:
 
 
 def spare_words(status: StatusView) -> str:
-    """How many more managers may fail: `2 may fail`, `at risk`, `no quorum`; `electing`, and `not known` where the silent ones
-    could have a leader."""
-    quorum = status.quorum
-    if not quorum.known:
+    """How many more managers may fail: `2 may fail`, `at risk`, `no quorum`; `no leader`, `electing`, and `not known`
+    where the silent ones could have a leader."""
+    quorum = quorum_of(status)
+    if quorum.health is Health.UNKNOWN:
         return "not known"
-    if quorum.reachable < quorum.needed:
-        return "no quorum"
-    if not quorum.held:
-        return "electing"
-    spare = quorum.reachable - quorum.needed
-    return f"{spare} may fail" if spare else "at risk"
+    if quorum.health.stops_writes:
+        return quorum.word.lower()
+    return f"{quorum.may_fail} may fail" if quorum.may_fail else "at risk"
 
 
 def _effect(

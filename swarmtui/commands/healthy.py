@@ -17,7 +17,7 @@ import attrs
 import trio
 
 from swarmtui.commands.command import Context
-from swarmtui.commands.convergence import STEADY_S, Convergence, convergence_of
+from swarmtui.commands.convergence import Convergence, convergence_of
 from swarmtui.commands.effects import LIVE_MANAGER_STATES
 from swarmtui.commands.env_notes import outdated_by_env
 from swarmtui.commands.errors import TryLater, exit_code_of
@@ -35,6 +35,7 @@ from swarmtui.commands.service_trouble import (
     why_behind,
     worst_first,
 )
+from swarmtui.commands.service_wait import STEADY_S
 from swarmtui.commands.silent_tasks import silent_tasks
 from swarmtui.commands.views import Tables, fetch
 from swarmtui.commands.words import counted

@@ -10,7 +10,6 @@ from functools import partial
 from swarmtui.commands.apply_secrets import value_from, values_of
 from swarmtui.commands.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
 from swarmtui.commands.common import CONSISTENT, FILTER, QUIET, fail_for, look_up
-from swarmtui.commands.convergence import wait_for_services
 from swarmtui.commands.errors import CommandFailed
 from swarmtui.commands.filters import Match, filtered, label_matches
 from swarmtui.commands.for_each import for_each
@@ -18,6 +17,7 @@ from swarmtui.commands.listings import STALE
 from swarmtui.commands.output import Column, Inspection, Line, Listing, Note, Row
 from swarmtui.commands.pretty import pretty_value
 from swarmtui.commands.service_options import parse_label
+from swarmtui.commands.service_wait import wait_for_services
 from swarmtui.commands.services import DETACH, GOES_ON
 from swarmtui.commands.views import show_tables
 from swarmtui.commands.words import ago

@@ -1,4 +1,4 @@
-"""What is wrong with a service: one judgement for `up`, `status` and the tables, the same that the console's badge shows.
+"""What is wrong with a service: the one judgement that `up`, `status`, `service ls` and the console show.
 
     update paused an update has paused, for its tasks failed
     crashing      it ends and is started again and again (`objects.crashing`)
@@ -9,13 +9,15 @@
     failed        tasks failed and are not restarted
     rolled back   its update failed, and the version before has come back: told only to whoever waits for that update
 
-A service that is merely on its way has no trouble.
+A service that is merely on its way, or stopped, has no trouble.
 """
 
 from __future__ import annotations
 
 import enum
-from collections.abc import Collection, Iterable, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING
 
 import attrs
 
@@ -23,13 +25,18 @@ from swarmtui.commands.command import Context
 from swarmtui.commands.convergence import Convergence, convergence_of, ways_on
 from swarmtui.commands.errors import exit_code_of
 from swarmtui.commands.port_notes import port_words
-from swarmtui.commands.views import Tables
 from swarmtui.objects.crashing import CrashLoop, crash_loop, ends_of, reason_of, where_to_look
 from swarmtui.objects.health import is_unhealthy
-from swarmtui.objects.records import Service, Task
+from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import BY_HAND, current_update
 from swarmtui.wire.host_calls import HostReport
+
+if TYPE_CHECKING:  # it loads trio, which the console's first frame does not wait for
+    from swarmtui.commands.views import Tables
+
+Standing = tuple[Service, Sequence[Task], Convergence]
+"""A service, its tasks, and how far it is."""
 
 
 class Kind(enum.Enum):
@@ -54,6 +61,11 @@ class Trouble:
     text: str
     see: str
 
+    @property
+    def reason(self) -> str:
+        """The text for a place that names the service already."""
+        return self.text.removeprefix(f"{self.service} is ").removeprefix(f"{self.service}: ")
+
     def __str__(self) -> str:
         return f"{self.text}; {self.see}"
 
@@ -61,6 +73,8 @@ class Trouble:
 def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now: float) -> Trouble | None:
     """What a service's own tasks tell of it, and how far it is. `now` in seconds since the epoch."""
     name = service.name
+    if service.stopped:
+        return None
     if (update := current_update(service)) is not None and update.state.is_paused:
         return Trouble(name, Kind.PAUSED, f"{name}: {update.message}", ways_on(service, own, standing))
     loop = crash_loop_of(service, own, now) if standing.wanted else None
@@ -127,27 +141,25 @@ async def find_troubles(context: Context, tables: Tables) -> tuple[Trouble, ...]
 
 
 def troubles_in(tables: Tables, host: HostReport | None, now: float) -> tuple[Trouble, ...]:
-    """Those of all services, the worst first. Without a host nothing is known of ports, and nothing said."""
-    by_service = tables.tasks_by_service()
-    troubles = []
-    for service in tables.services:
-        own = by_service[service.id]
-        if trouble := trouble_of(service, own, convergence_of(service, own, tables.nodes), now):
-            troubles.append(trouble)
+    return troubles_of(standings_of(tables.services, tables.tasks, tables.nodes), host, now)
+
+
+def standings_of(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[Standing]:
+    """The costly part of the judgement. It does not depend on the time, so the console keeps it between frames."""
+    own: defaultdict[str, list[Task]] = defaultdict(list)
+    for task in tasks:
+        own[task.service_id].append(task)
+    return [(one, own[one.id], convergence_of(one, own[one.id], nodes)) for one in services]
+
+
+def troubles_of(standings: Sequence[Standing], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
+    """The troubles of all services, the worst first. Without a host nothing is known about ports."""
+    troubles = [trouble for standing in standings if (trouble := trouble_of(*standing, now))]
     if host is not None:
-        troubles += port_troubles(host, tables.services)
+        troubles += port_troubles(host, (service for service, _, _ in standings))
     return worst_first(troubles)
 
 
 def worst_first(troubles: Iterable[Trouble]) -> tuple[Trouble, ...]:
     order = list(Kind)
     return tuple(sorted(troubles, key=lambda trouble: (order.index(trouble.kind), trouble.service)))
-
-
-def named(troubles: Collection[Trouble]) -> str:
-    """The worst of them in the console's words: `web CRASHING`, `2 SERVICES CRASHING`; "" if there are none."""
-    if not troubles:
-        return ""
-    kind = worst_first(troubles)[0].kind
-    names = sorted({trouble.service for trouble in troubles if trouble.kind is kind})
-    return f"{names[0] if len(names) == 1 else f'{len(names)} SERVICES'} {kind.value.upper()}"

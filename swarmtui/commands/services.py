@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterable, Mapping
 
 from swarmtui.commands.command import YES, Arguments, Command, Completes, Context, Parameter, Risk, flag, positional
 from swarmtui.commands.common import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, fail_for, look_up, show_tasks
-from swarmtui.commands.convergence import wait_for_services
 from swarmtui.commands.errors import CommandFailed, WrongUsage
 from swarmtui.commands.filters import SERVICE_FILTERS, filtered
 from swarmtui.commands.for_each import for_each
@@ -17,6 +16,7 @@ from swarmtui.commands.pretty import pretty_service
 from swarmtui.commands.secret_options import binding
 from swarmtui.commands.service_options import CREATE, UPDATE, created_spec, scaled_spec, updated_spec
 from swarmtui.commands.service_trouble import find_troubles
+from swarmtui.commands.service_wait import wait_for_services
 from swarmtui.commands.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
 from swarmtui.commands.targets import Kind, find_service
 from swarmtui.commands.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs

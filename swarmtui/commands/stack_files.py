@@ -18,10 +18,10 @@ from swarmtui.commands.cluster_files import (
 )
 from swarmtui.commands.command import Arguments, Context
 from swarmtui.commands.compose_files import compose_files
-from swarmtui.commands.convergence import wait_for_services
 from swarmtui.commands.errors import CommandFailed, SomeFailed
 from swarmtui.commands.output import Document, Note
 from swarmtui.commands.service_trouble import rolled_back_since
+from swarmtui.commands.service_wait import wait_for_services
 from swarmtui.commands.stack_removal import remove_services
 from swarmtui.commands.stopped import start_or_say
 from swarmtui.commands.up_plan import NO_PROJECT, name_of

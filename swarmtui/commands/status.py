@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
+from swarmtui.commands.cluster_health import Health, Replicas, headline, quorum_of
 from swarmtui.commands.command import Arguments, Command, Context
-from swarmtui.commands.effects import spare_words
 from swarmtui.commands.output import Document
 from swarmtui.commands.quorum_advice import way_back
-from swarmtui.commands.service_trouble import Trouble, named, troubles_in
+from swarmtui.commands.service_trouble import Trouble, troubles_in
 from swarmtui.commands.views import Tables, tables_of
 from swarmtui.objects.dependencies import known_from, why_not_running
 
@@ -24,8 +24,9 @@ HEADINGS = ("NODE", "ROLE", "STATE", "TERM", "COMMIT", "LAST", "AVAILABILITY", "
 async def run_status(context: Context, arguments: Arguments) -> None:
     status, records, host = await context.cluster.status_with_sources()
     way = await way_back(context.cluster, status)
-    tables = tables_of(records) if records is not None and status.quorum.held else Tables(0, False)
-    troubles, waiting = troubles_in(tables, host, context.wall()), _waiting(tables, context.wall())
+    tables = tables_of(records) if records is not None else Tables(0, False)
+    troubles = troubles_in(tables, host, context.wall())
+    waiting = _waiting(tables, context.wall()) if status.quorum.held else ()
     context.out.show(Document(status_values(status, troubles), text_of_status(status, way, troubles, waiting)))
 
 
@@ -45,13 +46,12 @@ def status_values(status: StatusView, troubles: Sequence[Trouble] = ()) -> dict[
 
 
 def health_words(status: StatusView, troubles: Sequence[Trouble] = ()) -> str:
-    """NO QUORUM, ELECTING, web CRASHING, AT RISK, n MAY FAIL or HEALTHY: the console's words, and what needs somebody first. HEALTHY
-    is only what has nothing to mend."""
-    words = spare_words(status).upper()
-    if troubles and status.quorum.held:
-        return named(troubles)
-    is_whole = status.quorum.held and status.quorum.reachable == status.quorum.voters
-    return "HEALTHY" if is_whole else words
+    """The headline, which the console shows as its badge."""
+    quorum = quorum_of(status)
+    if quorum.health is Health.UNKNOWN:
+        return "NOT KNOWN"  # scripts know this spelling
+    replicas = (Replicas(one.name, one.running, one.wanted, one.completed, bool(one.job)) for one in status.services)
+    return str(headline(quorum, troubles, replicas))
 
 
 def text_of_status(
@@ -103,14 +103,14 @@ def _service_words(service: ServiceView) -> str:
 
 
 def _consequence(status: StatusView) -> str:
-    words = spare_words(status)
-    if words == "no quorum":
+    quorum = quorum_of(status)
+    if quorum.health is Health.NO_QUORUM:
         return "no writes until more come back"
-    if words == "electing":
+    if quorum.health.stops_writes:
         return "no writes until one of them leads"
-    if words == "not known":
+    if quorum.health is Health.UNKNOWN:
         return "not known whether it may write; ask again"
-    return "no more may fail" if words == "at risk" else words
+    return f"{quorum.may_fail or 'no more'} may fail"
 
 
 def _row(node: NodeView) -> tuple[str, ...]:

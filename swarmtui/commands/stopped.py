@@ -11,9 +11,10 @@ from collections.abc import Callable, Collection, Iterable
 import trio
 
 from swarmtui.commands.command import Context
-from swarmtui.commands.convergence import convergence_of, wait_for_services
+from swarmtui.commands.convergence import convergence_of
 from swarmtui.commands.errors import CommandFailed
 from swarmtui.commands.output import Line, Note
+from swarmtui.commands.service_wait import wait_for_services
 from swarmtui.commands.views import fetch
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import in_order, names_of

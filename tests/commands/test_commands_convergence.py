@@ -5,8 +5,9 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.commands.apply_file import ended_services
-from swarmtui.commands.convergence import _progress, convergence_of
+from swarmtui.commands.convergence import convergence_of
 from swarmtui.commands.output import SlotMark
+from swarmtui.commands.service_wait import _progress
 from swarmtui.commands.views import Tables
 from swarmtui.objects.counting import replica_counts
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus

@@ -28,7 +28,6 @@ from swarmtui.console.model.observations import (
     RecordsSeen,
 )
 from swarmtui.console.model.picture import Picture
-from swarmtui.console.model.quorum import Health
 from swarmtui.console.record_source import best_source, is_worth_leaving
 from swarmtui.node.events import Events
 from swarmtui.node.log_lines import log_lines
@@ -363,7 +362,7 @@ class Onlooker:
                 self.lie("counts whom the leader does not reach", picture)
             if quorum.up != len(picture.reachable):
                 self.lie("counts others than it names", picture)
-        elif quorum.health in (Health.NO_QUORUM, Health.ELECTING):
+        elif quorum.health.stops_writes:
             window = self.since(2 * NEWS_S + HOST_S)
             for name in self.connections:
                 # News of different age may add up to what never was: the same majority all the time.

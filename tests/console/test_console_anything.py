@@ -8,11 +8,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from swarmtui.commands.cluster_health import Health, Quorum
+from swarmtui.console.model.faults import largest_side
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.lanes import Lane, lane_cells
 from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.quorum import Health, Quorum, largest_side
 from swarmtui.console.orders import Order
 from swarmtui.console.panes.ink import Pen, fit
 from swarmtui.console.risk import judge
@@ -74,7 +75,7 @@ def test_the_largest_side_is_what_a_naive_count_finds(size: int, data) -> None:
 def test_the_word_and_the_sentence_never_contradict_one_another(voters: int, up: int, held: bool) -> None:
     quorum = Quorum(voters, min(up, voters), held)
     text = f"{quorum.word} {quorum.sentence}"
-    assert ("no writes" in text) == (quorum.up < quorum.needed)
+    assert ("no writes" in text) == (quorum.up < quorum.needed or not held)
     if quorum.health is Health.MAY_FAIL:
         assert text.startswith(f"{quorum.may_fail} MAY FAIL ")
         assert text.endswith(f" {quorum.may_fail} may fail")

@@ -4,6 +4,7 @@ import attrs
 import pytest
 from textual.driver import Driver
 
+from swarmtui.commands.service_trouble import Kind, Trouble
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import badge
@@ -15,9 +16,13 @@ from tests.console.test_console_developer_keys import see
 def test_a_service_has_one_colour_in_badge_head_and_row(ui):
     async def scene(app, cluster, pilot):
         view, pane = app.view(), app.cluster.panes[2]
-        for state in ServiceState:
+        cases = [(state, None) for state in ServiceState if state is not ServiceState.IN_TROUBLE]
+        cases += [(ServiceState.IN_TROUBLE, Trouble("agent", kind, "why", "")) for kind in Kind]
+        for state, trouble in cases:
             for running in (0, 1):
-                service = attrs.evolve(view.picture.services[0], state=state, running=running, wanted=2, text="why")
+                service = attrs.evolve(
+                    view.picture.services[0], state=state, trouble=trouble, running=running, wanted=2, text="why"
+                )
                 picture = attrs.evolve(view.picture, services=(service,))
                 pane.view, pane.services = view, [service]
                 (in_row,) = (ink for text, ink in pane.row(0, 120) if "why" in text)

@@ -21,11 +21,11 @@ from typing import Any
 import pytest
 
 from swarmtui.client.discovery import read_manifest
+from swarmtui.commands.cluster_health import Health
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.cluster_link import ClusterLink
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Connection
-from swarmtui.console.model.quorum import Health
 from swarmtui.console.start import open_console
 from tests.cluster.conftest import RealCluster, ended
 

@@ -9,11 +9,12 @@ import attrs
 import pytest
 
 import swarmtui.console.model
+from swarmtui.commands.cluster_health import Health, Quorum
+from swarmtui.console.model.faults import largest_side
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
 from swarmtui.console.model.picture import Connection
-from swarmtui.console.model.quorum import Health, Quorum, largest_side
-from swarmtui.console.model.services import ServiceState, brief, service_rows
+from swarmtui.console.model.services import brief
 from swarmtui.console.orders import Order
 from swarmtui.console.panes.status_line import service_spans
 from swarmtui.console.risk import judge
@@ -36,11 +37,11 @@ def test_the_model_knows_neither_textual_nor_trio_nor_a_clock() -> None:
     [
         (5, 5, True, "HEALTHY", "5 of 5 up, 3 needed: 2 may fail"),
         (5, 4, True, "1 MAY FAIL", "4 of 5 up, 3 needed: 1 may fail"),
-        (5, 3, True, "AT RISK: none may fail", "3 of 5 up, 3 needed: none may fail"),
-        (5, 4, False, "ELECTING", "4 of 5 up, 3 needed: electing"),
+        (5, 3, True, "AT RISK", "3 of 5 up, 3 needed: none may fail"),
+        (5, 4, False, "NO LEADER", "4 of 5 up, 3 needed: no writes"),
         (5, 2, False, "NO QUORUM", "2 of 5 up, 3 needed: no writes"),
         (3, 3, True, "HEALTHY", "3 of 3 up, 2 needed: 1 may fail"),
-        (3, 2, True, "AT RISK: none may fail", "2 of 3 up, 2 needed: none may fail"),
+        (3, 2, True, "AT RISK", "2 of 3 up, 2 needed: none may fail"),
         (7, 5, True, "1 MAY FAIL", "5 of 7 up, 4 needed: 1 may fail"),
         (1, 1, True, "HEALTHY", "1 of 1 up, 1 needed: none may fail"),
     ],
@@ -152,7 +153,7 @@ def test_in_a_partition_both_sides_are_seen(observed) -> None:
     assert picture.leadership.claims == (("n1", 7),)
     assert picture.node("n1").condition is NodeCondition.DOUBTED
     assert [node.name for node in picture.nodes if node.cut_off] == ["n1", "n2"]
-    assert picture.quorum.word == "AT RISK: none may fail"
+    assert picture.quorum.word == "AT RISK"
 
 
 def test_silence_is_no_death(observed) -> None:
@@ -230,8 +231,10 @@ def test_an_update_that_was_paused_says_so(observed) -> None:
     web = observed.model.records.stored(Service)[-1]
     message = "update paused due to failure of task web.1"
     paused = attrs.evolve(web, update_status=UpdateStatus(UpdateState.PAUSED, message=message))
-    (row,) = service_rows([paused], (), {web.id: ("W", 1)})
-    assert (row.state, row.text) == (ServiceState.STUCK, message)
+    observed.cluster.services = (paused,)
+    observed.cluster.say_records(reset=True)
+    picture = observed.picture()
+    assert (str(picture.headline), picture.service("web").text) == ("web UPDATE PAUSED", message)
 
 
 def test_a_service_whose_work_is_done_is_complete_and_lacks_nothing(observed) -> None:

@@ -5,12 +5,13 @@ from __future__ import annotations
 import attrs
 import pytest
 
+from swarmtui.commands.cluster_health import Health
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, MarkSeen, NodeLost, RecordsSeen
 from swarmtui.console.model.picture import Connection
-from swarmtui.console.model.quorum import Health
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import badge
+from swarmtui.explain.services import explain_service
 from swarmtui.objects.records import Cluster
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import RecordsChanged
@@ -34,7 +35,7 @@ def test_a_leader_that_is_cut_off_with_a_minority_leads_nobody(observed) -> None
     observed.cluster.say_marks()
     cut_off(observed, "n1", "n2")
     picture = observed.picture()
-    assert picture.quorum.health is Health.ELECTING
+    assert picture.quorum.health is Health.NO_LEADER
     assert picture.leadership.name == ""
     assert picture.leadership.claims == (("n1", 7),)
     assert picture.node("n1").condition is NodeCondition.DOUBTED
@@ -50,7 +51,7 @@ def test_a_leader_that_says_itself_that_it_hears_too_few_is_believed(observed) -
     observed.model.fold(MarkSeen("n1", mark), observed.now)
     minority_leader = observed.model.situation(observed.now).minority_leader
     assert minority_leader.sentence == "n1 reaches 2 of 5 managers: its writes wait"
-    assert observed.picture().quorum.health is Health.ELECTING
+    assert observed.picture().quorum.health is Health.NO_LEADER
 
 
 def test_a_manager_that_was_promoted_again_is_heard_under_its_new_number(observed) -> None:
@@ -73,13 +74,14 @@ def test_a_service_that_crashes_is_crashing_also_while_it_runs(observed) -> None
         observed.cluster.change(task, TaskState.FAILED, WHY)
         observed.cluster.place("ticker", 1, "n7", observed.now)
         observed.cluster.say_records(reset=True)
-        for ended in [t for t in observed.cluster.tasks.values() if t.status.state is TaskState.FAILED][:-2]:
+        for ended in [t for t in observed.cluster.tasks.values() if t.status.state is TaskState.FAILED][:-3]:
             del observed.cluster.tasks[ended.id]  # the managers keep the last few only
     observed.cluster.step(4.0)
     picture = observed.picture()
     ticker = picture.service("ticker")
-    assert (ticker.running, ticker.wanted, ticker.state) == (1, 1, ServiceState.CRASHING)
-    assert ticker.text == "crashing: 9 restarts in 36 s: KeyError: 'database'"
+    assert (ticker.running, ticker.wanted, ticker.state) == (1, 1, ServiceState.IN_TROUBLE)
+    assert ticker.text == "crashing: 4 restarts in 16 s: KeyError: 'database'"
+    assert ticker.text in str(explain_service(picture.facts.services[ticker.id], picture.facts))
     assert badge(picture) == (" ✗ ticker CRASHING ", "bad-fill")
     observed.cluster.step(61.0)
     assert badge(observed.picture()) == (" ● HEALTHY ", "good-fill")

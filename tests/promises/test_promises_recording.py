@@ -8,9 +8,9 @@ from pathlib import Path
 
 from swarmtui.cli.main import main
 from swarmtui.client.recording_file import RecordingReader
+from swarmtui.commands.cluster_health import Health
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.quorum import Health
 
 KEPT = Path(__file__).parents[1] / "data" / "recording-1.rec"
 
@@ -31,7 +31,7 @@ def test_the_kept_recording_tells_its_story() -> None:
     replay.go_to("lost contact")
     assert replay.hold().picture.node(old).condition is NodeCondition.FOLLOWER
     replay.go_to("fault kill")
-    assert replay.hold().picture.quorum.health is Health.ELECTING
+    assert replay.hold().picture.quorum.health is Health.NO_LEADER
     assert replay.show(replay.ends).picture.quorum.health is Health.HEALTHY
 
 

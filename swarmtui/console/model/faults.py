@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 
 from swarmtui.console.model.picture import FaultRow
 from swarmtui.wire.host_calls import FaultReport, HostReport
@@ -72,3 +72,12 @@ def sides_of(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tuple[tup
     if len(named) == 1:
         return (*named, rest)
     return (*named[:-1], named[-1] + rest)
+
+
+def largest_side(alive: Iterable[str], cut_pairs: Collection[frozenset[str]]) -> int:
+    """The most voters that any living one can reach, itself included, where these pairs cannot speak to one another."""
+    living = list(alive)
+    return max(
+        (sum(1 for other in living if frozenset((one, other)) not in cut_pairs) for one in living),
+        default=0,
+    )

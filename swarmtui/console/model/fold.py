@@ -12,7 +12,6 @@ from collections.abc import Iterable
 from swarmtui.console.model import faults, services
 from swarmtui.console.model.event_book import EventBook
 from swarmtui.console.model.incidents import ClusterState, Incidents
-from swarmtui.console.model.jobs import with_jobs
 from swarmtui.console.model.leaderships import Leaderships
 from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.node_book import NodeKnowledge
@@ -36,6 +35,7 @@ from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.reasons import Reasons, facts_of
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.service_book import ServiceBook
+from swarmtui.console.model.service_table import ServiceTable
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.objects.dependencies import known_from, why_not_running
@@ -74,12 +74,13 @@ class Model:
         self.records = RecordBook()
         self.usage: dict[str, TaskUsage] = {}
         self._paths: dict[str, str] = {}
-        self._rows_cache: tuple[object, tuple[TaskRow, ...], tuple[ServiceRow, ...]] | None = None
+        self._rows_cache: tuple[object, tuple[TaskRow, ...]] | None = None
+        self._service_table: ServiceTable | None = None
         self._settled_at = 0.0
         self._records_at = 0.0
 
     def __getstate__(self) -> dict[str, object]:
-        return {**vars(self), "_rows_cache": None}
+        return {**vars(self), "_rows_cache": None, "_service_table": None}
 
     # ------------------------------------------------------------------------------------------------------- fold
 
@@ -200,7 +201,6 @@ class Model:
         for record in change.records:
             if isinstance(record, Task):
                 self._walked(record)
-                self.marks.saw(record)
         for node in self.records.stored(Node):
             if (known := self.nodes.get(self.names.get(node.id, ""))) is not None:
                 known.availability, known.stored = node.spec.availability, node.status.state
@@ -265,12 +265,12 @@ class Model:
     def state(self, now: float) -> ClusterState:
         """The cluster judged as of now, and its tasks."""
         situation = self.situation(now)
-        return ClusterState(situation, self._rows(situation)[0])
+        return ClusterState(situation, self._task_rows(situation))
 
     def _services(self) -> list[Service]:
         return sorted(self.records.stored(Service), key=lambda service: service.name)
 
-    def _rows(self, situation: Situation) -> tuple[tuple[TaskRow, ...], tuple[ServiceRow, ...]]:
+    def _task_rows(self, situation: Situation) -> tuple[TaskRow, ...]:
         """Made anew when records or the state of nodes have changed."""
         outages = situation.outages
         if self._rows_cache is None or outages != self._rows_cache[0]:
@@ -280,23 +280,22 @@ class Model:
             known = known_from(stored, every, self.records.stored(Node), self._records_at)
             waits = {task.id: text for task in every if (text := why_not_running(task, known))}
             tasks = services.task_rows(every, marks, self.names, outages, self._paths, waits)
-            rows = with_jobs(services.service_rows(stored, tasks, marks, is_down=outages.is_down), stored, every)
-            self._rows_cache = outages, tasks, rows
-        return self._rows_cache[1:]
+            self._rows_cache, self._service_table = (outages, tasks), None
+        return self._rows_cache[1]
 
     def _service_rows(self, situation: Situation) -> tuple[ServiceRow, ...]:
-        """With who is in a crash loop, which is a matter of time."""
-        rows = self._rows(situation)[1]
-        now = situation.now
-        loops = {service.id: self.marks.crash_loop(service, now) for service in self.records.stored(Service)}
-        return tuple(services.in_crash_loop(row, loops.get(row.id), now) for row in rows)
+        tasks = self._task_rows(situation)
+        if self._service_table is None:
+            marks = self.marks.marks(self._services())
+            self._service_table = ServiceTable(self.records, tasks, marks, situation.outages)
+        return self._service_table.rows(self.host, situation.now)
 
     # ---------------------------------------------------------------------------------------------------- picture
 
     def picture(self, now: float) -> Picture:
         """Everything the panes draw, as of now."""
         situation = self.situation(now)
-        task_rows = self._rows(situation)[0]
+        task_rows = self._task_rows(situation)
         connection, connection_since, connection_reason = situation.connection
         facts = facts_of(situation, self.records.everything(), faults.pace_of(self.host))
         banner = self.incidents.banner(ClusterState(situation, task_rows))

@@ -12,9 +12,9 @@ from collections.abc import Mapping, Sequence
 
 import attrs
 
+from swarmtui.commands.cluster_health import Health, Quorum
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner, Leadership
-from swarmtui.console.model.quorum import Health, Quorum
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.durations import measured
@@ -83,7 +83,7 @@ class Incident:
             parts.append(self._outlook(quorum))
         if quorum.health in (Health.NO_QUORUM, Health.UNKNOWN):
             ink = "bad"
-        elif quorum.health in (Health.ELECTING, Health.AT_RISK):
+        elif quorum.health in (Health.NO_LEADER, Health.ELECTING, Health.AT_RISK):
             ink = "warn"
         waits = self._waits(quorum)
         return Banner(tuple(parts), settled=not waits, ink=ink, since=self.began)
@@ -97,13 +97,13 @@ class Incident:
         if self.leader_after:
             return f"{self.leader_after} leads term {self.term_after} after {measured(self.leader_after_s or 0.0)}"
         if quorum.health is Health.ELECTING:
-            return f"electing for {measured(now - self.began)}"
+            return "electing"
         if self.leader_before in self.nodes and not quorum.held:
             return "no leader yet"
         return f"{leadership.name} still leads term {leadership.term}" if leadership.name else "no leader"
 
     def _writes(self, now: float, quorum: Quorum) -> str | None:
-        if quorum.health in (Health.NO_QUORUM, Health.ELECTING):
+        if quorum.health.stops_writes:
             return f"no writes for {measured(now - self.began)}"
         if self.writes_after_s is not None:
             return f"writes stopped for {measured(self.writes_after_s)}"

@@ -7,11 +7,12 @@ from collections.abc import Mapping
 
 import attrs
 
+from swarmtui.commands.cluster_health import Headline, Quorum, headline
+from swarmtui.commands.service_trouble import worst_first
 from swarmtui.console.model.lanes import Changes
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import TaskUsage
-from swarmtui.console.model.quorum import Quorum
-from swarmtui.console.model.services import ServiceRow, ServiceState, TaskRow
+from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.explain.facts import Facts
 from swarmtui.objects.states import Availability
 
@@ -132,11 +133,10 @@ class Picture:
 
     @property
     def unhealthy_services(self) -> tuple[ServiceRow, ...]:
-        """Those below their count, those that reach it only until they crash again, and jobs that cannot do their work."""
-        return tuple(
-            s
-            for s in self.services
-            if s.is_short
-            or s.state in (ServiceState.CRASHING, ServiceState.NOT_STARTING, ServiceState.FAILED)
-            or (s.is_job and s.state is ServiceState.STUCK)
-        )
+        """Those in trouble or below their count."""
+        return tuple(service for service in self.services if service.trouble or service.is_short)
+
+    @property
+    def headline(self) -> Headline:
+        troubles = worst_first(service.trouble for service in self.services if service.trouble)
+        return headline(self.quorum, troubles, (service.replicas for service in self.services))

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 import attrs
 
+from swarmtui.commands.cluster_health import Health
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
-from swarmtui.console.model.quorum import Health
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.durations import measured
@@ -59,9 +59,7 @@ class Recovery:
             parts.append(f"{leadership.name} leads term {leadership.term}")
         parts.append(f"{quorum.up} of {quorum.voters} up")
         health = quorum.health
-        parts.append(
-            "no writes yet" if health in (Health.NO_QUORUM, Health.ELECTING) else quorum.sentence.partition(": ")[2]
-        )
+        parts.append("no writes yet" if health.stops_writes else quorum.sentence.partition(": ")[2])
         ink = "good" if health in (Health.HEALTHY, Health.MAY_FAIL) else "warn"
         settled = self.closed or (len(self.back) == len(self.nodes) and quorum.held)
         return Banner(tuple(parts), settled=settled, ink=ink, since=self.began)

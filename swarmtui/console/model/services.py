@@ -1,7 +1,7 @@
 """Services and tasks as rows: is each service at its wanted count, and if not, why.
 
 A task counts as running only while its node is not known to be dead or paused: the store learns of it later than the eye
-should. A service that crashes again and again is crashing also while it happens to run.
+should. Whether a service is in trouble is decided by `commands.service_trouble`; this module only words the progress of the others.
 """
 
 from __future__ import annotations
@@ -13,10 +13,10 @@ from collections.abc import Collection, Iterable, Mapping
 
 import attrs
 
+from swarmtui.commands.cluster_health import Replicas
+from swarmtui.commands.service_trouble import Trouble
 from swarmtui.console.model.versions import version_of
-from swarmtui.objects.crashing import CrashLoop
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update
 
@@ -40,14 +40,11 @@ class ServiceState(enum.Enum):
     STOPPING = enum.auto()
     UPDATING = enum.auto()
     RESTARTING = enum.auto()  # a task ended and the next attempt is to come
-    CRASHING = enum.auto()  # it ends again and again
-    NOT_STARTING = enum.auto()  # the same, before its program runs
     STOPPED = enum.auto()  # by an order, or with the whole cluster by `swarmtui down`
-    STUCK = enum.auto()  # a task fits nowhere
     COMPLETE = enum.auto()  # its work is done
     SCHEDULED = enum.auto()  # a job that waits for its time
-    FAILED = enum.auto()  # a job whose run has failed
     EMPTY = enum.auto()  # nothing is wanted
+    IN_TROUBLE = enum.auto()  # the row's `trouble` says which
 
 
 @attrs.frozen
@@ -71,11 +68,16 @@ class ServiceRow:
     version: str = ""
     version_before: str = ""  # what a rollback goes back to
     address: str = ""  # of the first port that it publishes
-    is_job: bool = False  # then nothing is missing between two of its tasks
+    is_job: bool = False
+    trouble: Trouble | None = None  # the worst
+
+    @property
+    def replicas(self) -> Replicas:
+        return Replicas(self.name, self.running, self.wanted, self.completed, self.is_job)
 
     @property
     def is_short(self) -> bool:
-        return not self.is_job and self.running + self.completed < self.wanted
+        return self.replicas.is_short
 
 
 @attrs.frozen
@@ -252,49 +254,24 @@ def _is_past(task: Task) -> bool:
     return task.status.state.is_terminal or task.desired_state > TaskState.RUNNING
 
 
-def service_rows(
-    services: Iterable[Service],
-    tasks: Iterable[TaskRow],
-    marks: Mapping[str, tuple[str, int]],
-    *,
-    is_down: bool = False,
-) -> tuple[ServiceRow, ...]:
-    """One row for each service, by name. `marks` gives the letter and ink by service id; `is_down`: all was stopped."""
-    by_service: dict[str, list[TaskRow]] = defaultdict(list)
-    for task in tasks:
-        by_service[task.service].append(task)
-    rows = tuple(
-        _service_row(service, by_service[service.name], *marks[service.id])
-        for service in sorted(services, key=lambda service: service.name)
-    )
-    if not is_down:
-        return rows
-    return tuple(attrs.evolve(row, state=ServiceState.STOPPED, text="stopped with swarmtui down") for row in rows)
-
-
-def _service_row(service: Service, tasks: list[TaskRow], letter: str, ink: int) -> ServiceRow:
-    wanted_tasks = [task for task in tasks if not task.past]
-    running = sum(1 for task in tasks if task.is_running)
-    leaving = [task for task in tasks if task.is_leaving]
-    mode = service.mode
-    wanted = mode.replicas if isinstance(mode, ReplicatedMode) else len(wanted_tasks)
-    wanted = 0 if service.stopped else wanted
-    completed = _completed(tasks)
-    state, text = _judge(service, tasks, wanted_tasks, running, wanted - completed, leaving)
+def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], letter: str, ink: int) -> ServiceRow:
+    """The row of a service that is not in trouble; `tasks` are its own."""
+    state, text = _progress(service, replicas, tasks)
     spec = service.spec
     return ServiceRow(
         id=service.id,
         name=service.name,
         letter=letter,
         ink=ink,
-        mode=mode.WORD,
-        running=running,
-        wanted=wanted,
+        mode=service.mode.WORD,
+        running=replicas.running,
+        wanted=replicas.wanted,
         state=state,
         text=text,
         image=spec.task_template.container_spec.image,
         ports=" ".join(f":{port.published_port}" for port in spec.endpoint_spec.ports),
-        completed=completed,
+        completed=replicas.completed,
+        is_job=replicas.is_job,
         restarts=sum({task.name: task.restarts for task in reversed(tasks)}.values()),  # the newest of each slot
         created_at=service.created_at,
         version=version_of(spec.task_template),
@@ -305,48 +282,31 @@ def _service_row(service: Service, tasks: list[TaskRow], letter: str, ink: int) 
     )
 
 
-def _completed(tasks: list[TaskRow]) -> int:
-    newest: dict[str, TaskRow] = {}
-    for task in tasks:  # of each slot the newest is the first
-        newest.setdefault(task.name, task)
-    return sum(task.state is TaskState.COMPLETE and task.desired is TaskState.SHUTDOWN for task in newest.values())
-
-
-def _judge(
-    service: Service,
-    tasks: list[TaskRow],
-    wanted_tasks: list[TaskRow],
-    running: int,
-    wanted: int,
-    leaving: list[TaskRow],
-) -> tuple[ServiceState, str]:
+def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tuple[ServiceState, str]:
+    running, wanted = replicas.running, replicas.wanted - replicas.completed
+    wanted_tasks = [task for task in tasks if not task.past]
     if service.stopped and not running:
         how = "left out by up" if service.left_out else f"stopped with swarmtui stop {service.name}"
         return ServiceState.STOPPED, how
     update = current_update(service)
-    if update is not None and update.state.is_paused:
-        return ServiceState.STUCK, brief(update.message) or "update paused"
     if update is not None:
         word = "rolling back" if update.state.is_rollback else "updating"
         return ServiceState.UPDATING, f"{word}: {brief(update.message)}" if update.message else word
     if running < wanted:
-        return _judge_short(tasks, wanted_tasks)
-    if leaving:
+        return _why_short(tasks, wanted_tasks)
+    if leaving := [task for task in tasks if task.is_leaving]:
         unknown = sum(task.is_unknown for task in leaving)
         parts = [(len(leaving) - unknown, "stopping"), (unknown, "unknown")]
         return ServiceState.STOPPING, ", ".join(f"{count} {word}" for count, word in parts if count)
-    if not running and _completed(tasks):
+    if not running and replicas.completed:
         return ServiceState.COMPLETE, "complete"
     if not wanted:
         return ServiceState.EMPTY, "nothing wanted"
     return ServiceState.RUNNING, next((task.error for task in wanted_tasks if task.error), "running")
 
 
-def _judge_short(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[ServiceState, str]:
+def _why_short(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[ServiceState, str]:
     """Why fewer run than are wanted: the hardest reason first."""
-    stuck = next((task for task in wanted_tasks if task.state <= TaskState.PENDING and task.error), None)
-    if stuck is not None:
-        return ServiceState.STUCK, brief(stuck.error)
     lost = [task for task in wanted_tasks if task.lost]
     if lost:
         return ServiceState.STARTING, f"lost with {' '.join(sorted({task.node for task in lost}))}"
@@ -359,11 +319,3 @@ def _judge_short(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[Ser
         latest = max(ended, key=lambda task: task.since)
         return ServiceState.RESTARTING, f"restarting: {brief(latest.error)}" if latest.error else "restarting"
     return ServiceState.STARTING, next((task.waits for task in wanted_tasks if task.waits), "starting")
-
-
-def in_crash_loop(row: ServiceRow, loop: CrashLoop | None, now: float) -> ServiceRow:
-    """The row, saying so if the service crashes again and again, whatever happens to run at this moment."""
-    if loop is None or not row.wanted or row.state is ServiceState.STOPPED:
-        return row
-    state = ServiceState.CRASHING if loop.failed else ServiceState.RESTARTING
-    return attrs.evolve(row, state=state if loop.ran else ServiceState.NOT_STARTING, text=loop.text(now))

@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cached_property
 
-from swarmtui.console.model import faults, quorum
+from swarmtui.commands.cluster_health import Quorum
+from swarmtui.console.model import faults
 from swarmtui.console.model.minority_leader import MinorityLeader
 from swarmtui.console.model.node_book import NodeKnowledge
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Connection, Leadership
-from swarmtui.console.model.quorum import Quorum
 from swarmtui.console.model.services import Outages
 from swarmtui.objects.membership import majority, node_of
 from swarmtui.objects.states import NodeState
@@ -174,11 +174,12 @@ class Situation:
         if self.leader is not None:
             return Quorum(len(self.voters), len(self.reached_by(self.leader)), held=True)
         needed = majority(len(self.voters))
-        answering = quorum.largest_side([name for name in self.voters if name in self.answering], self.cut_pairs)
-        living = quorum.largest_side([name for name in self.voters if name not in self.gone], self.cut_pairs)
+        answering = faults.largest_side([name for name in self.voters if name in self.answering], self.cut_pairs)
+        living = faults.largest_side([name for name in self.voters if name not in self.gone], self.cut_pairs)
         # A node that does not answer us may serve all others: that none can write takes evidence, and so does that none leads.
         known = living < needed or (answering >= needed and not self.leads_unseen)
-        return Quorum(len(self.voters), answering, held=False, known=known and answering > 0)
+        asks = any(one in (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE) for one in self.bare.values())
+        return Quorum(len(self.voters), answering, held=False, known=known and answering > 0, has_candidate=asks)
 
     @cached_property
     def leads_unseen(self) -> str:

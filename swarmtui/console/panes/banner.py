@@ -7,14 +7,12 @@ import textwrap
 from collections.abc import Sequence
 
 from swarmtui.console.model.picture import Connection
-from swarmtui.console.model.services import ServiceState, brief
 from swarmtui.console.panes.ink import Line, Pen, one_line, shorten
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 from swarmtui.durations import clock_text
 
 LINES_MAX = 2
-TROUBLES = (ServiceState.CRASHING, ServiceState.NOT_STARTING, ServiceState.STUCK)
 
 
 class BannerLine(LineWidget):
@@ -32,11 +30,11 @@ class BannerLine(LineWidget):
         return lines
 
     def _trouble(self, view: View, width: int, room: int) -> list[Line]:
-        troubled = [service for service in view.picture.services if service.state in TROUBLES]
+        troubled = [service for service in view.picture.services if service.trouble]
         if not troubled:
             return []
         service = min(troubled, key=lambda service: service.name != self.service)
-        rows = _rows([one_line(f"{service.name}: {brief(service.text)}")], width, room)
+        rows = _rows([one_line(f"{service.name}: {service.text}")], width, room)
         return [
             Pen(width).write("   " if at else " ✗ ", "bad").write(row, "error").line() for at, row in enumerate(rows)
         ]

@@ -18,13 +18,10 @@ STATE_LOOKS = {
     ServiceState.STOPPING: ("◐", "quiet"),
     ServiceState.UPDATING: ("◐", "strong"),
     ServiceState.RESTARTING: ("↻", "warn"),
-    ServiceState.CRASHING: ("✗", "bad"),
-    ServiceState.NOT_STARTING: ("✗", "bad"),
+    ServiceState.IN_TROUBLE: ("✗", "bad"),
     ServiceState.STOPPED: ("■", "quiet"),
-    ServiceState.STUCK: ("✗", "bad"),
     ServiceState.COMPLETE: ("✓", "quiet"),
     ServiceState.SCHEDULED: ("○", "quiet"),
-    ServiceState.FAILED: ("✗", "bad"),
     ServiceState.EMPTY: ("○", "quiet"),
 }
 

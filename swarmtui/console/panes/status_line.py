@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 import attrs
 
+from swarmtui.commands.cluster_health import Health
 from swarmtui.commands.words import counted
 from swarmtui.console.model.picture import Connection, FaultRow, Picture
-from swarmtui.console.model.quorum import Health
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.panes.badge import badge
 from swarmtui.console.panes.ink import Line, Pen, Span, fit, one_line, term_ink
@@ -75,7 +75,7 @@ def health_line(view: View, width: int) -> Line:
         chip = f"{chip[0]}· REC ", chip[1]
     sentence = _SENTENCES.get(picture.connection, quorum.sentence)
     arithmetic, _, consequence = sentence.partition(": ")
-    if consequence and consequence in word[0]:  # the badge says it already
+    if consequence and consequence.upper() in word[0]:  # the badge says it already
         sentence = arithmetic
     if len(sentence) + len(chip[0]) + 1 > pen.room:  # the arithmetic yields to the chip only as far as it must
         sentence = sentence.partition(":")[0]
@@ -131,8 +131,7 @@ def service_spans(picture: Picture) -> list[Span]:
     spans: list[Span] = []
     for service in amiss[:4]:
         glyph, ink = look_of(service)
-        in_words = service.state in (ServiceState.CRASHING, ServiceState.NOT_STARTING) or service.is_job
-        how = service.state.name.lower().replace("_", " ") if in_words else f"{service.running}/{service.wanted}"
+        how = service.trouble.kind.value if service.trouble else f"{service.running}/{service.wanted}"
         spans.append((f"{glyph} {service.name} {how}  ", ink))
     if len(amiss) > 4:
         spans.append((f"and {len(amiss) - 4} more", "warn"))
