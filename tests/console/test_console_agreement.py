@@ -9,6 +9,8 @@ from swarmtui.console.model.observations import HostSeen, MarkSeen
 from swarmtui.console.panes.badge import badge
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import PublishedPort
+from tests.console.test_console_recordings import record, whole
+from tests.console.test_console_timeline import folded, stream_of
 
 
 @pytest.mark.parametrize(
@@ -40,3 +42,22 @@ def test_there_is_no_election_until_a_manager_asks_for_votes(observed, role: str
         mark = attrs.evolve(observed.model.nodes[name].mark, raft_role=now_is, holds_quorum=False)
         observed.model.fold(MarkSeen(name, mark), observed.now)
         assert word in badge(observed.picture())[0]
+
+
+@pytest.mark.parametrize(
+    "acts",
+    [
+        [("kill", "n1", 3.0)],
+        [("kill", "n1", 3.0), ("start", "n1", 20.0)],
+        [("pause", "n2", 9.0), ("partition", "n1", 3.0)],
+        [("kill", "n4", 3.0), ("kill", "n5", 3.0), ("kill", "n1", 9.0)],
+    ],
+)
+def test_a_recording_opens_on_what_the_console_showed(tmp_path, acts) -> None:
+    stream = [(sent + 0.002, seen) for sent, seen in stream_of(acts)]  # on a real network nothing arrives at once
+    now = stream[-1][0] + 0.05
+    stream.append((now, HostSeen(folded(stream).host)))
+    live = folded(stream).picture(now)
+    shown = whole(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().picture
+    for field in ("now", "quorum", "leadership", "nodes", "services", "tasks", "faults", "banner"):
+        assert getattr(shown, field) == getattr(live, field), field

@@ -10,7 +10,7 @@ import heapq
 from collections.abc import Iterator
 from itertools import count
 
-from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, Observation
+from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, Observation, OpeningSeen
 
 LATE_MAX_S = 1.0  # what arrives later than this counts from its arrival
 
@@ -24,6 +24,7 @@ class Dating:
         self._waiting: list[tuple[float, int, Observation]] = []
         self._numbers = count()
         self._fault_at = 0.0
+        self._opened_at = 0.0
         self._faults: object = ()
 
     def add(self, observation: Observation, now: float) -> None:
@@ -37,7 +38,10 @@ class Dating:
                     self._fault_at = event.time
             case HostSeen(report) if report is not None and report.faults != self._faults:
                 happened, self._faults = self._fault_at, report.faults  # it was asked for because of that event
-        if not 0 <= now - happened <= LATE_MAX_S:
+            case OpeningSeen():
+                self._opened_at = now
+        was_on_its_way = happened <= self._opened_at <= now  # the opening of a recording must not overwrite it
+        if was_on_its_way or not 0 <= now - happened <= LATE_MAX_S:
             happened = now
         heapq.heappush(self._waiting, (happened, next(self._numbers), observation))
 

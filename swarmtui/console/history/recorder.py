@@ -6,7 +6,6 @@ A recording is handed to others, so it holds what an observer's certificate is s
 from __future__ import annotations
 
 from collections.abc import Iterator
-from operator import itemgetter
 from pathlib import Path
 from typing import get_args
 
@@ -14,29 +13,23 @@ import attrs
 
 from swarmtui.client.recording_file import RecordingReader, RecordingWriter
 from swarmtui.console.history.dating import Dated
+from swarmtui.console.history.opening import opening
 from swarmtui.console.model.fold import Model
-from swarmtui.console.model.node_book import SILENT_AFTER_S
 from swarmtui.console.model.observations import (
     EventSeen,
     HostSeen,
-    LogSeen,
-    MarkSeen,
     NodeLinked,
-    NodeLost,
     NodesSeen,
     Observation,
     OutputSeen,
     RecordsSeen,
 )
 from swarmtui.objects.events import Event
-from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.wire.calls import PeerRole
-from swarmtui.wire.node_calls import LogLine, LogLines, RecordsChanged
 from swarmtui.wire.rights import shown
 
 RECORDED = {cls.__name__: cls for cls in (Event, *get_args(Observation))}
 LOG_END_ROWS = 20
-OPENING_ROWS = 200  # of events and of each log, from before the recording began
 
 
 class Recorder:
@@ -55,15 +48,14 @@ class Recorder:
         return None if self._writer is None else self._writer.path
 
     def add(self, observation: Observation, now: float) -> None:
-        if isinstance(observation, NodeLinked | MarkSeen | NodeLost | HostSeen | NodesSeen):
+        if isinstance(observation, NodeLinked | HostSeen | NodesSeen):
             key = type(observation), getattr(observation, "node", "")
-            self._latest.pop(key, None)
             self._latest[key] = now, observation
         self._write(observation, now)
 
     def start(self, path: Path, now: float) -> None:
         self._writer, self.events = RecordingWriter(path, self._model.manifest, now), 0
-        for moment, observation in self._opening(now):
+        for moment, observation in opening(self._model, self._latest, now):
             self._write(observation, moment)
         self.flush()
 
@@ -91,25 +83,6 @@ class Recorder:
             case HostSeen(report) if report is not None:
                 item = HostSeen(attrs.evolve(report, directory=""))
         self._writer.add(now, item)
-
-    def _opening(self, now: float) -> Iterator[Dated]:
-        model, long_ago = self._model, now - SILENT_AFTER_S - 1
-        latest: list[Dated] = [(long_ago, seen) for _, seen in self._latest.values() if isinstance(seen, NodesSeen)]
-        for (kind, node), (moment, seen) in self._latest.items():
-            # A report comes right before its node's last mark: the time between them was no silence.
-            marked = self._latest.get((MarkSeen, node), (0.0,))[0] if kind is NodeLinked else 0.0
-            latest.append((min(max(moment, marked, long_ago), now), seen))
-        yield from sorted(latest, key=itemgetter(0))
-        for event in list(model.events.events)[-OPENING_ROWS:]:
-            yield now, EventSeen(event)
-        for node, log in model.log.nodes.items():
-            told = sorted(log.lines)[-OPENING_ROWS:]
-            lines = tuple(LogLine(index, *log.lines[index], 0, index not in log.open) for index in told)
-            yield now, LogSeen(node, LogLines(lines, log.first, log.last, log.commit))
-        stored = model.records.stored
-        records: tuple[AnyRecord, ...] = (*stored(Cluster), *stored(Node), *stored(Service), *stored(Task))
-        if records:
-            yield now, RecordsSeen("", RecordsChanged(model.records.index, True, records))
 
 
 def log_ends(model: Model, now: float) -> list[tuple[str, int, int]]:

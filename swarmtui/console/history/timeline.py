@@ -16,7 +16,7 @@ from swarmtui.console.history.chunk import Chunk
 from swarmtui.console.history.dating import LATE_MAX_S, Dated, Dating
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.observations import EventSeen, Observation, OutputSeen
+from swarmtui.console.model.observations import EventSeen, Observation, OpeningSeen, OutputSeen
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
 
@@ -102,7 +102,9 @@ class Timeline:
         self._fold_s += time.thread_time() - began
         if isinstance(observation, EventSeen):
             self._index(chunk, moment, observation.event)
-        elif not self.is_whole and (moment > self._first + WHOLE_AFTER_S or _is_whole(self._model, moment)):
+        elif isinstance(observation, OpeningSeen) or (
+            not self.is_whole and (moment > self._first + WHOLE_AFTER_S or _is_whole(self._model, moment))
+        ):
             self.begins, self.is_whole = moment, True
 
     def _index(self, chunk: Chunk, moment: float, event: Event) -> None:

@@ -25,13 +25,15 @@ from swarmtui.console.model.observations import (
     NodeLost,
     NodesSeen,
     Observation,
+    OpeningSeen,
     OutputSeen,
+    RecordedBanner,
     RecordsSeen,
     TaskUsage,
     UsageSeen,
 )
 from swarmtui.console.model.output_book import OutputBook
-from swarmtui.console.model.picture import NodeRow, Picture
+from swarmtui.console.model.picture import Banner, NodeRow, Picture
 from swarmtui.console.model.reasons import Reasons, facts_of
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.service_book import ServiceBook
@@ -78,6 +80,7 @@ class Model:
         self._service_table: ServiceTable | None = None
         self._settled_at = 0.0
         self._records_at = 0.0
+        self._recorded_banner: RecordedBanner | None = None
 
     def __getstate__(self) -> dict[str, object]:
         return {**vars(self), "_rows_cache": None, "_service_table": None}
@@ -155,6 +158,12 @@ class Model:
                 self.usage = {task.task_id: task for task in tasks}
             case OutputSeen(_, lines):
                 self.output.add(lines)
+            case OpeningSeen(pasts, paths, banner):
+                for past in pasts:
+                    if (known := self._node(past.node)) is not None:
+                        known.restore(past)
+                self._paths, self._rows_cache = dict(paths), None
+                self._recorded_banner, self.incidents.current = banner, None
 
     def _meet(self, nodes: Iterable[NodeEntry]) -> None:
         """These are the nodes. A new one under an old name is another node; what is known of the others stays."""
@@ -317,11 +326,18 @@ class Model:
             host_answers=self.host is not None,
             host_reason=self.host_reason,
             gone=self.gone,
-            banner=self.reasons.added_to(banner, self.incidents.current, facts),
+            banner=self._or_recorded(self.reasons.added_to(banner, self.incidents.current, facts), now),
             facts=facts,
             usage=self.usage,
             event_rate=self.events.rate(now),
         )
+
+    def _or_recorded(self, banner: Banner | None, now: float) -> Banner | None:
+        """The banner with which a recording opened stays until something new happens."""
+        old = self._recorded_banner
+        if old is None or now > old.until or self.incidents.current or (banner and banner.since > old.recorded_at):
+            return banner
+        return Banner(old.parts, old.settled, old.ink, old.since, old.why)
 
     def _ordered(self) -> list[NodeKnowledge]:
         return sorted(self.nodes.values(), key=lambda node: (not node.is_manager, len(node.name), node.name))

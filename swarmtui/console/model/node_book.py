@@ -12,6 +12,7 @@ import attrs
 
 from swarmtui.console.model.lanes import Lane
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
+from swarmtui.console.model.observations import NodePast
 from swarmtui.objects.states import Availability, NodeRole, NodeState
 from swarmtui.wire.host_calls import NodePower, Power
 from swarmtui.wire.node_calls import Mark, NodeReport
@@ -115,6 +116,17 @@ class NodeKnowledge:
         self.address = power.address or self.address
         if power.pid:
             self.pid = power.pid
+
+    def past(self) -> NodePast:
+        lane = tuple((moment, condition.name, term) for moment, condition, term in self.lane.changes)
+        return NodePast(self.name, lane, self.heard_at, self.link_since)
+
+    def restore(self, past: NodePast) -> None:
+        known = NodeCondition.__members__  # a later version may have more
+        self.lane = Lane()
+        for moment, name, term in past.lane:
+            self.lane.note(moment, known.get(name, NodeCondition.SILENT), term)
+        self.heard_at, self.link_since = past.heard_at, past.link_since
 
     def condition(self, now: float) -> NodeCondition:
         """What the node is, on all the evidence about it alone."""

@@ -95,6 +95,48 @@ class UsageSeen:
     tasks: tuple[TaskUsage, ...]
 
 
+@attrs.frozen
+class NodePast:
+    """`lane`: since when it was in which condition (by name) and term."""
+
+    node: str
+    lane: tuple[tuple[float, str, int], ...]
+    heard_at: float | None
+    link_since: float
+
+
+@attrs.frozen
+class RecordedBanner:
+    """A `Banner` as recordings store it; it is shown `until` this time."""
+
+    parts: tuple[str, ...]
+    settled: bool
+    ink: str
+    since: float
+    why: tuple[str, ...]
+    recorded_at: float
+    until: float
+
+
+@attrs.frozen
+class OpeningSeen:
+    """Ends the opening of a recording with what the console remembered and no node reports. `paths` by task id."""
+
+    nodes: tuple[NodePast, ...]
+    paths: dict[str, str]
+    banner: RecordedBanner | None
+
+
 Observation = (
-    NodeLinked | NodesSeen | NodeLost | MarkSeen | EventSeen | RecordsSeen | HostSeen | LogSeen | OutputSeen | UsageSeen
+    NodeLinked
+    | NodesSeen
+    | NodeLost
+    | MarkSeen
+    | EventSeen
+    | RecordsSeen
+    | HostSeen
+    | LogSeen
+    | OutputSeen
+    | UsageSeen
+    | OpeningSeen
 )

@@ -1,0 +1,78 @@
+"""The observations with which a recording opens: folded, they give the picture that the console showed at its start."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from operator import itemgetter
+
+import attrs
+
+from swarmtui.console.history.dating import Dated
+from swarmtui.console.model.fold import Model
+from swarmtui.console.model.incident import SHOWN_FOR_S
+from swarmtui.console.model.log_book import NO_COMMIT
+from swarmtui.console.model.node_book import SILENT_AFTER_S, LinkState
+from swarmtui.console.model.observations import (
+    EventSeen,
+    LogSeen,
+    NodeLinked,
+    NodeLost,
+    NodesSeen,
+    OpeningSeen,
+    RecordedBanner,
+    RecordsSeen,
+    UsageSeen,
+)
+from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
+from swarmtui.wire.node_calls import LogLine, LogLines, Mark, NodeReport, RecordsChanged
+
+OPENING_ROWS = 200  # of events and of each log, from before the recording began
+UNSETTLED_BANNER_S = 1.0  # its figures were still changing, and a replay cannot measure them any further
+MARK_FIELDS = attrs.fields_dict(Mark).keys() & attrs.fields_dict(NodeReport).keys()
+
+Latest = Mapping[tuple[type, str], Dated]
+"""The newest NodeLinked of each node, and the newest HostSeen and NodesSeen under the name ""."""
+
+
+def opening(model: Model, latest: Latest, now: float) -> Iterator[Dated]:
+    long_ago = now - SILENT_AFTER_S - 1
+    for moment, seen in sorted(_nodes_and_host(model, latest), key=itemgetter(0)):
+        yield min(max(moment, long_ago), now), seen
+    for event in list(model.events.events)[-OPENING_ROWS:]:
+        yield now, EventSeen(event)
+    for node, log in model.log.nodes.items():
+        told = sorted(log.lines)[-OPENING_ROWS:]
+        lines = tuple(
+            LogLine(index, *log.lines[index], 0, index not in log.open, *log.commits.get(index, NO_COMMIT))
+            for index in told
+        )
+        yield now, LogSeen(node, LogLines(lines, log.first, log.last, log.commit))
+    stored = model.records.stored
+    records: tuple[AnyRecord, ...] = (*stored(Cluster), *stored(Node), *stored(Service), *stored(Task))
+    if records:
+        yield now, RecordsSeen("", RecordsChanged(model.records.index, True, records))
+        yield now, UsageSeen(tuple(model.usage.values()))
+        yield now, _remembered(model, now)
+
+
+def _nodes_and_host(model: Model, latest: Latest) -> Iterator[Dated]:
+    for moment, seen in latest.values():
+        if not isinstance(seen, NodeLinked):
+            yield 0.0 if isinstance(seen, NodesSeen) else moment, seen
+        elif (node := model.nodes.get(seen.node)) is not None and node.mark is not None:
+            # The report is as old as the connection; marks have carried the news since.
+            news = {field: getattr(node.mark, field) for field in MARK_FIELDS}
+            report = attrs.evolve(seen.report, leader_since=node.leader_since, **news)
+            yield node.mark_at, NodeLinked(node.name, report)
+    for node in model.nodes.values():
+        if node.link in (LinkState.LOST, LinkState.REFUSED):
+            yield node.link_since, NodeLost(node.name, node.link_reason, node.link is LinkState.REFUSED)
+
+
+def _remembered(model: Model, now: float) -> OpeningSeen:
+    picture, recorded = model.picture(now), None
+    if (banner := picture.banner) is not None:
+        until = banner.since + SHOWN_FOR_S if banner.settled else now + UNSETTLED_BANNER_S
+        recorded = RecordedBanner(banner.parts, banner.settled, banner.ink, banner.since, banner.why, now, until)
+    nodes = tuple(node.past() for node in model.nodes.values())
+    return OpeningSeen(nodes, {task.id: task.path for task in picture.tasks}, recorded)
