@@ -321,9 +321,11 @@ class Agent:
     # --------------------------------------------------------------------------------------------------- reports
 
     def _report(self, task: Task, status: TaskStatus) -> None:
+        before = self._reports.statuses.get(task.id, status)
         self._reports.put(task.id, status)
         self._leader_session.wake()
-        if status.state is TaskState.RUNNING or status.state.is_terminal:
+        has_just_passed = status.passed_monitor and not before.passed_monitor
+        if (status.state is TaskState.RUNNING and not has_just_passed) or status.state.is_terminal:
             where = f" (pid {status.pid}{f', port {status.port}' if status.port else ''})"
             detail = f": {status.error}" if status.error else where if status.state is TaskState.RUNNING else ""
             text = f"{self._name(task)} {status.message} on {self._node.name}{detail}"

@@ -9,6 +9,8 @@
 
 With a health check a task stays STARTING until it is healthy, and one that is healthy no more is stopped and has FAILED. Where no
 other would take its place, by the restart policy or while there is no leader, it goes on, and its status says why it is unhealthy.
+
+A task created during an update is reported once more, when it has been healthy for its monitor period.
 """
 
 from __future__ import annotations
@@ -26,12 +28,13 @@ from swarmtui.agent.executor import Executor, Exit, TaskAction, TaskFailed, Task
 from swarmtui.agent.health import Health, HealthState
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.exception_groups import first_leaf
-from swarmtui.objects.health import HEALTHY_AFTER_S, UNHEALTHY, Pace, pace_of
+from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, Pace, pace_of
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import RestartCondition, TaskState
 
 TELL_WHY_S = 2.0  # between two reports of why a task is not healthy yet
+MONITOR_STEP_S = 0.2
 LOG = logging.getLogger(__name__)
 
 MESSAGES = {
@@ -75,6 +78,7 @@ class TaskRunner:
         self._unhealthy = ""  # why it is being stopped
         self._healthy_from = math.inf  # trio's clock
         self._last_well = 0.0  # by its health check
+        self._probe_failed = False  # the latest one
 
     @property
     def container(self) -> tuple[str, str]:
@@ -151,6 +155,8 @@ class TaskRunner:
             nursery.start_soon(self._stop_when_unwanted, workload)
             if check is not None:
                 nursery.start_soon(self._stop_when_unhealthy, workload, pace_of(check))
+            if self.task.monitor_s:
+                nursery.start_soon(self._monitor)
             ended = await workload.wait()
             self._nursery = None
             nursery.cancel_scope.cancel()
@@ -176,11 +182,32 @@ class TaskRunner:
             if not self._paused:
                 now = trio.current_time()
                 health.probed(began, now, why)
+                self._probe_failed = bool(why)
                 if not why:
                     self._last_well, self._healthy_from = now, min(now, self._healthy_from)
                 self._tell_health(health)
         self._unhealthy = health.why
         await workload.stop()
+
+    async def _monitor(self) -> None:
+        """Report when the task has been healthy for its monitor period. Counts short steps instead of reading the clock, so that
+        time in which this node was frozen does not count."""
+        steps = math.ceil(self.task.monitor_s / MONITOR_STEP_S)
+        healthy_steps = 0
+        while healthy_steps < steps:
+            was_healthy = self._is_healthy()
+            await trio.sleep(self.task.monitor_s / steps)
+            if self.status.error:
+                healthy_steps = 0
+            elif was_healthy and self._is_healthy():
+                healthy_steps += 1
+        # The store only takes a later status, and the timestamp must still say since when the task runs.
+        timestamp = math.nextafter(self.status.timestamp, math.inf)
+        self.status = attrs.evolve(self.status, timestamp=timestamp, passed_monitor=True)
+        self._report(self.task, self.status)
+
+    def _is_healthy(self) -> bool:
+        return self.status.state is TaskState.RUNNING and not (self._probe_failed or self._paused or self._unwanted())
 
     def _would_be_replaced(self) -> bool:
         return self.task.spec.restart_policy.condition is not RestartCondition.NONE and self._has_leader()
@@ -193,7 +220,7 @@ class TaskRunner:
                 self._enter(TaskState.RUNNING, "is healthy", pid=pid)
         elif health.state is HealthState.UNHEALTHY:
             if not self.status.error:
-                self._enter(state, "is unhealthy", pid=pid, error=f"{UNHEALTHY}{health.why}")
+                self._enter(state, CHECK_FAILED, pid=pid, error=f"{UNHEALTHY}{health.why}")
         elif time.time() - self.status.timestamp >= TELL_WHY_S and self._masked(health.why) not in self.status.message:
             self._enter(state, f"not healthy yet: {health.why}", pid=pid)
 
@@ -295,5 +322,6 @@ class TaskRunner:
         port = self.status.port if port is None else port
         ports = self.status.ports if ports is None else ports
         message, error = self._masked(message), self._masked(error)
-        self.status = TaskStatus(state, time.time(), message or MESSAGES[state], error, pid=pid, port=port, ports=ports)
+        entered = TaskStatus(state, time.time(), message or MESSAGES[state], error, pid=pid, port=port, ports=ports)
+        self.status = attrs.evolve(entered, passed_monitor=self.status.passed_monitor)
         self._report(self.task, self.status)

@@ -18,6 +18,7 @@ from swarmtui.manager.reconciler import Deciding, Moment, cluster_of
 from swarmtui.manager.replicated import Orchestrator
 from swarmtui.manager.slots import Slot, Slots, Step
 from swarmtui.manager.tasks import has_ended, want_all
+from swarmtui.manager.updater import UpdatePlan
 from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.operations import Create
 from swarmtui.objects.records import Node, Service
@@ -51,8 +52,13 @@ class GlobalOrchestrator(Orchestrator):
                 step = slots.restart(slot)
                 is_idle = not step.operations and step.deadline is None
                 (present if is_idle else restarting).append(slot)
+            elif any(isinstance(operation, Create) for operation in step.operations):
+                restarting.append(slot)
             steps.append(step)
         steps += [slots.remove(slot) for slot in grouped.values() if slot.node_id not in nodes]
+        placement = service.spec.task_template.placement
+        if not present and not restarting and any(satisfies(node, placement) for node in nodes.values()):
+            return self.decision(service, steps, UpdatePlan())  # an update waits for one of its nodes to return
         return self.decision(service, steps, self._updater.plan(slots, present, restarting))
 
 

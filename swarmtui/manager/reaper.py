@@ -7,7 +7,7 @@
 
 The limit counts all tasks of the slot, the living one included, and is retroactive: lowering it prunes at once (in
 swarmkit it does not). A slot keeps as many tasks as its restart policy needs to count attempts, and while an update is under way
-those by which it may have failed; one in which nothing is to run any more also keeps its newest, which says that it is finished.
+those that decide its outcome; one in which nothing is to run any more also keeps its newest, which says that it is finished.
 Each removal names the version it saw, so that a task that is assigned meanwhile is not deleted under its agent.
 """
 
@@ -18,7 +18,9 @@ from typing import ClassVar
 from swarmtui.manager.nodes import is_drained
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, slot_key, slot_tasks
+from swarmtui.manager.update_outcomes import deciding_task, monitored_tasks
 from swarmtui.manager.updater import is_under_way
+from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import OPERATIONS_MAX, Remove
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.states import TaskState
@@ -46,7 +48,7 @@ class Reaper(Reconciler):
                 if not isinstance(before, Service) or _attempts(before) != _attempts(service) or change.after is None:
                     self._look_at(list(self.store.tasks(service_id=service.id)))
                 elif is_under_way(before) and not is_under_way(service):
-                    self._look_at([task for task in self.store.tasks(service_id=service.id) if _may_count(task)])
+                    self._look_at([task for task in self.store.tasks(service_id=service.id) if _is_history(task)])
             case Cluster() as cluster:
                 before = change.before
                 if not isinstance(before, Cluster) or before.task_history_limit != cluster.task_history_limit:
@@ -86,13 +88,21 @@ class Reaper(Reconciler):
         occupied = any(map(is_runnable, tasks))
         history = [task for task in (by_age if occupied else by_age[:-1]) if _is_history(task)]
         if service is not None and is_under_way(service):
-            history = [task for task in history if not _may_count(task)]
+            decides = self._deciding_task(service, by_age)
+            history = [task for task in history if task is not decides and not task.by_update]
         staying = next(filter(is_runnable, by_age), None)
         if service is not None and staying is not None and is_drained(self.store.get(Node, staying.node_id)):
             # A start-first drain counts its failed attempts by these; without them it would try for ever.
             tried = [task for task in history if task.spec_version > staying.spec_version][-_attempts(service) - 1 :]
             history = [task for task in history if task not in tried]
         return history[: len(tasks) - limit]
+
+    def _deciding_task(self, service: Service, by_age: list[Task]) -> Task | None:
+        since = service.update_status.since if service.update_status is not None else 0
+        staying = [task for task in by_age if task.desired_state < TaskState.REMOVE]
+        return deciding_task(
+            monitored_tasks(staying, since, lambda task: is_clean(task, service, self.store.get(Node, task.node_id)))
+        )
 
     def _limit(self, service: Service | None) -> int:
         limit = cluster_of(self.store).task_history_limit
@@ -115,11 +125,6 @@ def _is_history(task: Task) -> bool:
 def _adds_history(before: object, task: Task) -> bool:
     """A slot is looked at when a task is added to it, and when one becomes history."""
     return not isinstance(before, Task) or (_is_history(task) and not _is_history(before))
-
-
-def _may_count(task: Task) -> bool:
-    """As a failure of the update that made it."""
-    return task.by_update and has_ended(task)
 
 
 def _attempts(service: Service) -> int:

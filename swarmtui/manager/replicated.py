@@ -25,6 +25,7 @@ from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Requi
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode, with_tasks_anew
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import has_open_update
 from swarmtui.store import Change, Store
 
 OPERATIONS_PER_TASK = 2
@@ -65,8 +66,7 @@ class Orchestrator(Reconciler):
     def _is_updated(self, service_id: str) -> bool:
         """Or was, until it paused: a new task may still have to take the place of the old one beside it."""
         service = self.store.get(Service, service_id)
-        status = service.update_status if service is not None else None
-        return status is not None and (status.state.is_under_way or status.state.is_paused)
+        return service is not None and has_open_update(service)
 
     def _may_end_a_move(self, task: Task) -> bool:
         """It is up, or finds no node, and a rebalance or an old task beside it waits for that."""
@@ -164,16 +164,16 @@ class ReplicatedOrchestrator(Orchestrator):
         occupied = [slot for slot in grouped.values() if slot.occupied]
         kept, too_many = yield from keep(occupied, service.mode.replicas, slots)
         steps = [slots.remove(slot) for slot in too_many[:OPERATIONS_MAX]]
-        created, reused = self._fill(slots, grouped, service.mode.replicas - len(kept))
-        steps += created
+        filled = _free_slots(grouped, service.mode.replicas - len(kept))
+        steps += [Step((Create(slots.next_task(slot)),)) for slot in filled.values()]
         steps += [
             slots.remove(slot)
             for slot in grouped.values()
-            if slot.tasks and not slot.occupied and slot.number not in reused
+            if slot.tasks and not slot.occupied and slot.number not in filled
         ]
         moves = rebalance(slots, kept)
         present: list[Slot] = []
-        restarting: list[Slot] = []
+        restarting = list(filled.values())
         load = sum(len(step.operations) for step in steps)
         for number, slot in enumerate(kept, start=1):
             if load >= OPERATIONS_MAX:
@@ -190,27 +190,24 @@ class ReplicatedOrchestrator(Orchestrator):
                 yield
         return self.decision(service, steps, moves.added_to(self._updater.plan(slots, present, restarting), slots))
 
-    def _fill(self, slots: Slots, grouped: dict[tuple[int, str], Slot], missing: int) -> tuple[list[Step], set[int]]:
-        """New tasks in the lowest numbers that no slot occupies, as many as one decision may hold."""
-        taken = {slot.number for slot in grouped.values() if slot.occupied}
-        steps: list[Step] = []
-        used: set[int] = set()
-        number = 0
-        while len(steps) < min(missing, OPERATIONS_MAX):
-            number += 1
-            if number in taken:
-                continue
-            used.add(number)
-            slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
-            steps.append(Step((Create(slots.next_task(slot)),)))
-        return steps, used
-
     def _remove_all(self, service_id: str) -> Decision | None:
         tasks = [task for task in self.store.tasks(service_id=service_id) if task.desired_state < TaskState.REMOVE]
         if not tasks:
             return None
         operations = want_all(tasks[:OPERATIONS_MAX], TaskState.REMOVE)
         return Decision((service_id,), operations, more=len(tasks) > OPERATIONS_MAX)
+
+
+def _free_slots(grouped: dict[tuple[int, str], Slot], missing: int) -> dict[int, Slot]:
+    """The unoccupied slots with the lowest numbers, as many as one decision may fill."""
+    free: dict[int, Slot] = {}
+    number = 0
+    while len(free) < min(missing, OPERATIONS_MAX):
+        number += 1
+        slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
+        if not slot.occupied:
+            free[number] = slot
+    return free
 
 
 def keep(occupied: list[Slot], wanted: int, slots: Slots) -> Generator[None, None, tuple[list[Slot], list[Slot]]]:
@@ -246,13 +243,14 @@ def _matters(before: object, after: object) -> bool:
 
 
 def _moves_an_update(before: object, after: object) -> bool:
-    """A task got a node, found none, or came up."""
+    """A task got a node, found none, came up, changed its health, or passed its monitor period."""
     return (
         isinstance(before, Task)
         and isinstance(after, Task)
         and (
             before.node_id != after.node_id
-            or (not after.node_id and before.status.error != after.status.error)
+            or before.status.error != after.status.error
+            or before.status.passed_monitor != after.status.passed_monitor
             or before.status.state < TaskState.RUNNING <= after.status.state
         )
     )

@@ -129,6 +129,8 @@ class Reports(Loop):
             waiting = self._waiting.pop(task_id)
             task = self.store.get(Task, task_id)
             if task is not None and _is_later(waiting.status, task.status):
+                if task.status.passed_monitor:  # an agent that was restarted has forgotten that
+                    waiting.status = attrs.evolve(waiting.status, passed_monitor=True)
                 batch[task_id] = waiting
             else:
                 self._written(waiting)

@@ -7,6 +7,7 @@ a slot's ended and lost tasks; they differ in which slots there should be.
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable
+from functools import cached_property
 
 import attrs
 
@@ -15,6 +16,7 @@ from swarmtui.manager.reconciler import PORTION, Moment, Narration
 from swarmtui.manager.restart import Cause, attempts_before, cause_of, delay_s, may_restart
 from swarmtui.manager.tasks import (
     creation_order,
+    ended_by_itself,
     is_runnable,
     is_stopped,
     new_task,
@@ -23,11 +25,16 @@ from swarmtui.manager.tasks import (
     want_all,
     why_ended,
 )
+from swarmtui.objects.health import HEALTHY_AFTER_S, check_of
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import Create, Operation
+from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import awaits_update, config_of, has_open_update
 from swarmtui.store import Store
+
+MONITOR_MIN_S = 0.1  # with a health check; `monitor = 0` still asks for a task that has become healthy
 
 
 @attrs.frozen(eq=False)
@@ -82,6 +89,7 @@ class Slots:
         self._new_id = new_id
         self._ended_since = ended_since
         self._nodes: dict[str, Node | None] = {}
+        self._grouped: Iterable[Slot] = ()
 
     def node(self, node_id: str) -> Node | None:
         if node_id not in self._nodes:
@@ -98,6 +106,7 @@ class Slots:
             slots[key] = self._slot(key, found)
             if len(slots) % PORTION == 0:
                 yield
+        self._grouped = slots.values()
         return slots
 
     def _slot(self, key: tuple[int, str], found: list[Task]) -> Slot:
@@ -129,13 +138,14 @@ class Slots:
         operations: list[Operation] = []
         says: list[Narration] = []
         deadline: float | None = None
+        replaced = False
         for task, cause in needing:
             wait_until = self._held_back_until(task, cause)
             if wait_until > self.moment.now:
                 deadline = wait_until if deadline is None else min(deadline, wait_until)
                 continue
             operations += want(task, TaskState.SHUTDOWN)
-            if alive and not self._is_new_attempt(task, slot):
+            if replaced or (alive and not self._is_new_attempt(task, slot)):
                 continue  # another task already has the slot
             if not may_restart(task, cause, slot.tasks, self.service, self.cluster):
                 if not (self.service.is_job and task.status.state is TaskState.COMPLETE):
@@ -148,7 +158,7 @@ class Slots:
             )
             operations.append(Create(self.next_task(slot, delay_s=delay)))
             says.append(self._say_restart(task, cause, slot, delay))
-            alive = True
+            replaced = True
         return Step(tuple(operations), tuple(says), deadline)
 
     def _is_new_attempt(self, task: Task, slot: Slot) -> bool:
@@ -185,8 +195,28 @@ class Slots:
             desired=desired,
             wall=self.moment.wall,
         )
-        replaces_outdated = bool(slot.tasks) and not self.is_clean(slot.tasks[-1])
-        return attrs.evolve(task, by_update=True) if replaces_outdated else task
+        by_update = bool(slot.tasks) and self._is_replaced_by_update(slot.tasks[-1])
+        if not by_update and not self._is_updating:
+            return task
+        return attrs.evolve(task, by_update=by_update, monitor_s=self._monitor_s)
+
+    def _is_replaced_by_update(self, task: Task) -> bool:
+        was_interrupted = task.by_update and not task.status.passed_monitor and not ended_by_itself(task)
+        return not self.is_clean(task) or (was_interrupted and self._is_updating)
+
+    @cached_property
+    def _is_updating(self) -> bool:
+        """An update is open, or begins with the tasks that are created now."""
+        return (
+            has_open_update(self.service)
+            or awaits_update(self.service)
+            or any(slot.occupied and not self.is_clean(slot.tasks[-1]) for slot in self._grouped)
+        )
+
+    @cached_property
+    def _monitor_s(self) -> float:
+        least_s = MONITOR_MIN_S if check_of(self.service.spec.task_template.container_spec) else HEALTHY_AFTER_S
+        return max(least_s, config_of(self.service).monitor_ns / SECOND_NS)
 
     def leave(self, slot: Slot) -> Step:
         """Shuts the slot's tasks down where none may be: its node is down, drained, or does not fit any more."""

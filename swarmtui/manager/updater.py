@@ -5,7 +5,7 @@ The plan is made anew from the store at every look, so a new leader continues wh
     the slot holds                                        so
     one clean task that is up, nothing else               done
     a clean task that is up, and others                   the others are shut down; start-first, once the version is healthy
-    a clean task that is not up yet, its first attempt    under way: counts against `parallelism`
+    a clean task that is not up yet, and none failed      under way: counts against `parallelism`
     only outdated tasks                                   next in turn: a new task beside them (start-first), or in
                                                           their place, held until they have stopped (stop-first)
     only outdated tasks, and a clean one that used up     left alone until the spec changes
@@ -13,11 +13,9 @@ The plan is made anew from the store at every look, so a new leader continues wh
 
 As many slots as had no node before the update may stay without one and hold up nobody: more replicas may be wanted than fit.
 
-An update fails by the tasks that it made itself (`Task.by_update`): one that ended by itself before it had run for `monitor`. They
-are counted where they lie, and the reaper keeps them until the update is over. More than `max_failure_ratio` of the slots that were
-outdated at its start, and it pauses, or the spec before comes back, whose tasks then replace the new ones in the same way. What the
-restart policy puts into a slot whose new task failed counts no more, and holds up nobody; only the update is not over while an old
-task runs on beside it, nor before its last task has run for `monitor`.
+An update completes when every slot has an outcome (`update_outcomes`) and no old task runs beside a new one. When more than
+`max_failure_ratio` of the slots that were outdated at its start have failed, it pauses, or the previous spec comes back, whose tasks
+then replace the new ones in the same way.
 """
 
 from __future__ import annotations
@@ -29,15 +27,23 @@ import attrs
 from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.restart import cause_of, may_restart
 from swarmtui.manager.slots import Slot, Slots, Step
-from swarmtui.manager.tasks import ended_by_itself, has_ended, task_name, want_all, why_ended
-from swarmtui.objects.fixed_ports import fixed_port
-from swarmtui.objects.health import HEALTHY_AFTER_S, check_of
+from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, task_name, want_all
+from swarmtui.manager.update_outcomes import Outcome, Outcomes, outcome_of, outcomes_of, why_failed
+from swarmtui.objects.health import HEALTHY_AFTER_S, check_of, fails_health_check, is_unhealthy
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.specs import UpdateConfig
-from swarmtui.objects.states import FailureAction, RestartCondition, TaskState, UpdateOrder, UpdateState
-from swarmtui.objects.updates import BY_HAND, current_update, rolled_back, tasks_digest
+from swarmtui.objects.states import FailureAction, TaskState, UpdateOrder, UpdateState
+from swarmtui.objects.updates import (
+    BY_HAND,
+    awaits_update,
+    config_of,
+    current_update,
+    has_open_update,
+    rolled_back,
+    tasks_digest,
+)
 
 COMPLETED = {
     UpdateState.UPDATING: (UpdateState.COMPLETED, "update completed"),
@@ -83,21 +89,22 @@ class Updater:
         self._finished_at.pop(service_id, None)
 
     def plan(self, slots: Slots, present: Iterable[Slot], restarting: Sequence[Slot]) -> UpdatePlan:
-        """`present`: the occupied slots that stay, in the order in which they are to be updated; without those in which a
-        task is being restarted."""
+        """`present`: the occupied slots that stay, in the order in which they are to be updated. `restarting`: the other slots
+        that stay, in which a task is being created, restarted or moved."""
         service, present = slots.service, list(present)
-        status = current_update(service)
-        rolling_back = status is not None and status.state.is_rollback
-        config = service.spec.rollback_config if rolling_back else service.spec.update_config
-        made = _made(service, (*present, *restarting))
-        if status is not None and (failed := _failure(slots, status, config, made)):
+        wanted = (*present, *restarting)
+        status, config = current_update(service), config_of(service)
+        is_judged = has_open_update(service) and config.failure_action is not FailureAction.CONTINUE
+        outcomes = outcomes_of(slots, wanted, _since(service)) if is_judged else Outcomes()
+        if status is not None and (failed := _failure(status, config, outcomes.failed)):
             return UpdatePlan(service=_after(failed, slots, status, config), fails=True)
+        made = _made(service, wanted)
         finished = [(task, when) for task in made if (when := self._finished(slots, task)) is not None]
         is_on_trial = config.order is UpdateOrder.START_FIRST and not _is_proven(slots, finished)
         steps: list[Step] = []
         waiting: list[Slot] = []
-        busy = stuck = 0
-        replaced = [slot for slot in restarting if any(not slots.is_clean(task) for task in _updatable(slot))]
+        busy, stuck = sum(_is_interrupted(slots, slot) for slot in restarting), 0
+        replaced = [slot for slot in restarting if _is_outdated(slots, slot)]
         mixed = bool(replaced)  # some slot still holds old and new
         for slot in present:
             if _is_settled(slots, slot):
@@ -121,43 +128,27 @@ class Updater:
         if status is not None and status.state.is_paused:
             if waiting or mixed or restarting or steps:
                 return UpdatePlan(tuple(steps))
-            return self._after_all(slots, present, config, rolling_back)
-        placed = _placed_before(service, (*present, *restarting))
+            has_recovered = all(_has_recovered(slots, slot) for slot in present)
+            return UpdatePlan(service=_completed(slots) if has_recovered else None)
+        placed = _placed_before(service, wanted)
+        spare = max(0, len(wanted) - placed)
         waiting.sort(key=_has_node)  # else an outdated task would take the room that the next one leaves
-        busy -= min(stuck, max(0, len(present) + len(restarting) - placed))
-        begun = _begun(slots, status, len(waiting) + len(replaced), placed) if waiting or replaced else None
+        busy -= min(stuck, spare)
+        # An update that supersedes another may have nothing to replace, and still tasks to judge.
+        concerned = len(waiting) + len(replaced) or len(outcomes.pending) + len(outcomes.failed)
+        begun = _begun(slots, status, concerned, placed) if concerned else None
+        begins = begun is not None and bool(waiting or replaced)
         if not waiting and not busy and not steps:
-            if mixed:
-                return UpdatePlan(service=begun, begins=begun is not None)
-            watched_until = _watched_until(slots, config, finished)
-            if watched_until > slots.moment.now:
-                return UpdatePlan(deadline=watched_until)
-            return UpdatePlan(service=_completed(slots, rolling_back))
+            if mixed or begun is not None or _is_undecided(outcomes.pending, spare, len(wanted)):
+                return UpdatePlan(service=begun, begins=begins)
+            return UpdatePlan(service=_completed(slots))
         free, deadline = _free_workers(slots, config, busy, finished, waiting)
         steps += [_replace(slots, slot, config) for slot in waiting[:free]]
-        return UpdatePlan(tuple(steps), begun, deadline, begins=begun is not None)
-
-    def _after_all(self, slots: Slots, present: Iterable[Slot], config: UpdateConfig, rolling_back: bool) -> UpdatePlan:
-        """It has paused, and left no slot as it was: over once all of them run, as after a fault that was no fault of theirs."""
-        up = []
-        for slot in present:
-            running = next((task for task in slot.runnable if task.status.state is TaskState.RUNNING), None)
-            if running is None:
-                return UpdatePlan()
-            up.append((running, self._finished(slots, running) or slots.moment.now))
-        watched_until = _watched_until(slots, config, up)
-        if watched_until > slots.moment.now:
-            return UpdatePlan(deadline=watched_until)
-        return UpdatePlan(service=_completed(slots, rolling_back))
+        return UpdatePlan(tuple(steps), begun, deadline, begins=begins)
 
     def _healthy_at(self, slots: Slots, task: Task) -> float:
-        """Of a task that runs without a health check, as even a program does that ends at once; else 0. One with a fixed port
-        cannot show itself healthy beside the old one."""
-        if (
-            task.status.state is not TaskState.RUNNING
-            or check_of(task.spec.container_spec)
-            or fixed_port(slots.service.spec)
-        ):
+        """When a running task without a health check counts as healthy; 0 for any other task."""
+        if task.status.state is not TaskState.RUNNING or check_of(task.spec.container_spec):
             return 0.0
         return (self._finished(slots, task) or 0.0) + HEALTHY_AFTER_S
 
@@ -180,44 +171,41 @@ def _made(service: Service, occupied: Iterable[Slot]) -> list[Task]:
     return [task for slot in occupied for task in slot.tasks if task.by_update and task.spec_version > status.since]
 
 
-def _failure(slots: Slots, status: UpdateStatus, config: UpdateConfig, made: Iterable[Task]) -> Task | None:
+def _since(service: Service) -> int:
+    """The version at which the update began, or begins. One that supersedes an update under way continues it."""
+    status = service.update_status
+    return status.since if status is not None and status.state.is_under_way else service.version
+
+
+def _failure(status: UpdateStatus, config: UpdateConfig, failed: Sequence[Task]) -> Task | None:
     """The task by which the update fails, if it does: the last one that is one too many."""
-    if config.failure_action is FailureAction.CONTINUE:
-        return None
-    failed = [task for task in made if _has_failed(task, config) and slots.is_clean(task)]
-    if not failed or len(failed) / max(status.slots, 1) <= config.max_failure_ratio:
+    if status.state.is_paused or len(failed) / max(status.slots, 1) <= config.max_failure_ratio:
         return None
     return max(failed, key=lambda task: task.status.timestamp)
 
 
-def _has_failed(task: Task, config: UpdateConfig) -> bool:
-    """Before it had run for long enough. What is to run for ever fails by any end; other tasks are done when they complete."""
-    if not ended_by_itself(task):
-        return False
-    if task.status.state is TaskState.COMPLETE and task.spec.restart_policy.condition is not RestartCondition.ANY:
-        return False
-    return not task.status.healthy_s or task.status.healthy_s < config.monitor_ns / SECOND_NS
+def _is_undecided(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
+    """Up to `spare` slots may stay without a node, but not all: the version would never have run."""
+    return bool(pending) and (len(pending) > min(spare, wanted - 1) or not all(map(_fits_nowhere, pending)))
+
+
+def _has_recovered(slots: Slots, slot: Slot) -> bool:
+    """A paused update with nothing left to replace completes when this holds for every slot."""
+    up = [task for task in slot.runnable if _is_up(task) and slots.is_clean(task)]
+    return any(task.status.passed_monitor or not task.monitor_s for task in up)
 
 
 def _after(failed: Task, slots: Slots, status: UpdateStatus, config: UpdateConfig) -> Service:
     """The service after its update has failed: paused, or on its way back."""
     service = slots.service
     name = task_name(failed, slots.node(failed.node_id))
-    why = f"due to failure or early termination of task {name}: {failed.status.error or why_ended(failed)}"
+    why = f"due to failure or early termination of task {name}: {why_failed(slots, failed)}"
     if config.failure_action is FailureAction.ROLLBACK and status.state is UpdateState.UPDATING:
         if service.previous_spec is not None:
             return rolled_back(service, slots.moment.wall, f"update rolled back {why}")
         why += "; there is no spec before it to go back to"
     state, words = PAUSED[status.state]
     return attrs.evolve(service, update_status=attrs.evolve(status, state=state, message=f"{words} {why}"))
-
-
-def _watched_until(slots: Slots, config: UpdateConfig, finished: Finished) -> float:
-    """When every task of the update that is up has run for long enough."""
-    if config.failure_action is FailureAction.CONTINUE:
-        return 0.0
-    up = [when for task, when in finished if not has_ended(task) and slots.is_clean(task)]
-    return max(up, default=0.0) + config.monitor_ns / SECOND_NS
 
 
 def _free_workers(
@@ -238,11 +226,30 @@ def _free_workers(
 
 def _is_proven(slots: Slots, finished: Finished) -> bool:
     return any(
-        not has_ended(task)
+        _is_up(task)
+        and not slots.is_lost(task)
         and slots.is_clean(task)
         and (check_of(task.spec.container_spec) is not None or when + HEALTHY_AFTER_S <= slots.moment.now)
         for task, when in finished
     )
+
+
+def _is_up(task: Task) -> bool:
+    return is_runnable(task) and task.status.state is TaskState.RUNNING and not is_unhealthy(task)
+
+
+def _is_interrupted(slots: Slots, slot: Slot) -> bool:
+    """Its new task is being replaced before it has an outcome, so the slot still counts against `parallelism`."""
+    return is_under_way(slots.service) and any(
+        task.by_update and task.monitor_s and slots.is_clean(task) and outcome_of(task) is Outcome.PENDING
+        for task in slot.runnable
+    )
+
+
+def _is_outdated(slots: Slots, slot: Slot) -> bool:
+    """An empty slot is outdated if the service was changed while its node was away."""
+    tasks = _updatable(slot) or (slot.tasks[-1:] if slot.tasks and awaits_update(slots.service) else ())
+    return not all(map(slots.is_clean, tasks))
 
 
 def _has_node(slot: Slot) -> bool:
@@ -282,7 +289,7 @@ def _surplus(clean: list[Task], outdated: list[Task], config: UpdateConfig) -> t
     best = _best(clean)
     surplus = [task for task in clean if task is not best]
     is_up = best.status.state >= TaskState.RUNNING
-    if config.order is UpdateOrder.STOP_FIRST or best.status.state is TaskState.RUNNING:
+    if config.order is UpdateOrder.STOP_FIRST or _is_up(best):
         surplus += outdated
     return [task for task in surplus if task.desired_state <= TaskState.RUNNING], is_up
 
@@ -298,7 +305,7 @@ def _tried(slots: Slots, slot: Slot) -> list[Task]:
 
 
 def _is_first_attempt(slots: Slots, slot: Slot) -> bool:
-    return not any(has_ended(task) for task in _tried(slots, slot))
+    return not any(ended_by_itself(task) or fails_health_check(task) for task in _tried(slots, slot))
 
 
 def _is_exhausted(slots: Slots, slot: Slot) -> bool:
@@ -332,20 +339,19 @@ def _begun(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int
     if status is not None and status.slots:
         return None
     if status is None:
-        last = service.update_status
-        since = last.since if last is not None and last.state.is_under_way else service.version
         state, message = UpdateState.UPDATING, "update in progress"
-        status = UpdateStatus(state, started_at=slots.moment.wall, message=message, since=since)
+        status = UpdateStatus(state, started_at=slots.moment.wall, message=message, since=_since(service))
     begun = attrs.evolve(status, tasks=tasks_digest(service.spec), slots=outdated, placed=placed)
     return attrs.evolve(service, update_status=begun)
 
 
-def _completed(slots: Slots, rolling_back: bool) -> Service | None:
+def _completed(slots: Slots) -> Service | None:
     """None: it was over before. One that other tasks were wanted after is over with them."""
     service = slots.service
     status = service.update_status
-    if status is None or not (status.state.is_under_way or status.state.is_paused):
+    if status is None or not has_open_update(service):
         return None
+    rolling_back = status.state.is_rollback and current_update(service) is not None
     state, message = COMPLETED[UpdateState.ROLLBACK_STARTED if rolling_back else UpdateState.UPDATING]
     if status.state is UpdateState.ROLLBACK_STARTED and status.message != BY_HAND:
         message += f": {status.message}"

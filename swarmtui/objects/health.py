@@ -29,6 +29,8 @@ HEALTHY_AFTER_S = 1.0
 UNHEALTHY = "unhealthy: "
 """How the `error` of a task begins that its health check found wanting: why it ended, or, where it goes on, how it is."""
 
+CHECK_FAILED = "is unhealthy"  # the `message` of a task that keeps running although its health check fails
+
 RETRIES_MAX = 1000
 HEALTH_KEYS = (
     "test",
@@ -101,6 +103,11 @@ def laid_over(own: HealthConfig | None, of_image: HealthConfig | None) -> Health
 def is_unhealthy(task: Task) -> bool:
     """It goes on though its health check finds it wanting, for no other would take its place."""
     return not task.status.state.is_terminal and task.status.error.startswith(UNHEALTHY)
+
+
+def fails_health_check(task: Task) -> bool:
+    """It is unhealthy by its own check, and not because the container engine does not answer."""
+    return is_unhealthy(task) and task.status.message == CHECK_FAILED
 
 
 def needs_own_port(health: HealthConfig | None) -> bool:

@@ -224,6 +224,7 @@ class TaskStatus:
     port: int = 0  # the task's own listening port, 0: none
     healthy_s: float = 0.0  # for how long it had been healthy when it ended
     ports: tuple[PortConfig, ...] = ()  # of a container: the port of this machine that leads to each of its own
+    passed_monitor: bool = False  # it has been healthy for `Task.monitor_s`, whatever happened later
 
 
 NOT_STARTED = "could not be started"  # the message of a task that failed before its program ran
@@ -249,7 +250,8 @@ class Task(_Object):
     node_hint: str = ""  # the node that a rebalance chose for it, taken if it still fits there
     failures: int = 0  # so many in a row ended before it in the slot, none of them healthy for long
     restarts: int = 0  # so many ended by themselves in the slot since the service was started or changed
-    by_update: bool = False  # made by an update in the place of an outdated one: if it fails, the update does
+    by_update: bool = False  # it replaces an outdated task, or such a replacement that was lost with its node
+    monitor_s: float = 0.0  # created during an update: how long it must stay healthy; 0: not monitored
     job_iteration: int = 0  # the run of its job that it belongs to; 0 where the service is no job
     status: TaskStatus = TaskStatus()
     desired_state: TaskState = TaskState.RUNNING

@@ -7,10 +7,11 @@ import json
 
 import attrs
 
+from swarmtui.objects.fixed_ports import fixed_port
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.spec_merging import merged
-from swarmtui.objects.specs import ServiceSpec, fields_for_digest, with_tasks_anew
-from swarmtui.objects.states import UpdateState
+from swarmtui.objects.specs import ServiceSpec, UpdateConfig, fields_for_digest, with_tasks_anew
+from swarmtui.objects.states import UpdateOrder, UpdateState
 
 DIGEST_LENGTH = 12
 
@@ -27,9 +28,23 @@ def tasks_digest(spec: ServiceSpec) -> str:
 def current_update(service: Service) -> UpdateStatus | None:
     """The update that is under way or paused, unless other tasks are wanted since: then there is to be another one."""
     status = service.update_status
-    if status is None or not (status.state.is_under_way or status.state.is_paused):
+    if status is None or not has_open_update(service):
         return None
     return status if status.tasks in ("", tasks_digest(service.spec)) else None
+
+
+def config_of(service: Service) -> UpdateConfig:
+    """The settings by which tasks are replaced now. Two tasks cannot share a fixed port, so there the old one stops first."""
+    status = current_update(service)
+    is_rollback = status is not None and status.state.is_rollback
+    config = service.spec.rollback_config if is_rollback else service.spec.update_config
+    return attrs.evolve(config, order=UpdateOrder.STOP_FIRST) if fixed_port(service.spec) else config
+
+
+def has_open_update(service: Service) -> bool:
+    """An update or a rollback is under way or paused."""
+    status = service.update_status
+    return status is not None and (status.state.is_under_way or status.state.is_paused)
 
 
 def respecified(service: Service, spec: ServiceSpec) -> Service:
@@ -39,17 +54,20 @@ def respecified(service: Service, spec: ServiceSpec) -> Service:
     previous: ServiceSpec | None = service.spec
     if with_tasks_anew(service.spec) == spec:
         previous = service.previous_spec
-    elif service.previous_spec is not None and _is_unfinished(service, service.previous_spec):
+    elif service.previous_spec is not None and _is_unfinished(service):
         previous = attrs.evolve(service.previous_spec, mode=spec.mode)
     return attrs.evolve(service, spec=spec, previous_spec=previous)
 
 
-def _is_unfinished(service: Service, before: ServiceSpec) -> bool:
-    """The update from `before` is under way, paused, or so new that the leader has yet to begin it."""
+def _is_unfinished(service: Service) -> bool:
     status = service.update_status
-    if status is not None and status.state in (UpdateState.UPDATING, UpdateState.PAUSED):
-        return True
-    if service.version != service.spec_version or service.wants_none or service.is_job:
+    return (status is not None and status.state in (UpdateState.UPDATING, UpdateState.PAUSED)) or awaits_update(service)
+
+
+def awaits_update(service: Service) -> bool:
+    """Its tasks were changed, and the leader has yet to begin the update."""
+    status, before = service.update_status, service.previous_spec
+    if before is None or service.version != service.spec_version or service.wants_none or service.is_job:
         return False
     if status is not None and status.tasks == tasks_digest(service.spec):
         return False

@@ -22,12 +22,13 @@ from swarmtui.objects.dispatch import (
     SessionEnded,
     StatusReport,
 )
-from swarmtui.objects.health import check_of
+from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY, check_of
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NodeDescription, Task, TaskStatus
 from swarmtui.objects.specs import Resources
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.raft.errors import require
 from swarmtui.sim.node import SimulatedNode
+from swarmtui.sim.programs import Execution, Program, program_of
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.sim.testbed import Testbed
 
@@ -43,6 +44,7 @@ RESOURCES = Resources(4_000_000_000, 8 << 30)
 class Process:
     task: Task
     status: TaskStatus
+    execution: Execution | None = None
 
 
 @attrs.define(eq=False)
@@ -97,6 +99,12 @@ class SimulatedAgent:
         states = (TaskState.STARTING, TaskState.RUNNING)
         return [one.task for one in self.processes.values() if one.status.state in states]
 
+    def stop_tasks(self) -> None:
+        """As `down` does before the node ends."""
+        for process in self.processes.values() if self.node.runs and self.node.life == self.life else ():
+            if not process.status.state.is_terminal:
+                self._set(process, TaskState.SHUTDOWN)
+
     def _again(self) -> None:
         if self.scheduling.goes_on:
             self.cluster.after(ACTS_EVERY_S * self.rng.uniform(0.5, 1.5), self._again)
@@ -111,6 +119,7 @@ class SimulatedAgent:
         self.session = None
         for process in self.processes.values():
             if not process.status.state.is_terminal:
+                process.status = attrs.evolve(process.status, passed_monitor=False)  # it is not on disk
                 self._set(process, TaskState.FAILED, error=NODE_WAS_RESTARTED)
 
     def _act(self) -> None:
@@ -207,10 +216,15 @@ class SimulatedAgent:
 
     def _advance(self, process: Process) -> None:
         state, desired = process.status.state, process.task.desired_state
+        program = program_of(process.task.spec)
         if state.is_terminal:
             return
         if desired >= TaskState.SHUTDOWN:
             self._set(process, TaskState.SHUTDOWN)
+        elif process.execution is not None and process.execution.run_until(self.cluster.now):
+            self._go_wrong(process, program)
+        elif program is Program.MISSING:
+            self._set(process, TaskState.REJECTED, error="no such program")
         elif self.cluster.parameters.varied and (other := self._varied_step(process)) is not None:
             self._set(process, other)
         elif state < TaskState.READY:
@@ -219,10 +233,32 @@ class SimulatedAgent:
             watched = check_of(process.task.spec.container_spec) is not None
             self._set(process, TaskState.STARTING if watched else TaskState.RUNNING)
             self.cluster.counts["tasks started"] += 1
-        elif state is TaskState.STARTING:
+            process.execution = Execution(process.task, self.cluster.now)
+            self.scheduling.executions.append(process.execution)
+        elif state is TaskState.STARTING and program is not Program.NEVER_HEALTHY:
             self._set(process, TaskState.RUNNING)
-        elif state is TaskState.RUNNING and self.scheduling.trouble_goes_on and self.rng.random() < FAILURE_SHARE:
+        elif state is TaskState.RUNNING:
+            self._keep_running(process)
+
+    def _keep_running(self, process: Process) -> None:
+        status = process.status
+        may_fail = self.scheduling.trouble_goes_on and not self.cluster.parameters.updates
+        if may_fail and self.rng.random() < FAILURE_SHARE:
             self._set(process, TaskState.FAILED, error="it ended by itself")
+        elif not status.passed_monitor and 0 < process.task.monitor_s <= self.scheduling.wall - status.timestamp:
+            process.status = attrs.evolve(status, timestamp=status.timestamp + 1e-6, passed_monitor=True)
+            self.unsaid[process.task.id] = None
+
+    def _go_wrong(self, process: Process, program: Program) -> None:
+        """An unhealthy task keeps running if no other would replace it."""
+        is_replaced = (
+            self.session is not None and process.task.spec.restart_policy.condition is not RestartCondition.NONE
+        )
+        if program is Program.CRASHES or is_replaced:
+            self._set(process, TaskState.FAILED, error=program.value)
+        elif not process.status.error:
+            process.status = attrs.evolve(process.status, message=CHECK_FAILED)
+            self._set(process, process.status.state, error=f"{UNHEALTHY}{program}")
 
 
 def carry(

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 import attrs
 
+from swarmtui.manager.reconciler import cluster_of
 from swarmtui.objects.operations import Create, Operation, Remove, Transaction, Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, NodeStatus, Service
@@ -28,7 +29,9 @@ from swarmtui.objects.updates import respecified, resumed, rolled_back
 from swarmtui.sim.agents import SimulatedAgent
 from swarmtui.sim.jobs import JOB_MODES, Jobs
 from swarmtui.sim.machine import StoreMachine
+from swarmtui.sim.power_trouble import PowerTrouble
 from swarmtui.sim.scheduling_state import SchedulingState
+from swarmtui.sim.update_orders import UpdateOrders
 from swarmtui.store import Store
 
 REPLICAS_MAX = 4
@@ -39,19 +42,23 @@ MODES: tuple[ServiceMode, ...] = (ReplicatedMode(3), GlobalMode()) * 2 + JOB_MOD
 
 
 class Operator:
-    def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], jobs: Jobs) -> None:
+    def __init__(
+        self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], jobs: Jobs, power: PowerTrouble
+    ) -> None:
         self.scheduling = scheduling
         self.agents = agents
         self.jobs = jobs
         self.cluster, self.rng = scheduling.cluster, scheduling.rng
         self.is_varied = self.cluster.parameters.varied
+        self.updates = UpdateOrders(scheduling, agents, power) if self.cluster.parameters.updates else None
         self.overlapping: set[str] = set()  # services that were ever to be updated start-first
 
     def order(self) -> None:
         """Something is wanted, of the leader: first that there is a cluster, then changes, and at last that what has paused goes on."""
         if not self.scheduling.goes_on:
             return
-        self.cluster.after(self.rng.expovariate(1 / (VARIED_EVERY_S if self.is_varied else ORDERS_EVERY_S)), self.order)
+        every_s = VARIED_EVERY_S if self.is_varied or self.updates else ORDERS_EVERY_S
+        self.cluster.after(self.rng.expovariate(1 / every_s), self.order)
         leader = self.cluster.leader
         if leader is None or not isinstance(leader.machine, StoreMachine) or not leader.runs or leader.core is None:
             return
@@ -64,6 +71,8 @@ class Operator:
     def _wanted(self, store: Store) -> tuple[Operation, ...]:
         if not store.count(Cluster):
             return self._birth()
+        if self.updates:
+            return self.updates.wanted(store)
         if self.is_varied and self.rng.random() < 0.5:
             return (self._varied(store),)
         if self.rng.random() < 0.7:
@@ -124,7 +133,7 @@ class Operator:
         return (
             Create(Cluster(id="sim", name="sim", restart_delay_s=0.5, node_timeout_s=1.5, agent_heartbeat_s=0.4)),
             *nodes,
-            *services,
+            *(self.updates.services() if self.updates else services),
         )
 
     def _varied(self, store: Store) -> Operation:
@@ -143,10 +152,12 @@ class Operator:
         return Create(Service(id=id, spec=ServiceSpec(id, task_template=template, mode=self.rng.choice(MODES))))
 
     def _mending(self, store: Store) -> tuple[Operation, ...]:
-        """Paused updates go on; in a varied run every node is to take tasks again."""
-        services = [(service, self.jobs.mended(resumed(service))) for service in store.all(Service)]
+        """Paused updates go on, except in an update run; there and in a varied run every node is to take tasks again."""
+        services = [(service, self.jobs.mended(resumed(service))) for service in store.all(Service) if not self.updates]
         updates = [Update(after, version=service.version) for service, after in services if after != service]
-        for node in store.all(Node) if self.is_varied else ():
+        if (settings := cluster_of(store)).shutting_down:
+            updates.append(Update(attrs.evolve(settings, shutting_down=False), version=settings.version))
+        for node in store.all(Node) if self.is_varied or self.updates else ():
             spec = attrs.evolve(node.spec, availability=Availability.ACTIVE, labels={})
             if spec != node.spec:
                 updates.append(Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version))

@@ -83,6 +83,7 @@ class Parameters:
     attested: float = 0.0  # share of their reads that ask a quorum by themselves
     services: int = 0  # scheduled by the manager's loops, with simulated agents
     varied: bool = False  # services of all modes come and go, labels change, tasks end in every way
+    updates: bool = False  # good and bad versions are deployed instead, and each update's verdict is checked
     roles_rate: float = 0.0  # of promotions and demotions, where there are services
     sessions: float = 0.0  # share of clients that have one
     wall_speed: float = 1.0  # of the time in entries, so that idle sessions are forgotten within a run

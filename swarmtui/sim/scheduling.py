@@ -4,7 +4,7 @@ Each node that leads, and has applied its own first entry, runs the manager (`le
 table of `transitions`, never two tasks that are meant to run in one slot (three with start-first),
 nothing placed on a node that is known to be down, and no update called over while an
 old task is meant to run; when all is healed, and the operator has let paused updates go on, every service runs at its count, as it
-is wanted, on machines that run, each slot once.
+is wanted, on machines that run, each slot once. An update run ends by the rules of `update_verdicts` instead.
 """
 
 from __future__ import annotations
@@ -33,6 +33,7 @@ from swarmtui.sim.roles import Roles
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.sim.testbed import Testbed
 from swarmtui.sim.transitions import Transitions
+from swarmtui.sim.update_verdicts import UpdateVerdicts
 from swarmtui.store import Store
 
 SETTLED_S = 40.0  # within which every service of a healed cluster runs at its count
@@ -47,7 +48,8 @@ class Scheduling(SchedulingState):
         self.agents: dict[str, SimulatedAgent] = {}
         self.roles = Roles(self, self.agents, power)
         self.jobs = Jobs(self)
-        self.operator = Operator(self, self.agents, self.jobs)
+        self.operator = Operator(self, self.agents, self.jobs, power)
+        self.verdicts = UpdateVerdicts(self) if cluster.parameters.updates else None
         self.transitions = Transitions()
         self._placed: set[str] = set()  # tasks that were seen with a node
 
@@ -97,6 +99,8 @@ class Scheduling(SchedulingState):
         self.roles.applied(store)
         self.jobs.applied(store)
         self.transitions.applied(store)
+        if self.verdicts:
+            self.verdicts.applied(store)
         slots: Counter[SlotKey] = Counter()
         nodes = {node.id: node for node in store.all(Node)}
         for task in store.all(Task):
@@ -117,7 +121,7 @@ class Scheduling(SchedulingState):
                 old = _outdated(store, service, status.since)
                 require(not old, "an update is over when no old task is meant to run", service=service.name, old=old)
         for slot, count in slots.items():
-            most = 2 if slot[0] in self.operator.overlapping else 1
+            most = 2 if self.verdicts or slot[0] in self.operator.overlapping else 1
             require(count <= most, "one task that is meant to run in a slot", slot=slot, count=count)
 
     def heal(self) -> None:
@@ -140,6 +144,8 @@ class Scheduling(SchedulingState):
         store = leader.machine.store
         if unsettled := self.roles.unsettled(leader.core, store):
             return unsettled
+        if self.verdicts:
+            return self.verdicts.missing(store)
         running = Counter(slot_key(task) for agent in self.agents.values() for task in agent.running())
         if twice := [slot for slot, count in running.items() if count > 1]:
             return f"one too many of {twice}"

@@ -1,7 +1,8 @@
-"""What managers, agents and the operator of a scheduling run share: its phase, its wall clock and its ids."""
+"""What managers, agents and the operator of a scheduling run share: its phase, its wall clock, its ids and what has run."""
 
 from __future__ import annotations
 
+from swarmtui.sim.programs import Execution
 from swarmtui.sim.testbed import Testbed
 
 WALL = 1_700_000_000.0
@@ -13,6 +14,7 @@ class SchedulingState:
         self.rng = cluster.rng
         self.goes_on = self.trouble_goes_on = cluster.parameters.services > 0
         self.ids = 0
+        self.executions: list[Execution] = []
 
     @property
     def wall(self) -> float:

@@ -71,6 +71,13 @@ class Process:
     healthy_at: float | None = None
     up_since: float | None = None
 
+    @property
+    def passes_at(self) -> float | None:
+        """When its monitor period ends, if it is in one."""
+        if self.up_since is None or not self.task.monitor_s or self.status.passed_monitor or self.status.error:
+            return None
+        return self.up_since + self.task.monitor_s if self.task.desired_state is TaskState.RUNNING else None
+
 
 class FakeAgent:
     """Obeys like the real one: by (term, index), complete sets and increments; reports every status."""
@@ -199,6 +206,10 @@ class FakeAgent:
         elif state is TaskState.STARTING and now >= (process.healthy_at or 0.0):
             self.set(process, TaskState.RUNNING)
             process.healthy_at = None
+        elif process.passes_at is not None and now >= process.passes_at:
+            timestamp = process.status.timestamp + 1e-6
+            process.status = attrs.evolve(process.status, timestamp=timestamp, passed_monitor=True)
+            self.unsaid[process.task.id] = None
         else:
             return False
         return True
@@ -208,7 +219,7 @@ class FakeAgent:
         if not self.alive or self.paused:
             return None
         living = [process for process in self.tasks.values() if not process.status.state.is_terminal]
-        times = [when for process in living for when in (process.ends_at, process.healthy_at)]
+        times = [when for process in living for when in (process.ends_at, process.healthy_at, process.passes_at)]
         return min((when for when in (self.beat_at, self.reconnect_at, *times) if when is not None), default=None)
 
 

@@ -1,0 +1,96 @@
+"""Whether the new version has passed or failed in a slot. Pure functions of the slot's tasks, so every leader agrees.
+
+A task created during an update is monitored (`Task.monitor_s`). Its agent measures that period and reports when the task has
+passed it. swarmkit uses the leader's clock instead, which keeps running while the task's node, or the whole cluster, is dead.
+
+    the task                                                     its slot
+    was healthy for the monitor period                           has passed
+    exited with 0, and its restart condition is not `any`        has passed
+    ended by itself in any other way, or is unhealthy            has failed
+    was lost or stopped with its node                            is decided by its replacement,
+                                                                 and has failed if the restart policy allows none
+
+The first task with an outcome decides, so a slot counts once however often it restarts.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Callable, Sequence
+
+import attrs
+
+from swarmtui.manager.nodes import is_down, is_drained
+from swarmtui.manager.restart import Cause, cause_of, may_restart
+from swarmtui.manager.slots import Slot, Slots
+from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, why_ended
+from swarmtui.objects.health import fails_health_check
+from swarmtui.objects.records import Task
+from swarmtui.objects.states import RestartCondition, TaskState
+
+
+class Outcome(enum.Enum):
+    PENDING = enum.auto()
+    PASSED = enum.auto()
+    FAILED = enum.auto()
+
+
+@attrs.frozen
+class Outcomes:
+    """The slots of an update by their outcome. `failed` has the deciding task of each failed slot."""
+
+    pending: Sequence[Slot] = ()
+    failed: Sequence[Task] = ()
+
+
+def outcome_of(task: Task) -> Outcome:
+    if task.status.passed_monitor:
+        return Outcome.PASSED
+    if task.status.state is TaskState.COMPLETE and task.spec.restart_policy.condition is not RestartCondition.ANY:
+        return Outcome.PASSED
+    return Outcome.FAILED if ended_by_itself(task) or fails_health_check(task) else Outcome.PENDING
+
+
+def monitored_tasks(by_age: Sequence[Task], since: int, is_clean: Callable[[Task], bool]) -> list[Task]:
+    """The tasks of a slot that count for the update that began at version `since`: those created since, and the one that the
+    slot was running then. What had failed before is forgiven."""
+
+    def counts(task: Task) -> bool:
+        is_alive = is_runnable(task) and not has_ended(task)
+        return task.spec_version > since or is_alive or (task is by_age[-1] and task.version > since)
+
+    return [task for task in by_age if task.monitor_s and counts(task) and is_clean(task)]
+
+
+def deciding_task(monitored: Sequence[Task]) -> Task | None:
+    return next((task for task in monitored if outcome_of(task) is not Outcome.PENDING), None)
+
+
+def outcomes_of(slots: Slots, wanted: Sequence[Slot], since: int) -> Outcomes:
+    pending: list[Slot] = []
+    failed: list[Task] = []
+    for slot in wanted:
+        monitored = monitored_tasks(slot.tasks, since, slots.is_clean)
+        if (decides := deciding_task(monitored)) is not None:
+            if outcome_of(decides) is Outcome.FAILED:
+                failed.append(decides)
+        elif monitored and _is_lost_for_good(slots, slot, monitored[-1]):
+            failed.append(monitored[-1])
+        elif monitored or not slot.occupied or any(map(has_ended, slot.runnable)):
+            pending.append(slot)
+    return Outcomes(pending, failed)
+
+
+def _is_lost_for_good(slots: Slots, slot: Slot, task: Task) -> bool:
+    if task is not slot.tasks[-1] or any(map(slots.is_clean, slot.runnable)):
+        return False
+    cause = cause_of(task, slots.node(task.node_id)) or Cause.STOPPED
+    return not may_restart(task, cause, slot.tasks, slots.service, slots.cluster)
+
+
+def why_failed(slots: Slots, task: Task) -> str:
+    if outcome_of(task) is Outcome.FAILED:
+        return task.status.error or why_ended(task)
+    node = slots.node(task.node_id)
+    how = "was drained" if is_drained(node) and not is_down(node) else "went down"
+    return f"its node {how}, and the restart policy allows no replacement"

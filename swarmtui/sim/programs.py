@@ -1,0 +1,46 @@
+"""What simulated programs do, and the record of what they really did. No manager sees that record."""
+
+from __future__ import annotations
+
+import enum
+
+import attrs
+
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import TaskSpec
+
+FAILS_AFTER_S = 1.1  # long enough to look healthy, and shorter than the monitor period
+
+
+class Program(enum.StrEnum):
+    """The command of a simulated task."""
+
+    GOOD = "run"
+    MISSING = "missing"
+    CRASHES = "crashes"
+    NEVER_HEALTHY = "never-healthy"
+    TURNS_UNHEALTHY = "turns-unhealthy"
+
+    @property
+    def needs_health_check(self) -> bool:
+        return self in (Program.NEVER_HEALTHY, Program.TURNS_UNHEALTHY)
+
+
+def program_of(spec: TaskSpec) -> Program:
+    return Program(spec.container_spec.args[0])
+
+
+@attrs.define
+class Execution:
+    """One start of a program, in simulated seconds."""
+
+    task: Task
+    started_at: float
+    healthy_s: float = 0.0
+
+    def run_until(self, now: float) -> bool:
+        """The program has been running until now. Returns whether it has gone wrong."""
+        program, age_s = program_of(self.task.spec), now - self.started_at
+        if program is not Program.NEVER_HEALTHY:
+            self.healthy_s = age_s if program is Program.GOOD else min(age_s, FAILS_AFTER_S)
+        return program is not Program.GOOD and age_s >= FAILS_AFTER_S

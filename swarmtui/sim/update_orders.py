@@ -1,0 +1,110 @@
+"""The operator of an update run: deploys good and bad versions under every restart policy, and interrupts the updates."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import attrs
+
+from swarmtui.manager.reconciler import cluster_of
+from swarmtui.objects.operations import Create, Operation, Update
+from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.objects.records import Node, Service
+from swarmtui.objects.specs import (
+    ContainerSpec,
+    GlobalMode,
+    HealthConfig,
+    ReplicatedMode,
+    RestartPolicy,
+    ServiceMode,
+    ServiceSpec,
+    TaskSpec,
+    UpdateConfig,
+)
+from swarmtui.objects.states import Availability, FailureAction, RestartCondition, UpdateOrder
+from swarmtui.objects.updates import awaits_update, respecified, rolled_back
+from swarmtui.sim.agents import SimulatedAgent
+from swarmtui.sim.power_trouble import PowerTrouble
+from swarmtui.sim.programs import Program
+from swarmtui.sim.scheduling_state import SchedulingState
+from swarmtui.store import Store
+
+MONITOR_S = 1.5
+REPLICAS_MAX = 3
+DOWN_TAKES_S = 0.2
+MODES: tuple[ServiceMode, ...] = (GlobalMode(), ReplicatedMode(1), ReplicatedMode(REPLICAS_MAX))
+POLICIES = (
+    RestartPolicy(RestartCondition.ANY),
+    RestartPolicy(RestartCondition.NONE),
+    RestartPolicy(RestartCondition.ON_FAILURE),
+    RestartPolicy(RestartCondition.ON_FAILURE, max_attempts=1),
+)
+
+
+class UpdateOrders:
+    def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: PowerTrouble) -> None:
+        self.scheduling, self.agents, self.power = scheduling, agents, power
+        self.cluster, self.rng = scheduling.cluster, scheduling.rng
+        self._downs: set[int] = set()  # versions of the cluster record that ordered one
+
+    def services(self) -> list[Create]:
+        specs = [
+            ServiceSpec(f"s{number}", mode=self.rng.choice(MODES)) for number in range(self.cluster.parameters.services)
+        ]
+        return [Create(Service(id=spec.name, spec=self._version(spec, Program.GOOD))) for spec in specs]
+
+    def wanted(self, store: Store) -> tuple[Operation, ...]:
+        settings, chance = cluster_of(store), self.rng.random()
+        if settings.shutting_down and settings.version not in self._downs:
+            self._downs.add(settings.version)
+            self._down()
+            return ()
+        if settings.shutting_down or chance < 0.04:
+            return (Update(attrs.evolve(settings, shutting_down=not settings.shutting_down), version=settings.version),)
+        if chance < 0.3:
+            node = self.rng.choice(store.all(Node))
+            availability = self.rng.choice([Availability.ACTIVE, Availability.ACTIVE, Availability.DRAIN])
+            spec = attrs.evolve(node.spec, availability=availability, drain_order=self.rng.choice(list(UpdateOrder)))
+            return (Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version),)
+        service = self.rng.choice(store.all(Service))
+        is_under_way = service.update_status is not None and service.update_status.state.is_under_way
+        if not store.tasks(service_id=service.id) or ((is_under_way or awaits_update(service)) and chance < 0.93):
+            return ()
+        return (Update(self._changed(service), version=service.version),)
+
+    def _down(self) -> None:
+        self.cluster.counts["downs"] += 1
+        for agent in self.agents.values():
+            agent.stop_tasks()
+        self.cluster.after(DOWN_TAKES_S, self._end_nodes)
+
+    def _end_nodes(self) -> None:
+        if self.scheduling.trouble_goes_on:
+            self.power.cut_power()
+
+    def _changed(self, service: Service) -> Service:
+        chance = self.rng.random()
+        if chance < 0.15 and service.previous_spec is not None:
+            return rolled_back(service, self.scheduling.wall)
+        if chance < 0.3 and isinstance(service.mode, ReplicatedMode):
+            return respecified(service, attrs.evolve(service.spec, mode=self._replicas()))
+        return respecified(
+            service, self._version(service.spec, self.rng.choice([Program.GOOD, Program.GOOD, *Program]))
+        )
+
+    def _replicas(self) -> ReplicatedMode:
+        return ReplicatedMode(self.rng.randint(1, REPLICAS_MAX))
+
+    def _version(self, spec: ServiceSpec, program: Program) -> ServiceSpec:
+        health = HealthConfig(("TCP",)) if program.needs_health_check or self.rng.random() < 0.5 else None
+        container = ContainerSpec("x:1", (program.value, self.scheduling.new_id()), healthcheck=health)
+        return attrs.evolve(
+            spec,
+            task_template=TaskSpec(container, restart_policy=self.rng.choice(POLICIES)),
+            update_config=self._config(self.rng.choice([FailureAction.PAUSE, FailureAction.ROLLBACK])),
+            rollback_config=self._config(FailureAction.PAUSE),
+        )
+
+    def _config(self, action: FailureAction) -> UpdateConfig:
+        parallelism, order = self.rng.randint(0, 2), self.rng.choice(list(UpdateOrder))
+        return UpdateConfig(parallelism, failure_action=action, monitor_ns=int(MONITOR_S * SECOND_NS), order=order)

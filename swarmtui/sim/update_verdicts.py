@@ -1,0 +1,106 @@
+"""The invariants of an update run. A verdict is compared with what the programs really did (`programs.Execution`), never with
+what agents reported or the updater noted.
+
+- Completed: every slot has run the new version healthily for the monitor period.
+- Paused or rolled back: the version is bad, or its restart policy replaces no lost task.
+- In the healed cluster every update has a verdict, and a service that still asks for a bad version is paused.
+"""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.manager.tasks import SlotKey, slot_key
+from swarmtui.objects.records import Node, Service
+from swarmtui.objects.specs import GlobalMode, TaskSpec
+from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState, UpdateState
+from swarmtui.objects.updates import BY_HAND
+from swarmtui.raft.errors import require
+from swarmtui.sim.programs import Program, program_of
+from swarmtui.sim.scheduling_state import SchedulingState
+from swarmtui.sim.update_orders import MONITOR_S
+from swarmtui.store import Store
+
+
+@attrs.frozen
+class Deployment:
+    """A version that was ordered at `index`. The slots in `untouched` still had it then, as before a rollback."""
+
+    spec: TaskSpec
+    index: int
+    untouched: frozenset[SlotKey]
+
+
+class UpdateVerdicts:
+    def __init__(self, scheduling: SchedulingState) -> None:
+        self.scheduling = scheduling
+        self._deployments: dict[str, Deployment] = {}
+        self._states: dict[str, UpdateState] = {}
+
+    def applied(self, store: Store) -> None:
+        for service in store.all(Service):
+            status, deployment = service.update_status, self._deployments.get(service.id)
+            is_ordered = deployment is None or deployment.spec != service.spec.task_template
+            if deployment is not None and status is not None and status.state is not self._states.get(service.id):
+                self._states[service.id] = status.state
+                self.scheduling.cluster.counts[f"updates {status.state}"] += 1
+                if status.completed_at:
+                    self._check_completed(store, service, deployment)
+                elif status.message == BY_HAND:
+                    is_ordered = True
+                elif status.state is not UpdateState.UPDATING:
+                    may_be_lost = deployment.spec.restart_policy.condition is RestartCondition.NONE
+                    is_bad = program_of(deployment.spec) is not Program.GOOD
+                    require(is_bad or may_be_lost, "an interruption fails no good update", status=status)
+            if is_ordered:
+                self._deployments[service.id] = _deployment(store, service)
+
+    def _check_completed(self, store: Store, service: Service, deployment: Deployment) -> None:
+        proven = deployment.untouched | {
+            slot_key(one.task)
+            for one in self.scheduling.executions
+            if one.task.spec == deployment.spec and one.task.spec_version > deployment.index
+            if one.healthy_s >= MONITOR_S
+        }
+        unproven = _slots_with_a_node(store, service, deployment.index) - proven
+        require(
+            bool(proven) and not unproven,
+            "completed means that every slot has run the version healthily for the monitor period",
+            service=service.name,
+            program=program_of(deployment.spec),
+            unproven=sorted(unproven),
+        )
+
+    def missing(self, store: Store) -> str:
+        """What the healed cluster still owes; "" if nothing."""
+        for service in store.all(Service):
+            status = service.update_status
+            if status is not None and status.state.is_under_way:
+                return f"{service.name}: a verdict"
+            is_paused = status is not None and status.state.is_paused
+            if program_of(service.spec.task_template) is not Program.GOOD and not is_paused:
+                return f"{service.name}: the failure action"
+        return ""
+
+
+def _deployment(store: Store, service: Service) -> Deployment:
+    tasks = sorted(store.tasks(service_id=service.id), key=lambda task: task.spec_version)
+    newest = {slot_key(task): task for task in tasks}
+    current = [*newest.values(), *(task for task in tasks if task.desired_state <= TaskState.RUNNING)]
+    spec = service.spec.task_template
+    return Deployment(spec, store.index, frozenset(slot_key(task) for task in current if task.spec == spec))
+
+
+def _slots_with_a_node(store: Store, service: Service, since: int) -> set[SlotKey]:
+    tasks = sorted(store.tasks(service_id=service.id), key=lambda task: task.spec_version)
+    newest = {slot_key(task): task for task in tasks if task.desired_state is not TaskState.REMOVE}
+    if not isinstance(service.mode, GlobalMode):
+        return {slot for slot, task in newest.items() if task.node_id}
+    # A node that has just returned may have done so after the leader decided; it has no task yet.
+    return {
+        slot
+        for node in store.all(Node)
+        if node.spec.availability is Availability.ACTIVE and node.status.state is not NodeState.DOWN
+        for slot in [(service.id, 0, node.id)]
+        if node.version <= since or (slot in newest and newest[slot].desired_state <= TaskState.RUNNING)
+    }
