@@ -9,9 +9,11 @@ from __future__ import annotations
 
 import errno
 from collections.abc import Callable
+from contextlib import suppress
 
 import trio
 
+from swarmtui.platforms.keepalive import keepalive_options
 from swarmtui.wire import admin_socket
 from swarmtui.wire.admission import Refusal
 from swarmtui.wire.certificates import Credentials, Identity
@@ -113,6 +115,9 @@ async def _connect(address: str) -> trio.SocketStream:
         socket = trio.socket.socket(family, kind, protocol)
     except OSError as error:
         raise DialFailed(f"{address}: {error.strerror or error}") from None
+    for option in keepalive_options():  # only the dialling side: a listener's clients may stop reading for long
+        with suppress(OSError):  # a system without the option just notices an outage later
+            socket.setsockopt(*option)
     try:
         await socket.connect(target)
         return trio.SocketStream(socket)

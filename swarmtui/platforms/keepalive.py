@@ -1,0 +1,25 @@
+"""Have the kernel close a TCP connection whose packets are being dropped."""
+
+from __future__ import annotations
+
+import socket
+import sys
+
+SILENCE_MAX_S = 2
+DARWIN_TCP_KEEPALIVE = 0x10  # netinet/tcp.h: idle seconds before the first probe
+DARWIN_TCP_RXT_CONNDROPTIME = 0x80  # netinet/tcp.h: seconds of retransmissions before the connection is dropped
+
+
+def keepalive_options() -> list[tuple[int, int, int]]:
+    """Arguments for `setsockopt` that make a connection fail after about `SILENCE_MAX_S` without an acknowledgement.
+
+    TCP doubles the time between retransmissions, so after a minute's outage a connection stays silent for up to another
+    minute. A new connection works at once. The peer's kernel sends the acknowledgements, so a busy or paused process keeps
+    its connections for as long as their buffers have room.
+    """
+    tcp = {socket.TCP_KEEPINTVL: 1, socket.TCP_KEEPCNT: 1}
+    if sys.platform == "linux":
+        tcp |= {socket.TCP_KEEPIDLE: SILENCE_MAX_S, socket.TCP_USER_TIMEOUT: SILENCE_MAX_S * 1000}
+    else:
+        tcp |= {DARWIN_TCP_KEEPALIVE: SILENCE_MAX_S, DARWIN_TCP_RXT_CONNDROPTIME: SILENCE_MAX_S}
+    return [(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1), *((socket.IPPROTO_TCP, *option) for option in tcp.items())]

@@ -1,0 +1,54 @@
+"""A real network outage, made with nftables in a network namespace of the caller's own."""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import shutil
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from tests.cluster.conftest import RealCluster, ended
+
+CLONE_NEWNET = 0x40000000
+# Dropped on input: on output the sender would be told.
+RULES = "table inet outage {\n chain input {\n type filter hook input priority 0\n meta l4proto tcp drop\n }\n}\n"
+
+
+def why_none() -> str:
+    """Why packets cannot be dropped here; "" if they can."""
+    if not (shutil.which("nft") and shutil.which("ip")):
+        return "not installed: nftables or iproute2"
+    return "a network namespace needs root" if os.geteuid() else ""
+
+
+class IsolatedCluster(RealCluster):
+    @contextmanager
+    def outage(self) -> Iterator[None]:
+        subprocess.run(["nft", "-f", "-"], input=RULES, text=True, check=True)
+        try:
+            yield
+        finally:
+            subprocess.run(["nft", "delete", "table", "inet", "outage"], check=True)
+
+
+@contextmanager
+def isolated_cluster(directory: Path) -> Iterator[IsolatedCluster]:
+    """Three managers and a worker in a new network namespace, which this thread is in too."""
+    libc = ctypes.CDLL(None, use_errno=True)  # os.unshare needs Python 3.12
+    with open("/proc/thread-self/ns/net") as before:
+        if libc.unshare(CLONE_NEWNET):
+            raise OSError(ctypes.get_errno(), "cannot create a network namespace")
+        real = IsolatedCluster(directory)
+        real.command.insert(1, "-u")  # any change gives fresh interpreters: the shared fork server is outside
+        try:
+            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+            real.up(managers=3, workers=1)
+            yield real
+        finally:
+            try:
+                ended(real)
+            finally:
+                libc.setns(before.fileno(), CLONE_NEWNET)
