@@ -17,6 +17,8 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
+pytest_plugins = ["tests.required"]
+
 WAITING = ("machines", "promises", "host", "console", "agent", "commands", "cli", "cluster", "client")
 COMPUTING = ("sim", "manager", "fuzz", "store", "objects")
 YOUNG_OBJECTS_MAX = 50_000  # with Python's 700 a tenth of a worker's time is the search for garbage

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import sys
 from collections.abc import Iterator
 from getpass import getuser
 from importlib.util import find_spec
@@ -104,6 +105,8 @@ def greeting(cluster: RealCluster, port: int, files: dict[str, str]) -> str:
     """What the page says as soon as the first `up` has returned."""
     for name, text in files.items():
         (cluster.directory / name).write_text(text)
+    activated = (str(Path(sys.executable).parent), cluster.environment["PATH"])  # the frameworks are installed there
+    cluster.environment["PATH"] = os.pathsep.join(activated)
     cluster.run("up", "-d")
     with urlopen(f"http://127.0.0.1:{port}/", timeout=30) as answer:
         text: str = answer.read().decode()
@@ -116,6 +119,7 @@ def test_a_node_app(cluster: RealCluster) -> None:
     assert greeting(cluster, web, {"compose.yaml": NODE.format(web=web), "server.js": SERVER_JS}) == "hello"
 
 
+@pytest.mark.slow
 def test_flask_with_redis_and_a_worker(cluster: RealCluster) -> None:
     need(("redis-server", "redis-cli"), ("flask", "redis"))
     web, redis = free_port(), free_port()
@@ -133,6 +137,7 @@ def open_cluster() -> Iterator[RealCluster]:
         ended(real)
 
 
+@pytest.mark.slow
 def test_fastapi_with_postgres(open_cluster: RealCluster) -> None:
     """Postgres refuses to be root."""
     need(("postgres", "pg_isready"), ("fastapi", "uvicorn", "psycopg"))

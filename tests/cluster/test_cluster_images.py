@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import shutil
 import subprocess
 
 import pytest
@@ -14,14 +16,19 @@ from tests.commands.test_commands_building import IGNORED, make_files
 from tests.container_engine import IMAGE, OwnEngine, why_none
 
 __all__ = ["engine", "project"]
-pytestmark = [pytest.mark.cluster, pytest.mark.soak, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
 COPY_ALL = f"FROM {IMAGE}\nCOPY . /app\n"
 
 
 @pytest.mark.parametrize("buildkit", ["0", "1"])
 def test_no_key_of_the_cluster_gets_into_an_image(project: RealCluster, buildkit: str) -> None:
     project.environment["DOCKER_BUILDKIT"] = buildkit
-    if subprocess.run(["docker", "build", "--help"], env=project.environment, capture_output=True).returncode:
+    # Since version 23 the docker command needs a plugin for BuildKit; an older one further down the PATH does not.
+    for docker in filter(None, (shutil.which("docker", path=directory) for directory in os.get_exec_path())):
+        if not subprocess.run([docker, "build", "--help"], env=project.environment, capture_output=True).returncode:
+            project.environment["PATH"] = f"{os.path.dirname(docker)}{os.pathsep}{project.environment['PATH']}"
+            break
+    else:
         pytest.skip("not installed: docker-buildx")
     for name, text in {"Dockerfile": COPY_ALL, ".dockerignore": "private\n!**/*.pem", "private": ""}.items():
         (project.directory / name).write_text(text)

@@ -159,7 +159,7 @@ def test_a_connection_that_nobody_closes_stays_open_and_lets_python_end(place) -
     assert (done.returncode, done.stderr) == (0, b"")
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_type_checker_knows_parameters_and_results(tmp_path: Path) -> None:
     pytest.importorskip("mypy")
     (tmp_path / "user.py").write_text("""

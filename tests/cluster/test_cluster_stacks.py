@@ -11,7 +11,7 @@ from tests.cluster.conftest import RealCluster, wait_for
 from tests.container_engine import IMAGE, own_engine, why_none
 from tests.ports import free_port
 
-pytestmark = [pytest.mark.cluster, pytest.mark.soak]
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 needs_engine = pytest.mark.skipif(bool(why_none()), reason=why_none())
 
 PROCESSES = """
