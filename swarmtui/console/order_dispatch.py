@@ -14,6 +14,9 @@ from swarmtui.durations import clock_text
 ON_TERMINAL = ("exec", "run", "attach")
 # These end seconds later, when a page would take the keys from whatever the user does by then.
 DEPLOYMENTS = tuple(("service", verb) for verb in ("create", "update", "rollback", "scale"))
+# The first words of the commands that write through the leader, unless they only read.
+THROUGH_LEADER = ("kv", "service", "secret", "config", "stack", "node", "swarm", "drain", "activate")
+WAITING_SECONDS = 3600.0  # the answer replaces the notice
 ERROR_SECONDS = 10.0
 ANSWER_EDGES = 3  # cells
 LAST_LINES = 3  # of what a command printed, where it failed without a word
@@ -40,10 +43,24 @@ class OrderDispatch:
             self._app.clear_notifications()
             self._app.echo(order.line)
             began = self._app.now()
+            waits = self._waits_for_leader(order)
+            if waits:
+                self._app.notify("waiting for a leader…", title=order.line, timeout=WAITING_SECONDS)
             answer = await self._run(order, typed)
+            if waits:
+                self._app.clear_notifications()
         finally:
             self._app.under_way.discard(order)
         self._tell(order, answer, typed, began)
+
+    def _waits_for_leader(self, order: Order) -> bool:
+        from swarmtui.console.risk import judge  # imported after the first frame
+
+        picture = self._app.live_picture()
+        if order.words[0] not in THROUGH_LEADER or (picture.leadership.name and picture.quorum.held):
+            return False
+        judged = judge(order, self._app.model, picture)
+        return judged is not None and judged.changes
 
     async def _run(self, order: Order, typed: bool) -> Answer:
         """What needs the terminal is a process of its own, and so is `up`, whose builds would write on it."""

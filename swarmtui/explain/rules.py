@@ -123,7 +123,14 @@ PLACEMENT = Rule(
 )
 DESIRED_STATE = Rule(
     "A service says what should run. The leader compares that with what does run, and starts or stops tasks. A task never "
-    "moves or restarts: a new one takes its slot, as the restart policy says."
+    "moves or restarts: a new one takes its slot, as the restart policy says. `restarts` counts these replacements."
+)
+UPDATE = Rule(
+    "An update replaces tasks a few at a time and monitors each new one. If they fail, its failure action decides: pause (the "
+    "default), roll back or continue."
+)
+TASK_REPORTS = Rule(
+    "A node reports each change of a task to the leader. It becomes part of the cluster's state when its log entry is committed."
 )
 NODE_DOWN = Rule(
     "The leader cannot tell a silent node from a slow one, so it replaces a node's tasks only after the node timeout (twice "

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from swarmtui.explain import rules
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
+from swarmtui.explain.updates import bad_update
 from swarmtui.objects.constraints import parse_constraint, satisfies, value_of
 from swarmtui.objects.counting import down_nodes, replica_counts
 from swarmtui.objects.crashing import crash_loop, ends_of, reason_of
@@ -52,6 +53,10 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
         answer.append(f"{facts.task_name(behind[0])} has a node but does not run yet.")
     if not facts.leader:
         answer.append("No manager leads, so nothing is placed or replaced now.")
+    update = bad_update(service, own, running < wanted)
+    if update and not any(pending):
+        return Explanation(f"service {name}", [" ".join(answer), *update], [rules.UPDATE])
+    answer += update
     if isinstance(service.mode, GlobalMode):
         answer.append("It is global: every node that fits gets one.")
     if keys := spread_keys(sample_of(service)):

@@ -1,0 +1,38 @@
+"""Explains a failing update: what it changed, and how to undo it."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+
+from swarmtui.objects.crashing import ends_of
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.spec_merging import differences
+from swarmtui.objects.specs import ServiceSpec
+
+
+def bad_update(service: Service, own: Sequence[Task], is_short: bool) -> list[str]:
+    """Returns paragraphs about the last update if it is paused or its tasks fail, else none. `is_short`: tasks are missing."""
+    before, status = service.previous_spec, service.update_status
+    if before is None or service.stopped or service.is_job or (status is not None and status.state.is_rollback):
+        return []
+    is_paused = status is not None and status.state.is_paused
+    has_new_tasks = before.task_template != service.spec.task_template
+    if not is_paused and not (is_short and has_new_tasks and any(end.failed for end in ends_of(service, own))):
+        return []
+    changes = [_change(key, before, service.spec) for key in differences(before, service.spec)]
+    if not changes:  # the tasks were only restarted
+        return []
+    return [
+        f"The last update changed: {', '.join(changes)}.",
+        f"To roll it back, press B on the service in the console, or run `swarmtui service rollback {service.name}`.",
+    ]
+
+
+def _change(key: str, before: ServiceSpec, after: ServiceSpec) -> str:
+    """Shows values only for the command and the image: those of variables may be secret."""
+    old, new = (
+        {"image": container.image, "command": shlex.join((*container.command, *container.args))}.get(key)
+        for container in (before.task_template.container_spec, after.task_template.container_spec)
+    )
+    return f"{key} (from `{old}` to `{new}`)" if old and new else key

@@ -1,0 +1,41 @@
+"""A write that has to wait for a leader says so at once."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from swarmtui.console.backend import Answer
+
+
+@pytest.mark.parametrize(
+    ("killed", "line", "waits"), [(3, "kv put a b", True), (0, "kv put a b", False), (3, "heal", False)]
+)
+def test_waiting_for_a_leader(ui, killed, line, waits):
+    async def scene(app, cluster, pilot):
+        sent, answered = asyncio.Event(), asyncio.Event()
+
+        async def run(words):
+            sent.set()
+            await answered.wait()
+            return Answer(0)
+
+        def notices():
+            return [notice.message for notice in app._notifications]
+
+        for number in range(1, killed + 1):
+            cluster.order("kill", f"n{number}")
+        cluster.step(2)
+        cluster.run = run
+        await pilot.press(":")
+        app.focused.value = line
+        await pilot.press("enter")
+        await asyncio.wait_for(sent.wait(), 30)
+        await pilot.pause()
+        assert notices() == (["waiting for a leader…"] if waits else [])
+        answered.set()
+        await pilot.pause()
+        assert notices() == []
+
+    ui(scene, toasts=True)
