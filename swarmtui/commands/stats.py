@@ -13,7 +13,7 @@ from swarmtui.commands.common import NO_TRUNC
 from swarmtui.commands.listings import natural, shown_name
 from swarmtui.commands.output import Column, Listing, Row
 from swarmtui.commands.targets import NodeTarget, ServiceTarget, resolve
-from swarmtui.commands.views import fetch_view
+from swarmtui.commands.views import fetch, fetch_view, paused_nodes
 from swarmtui.commands.words import human_bytes, short_id
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
@@ -42,8 +42,8 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
     machine_bytes = context.machine.memory_bytes()
     once = arguments.flag("no_stream")
     before: Mapping[str, Usage] = {}
+    view = await fetch_view(context, "node", "service", "task")
     while True:
-        view = await fetch_view(context, "node", "service", "task")
         tasks = _running(view, arguments.texts("targets"))
         names = {node.id: node.name for node in view.nodes}
         if not before:
@@ -60,6 +60,8 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
             return
         before = now
         await trio.sleep(BETWEEN_S)
+        tables = await fetch(context, "node", "service", "task")  # a new status would wait for each silent node again
+        view = attrs.evolve(view, nodes=tables.nodes, services=tables.services, tasks=tables.tasks)
 
 
 async def usage_of_tasks(
@@ -71,7 +73,8 @@ async def usage_of_tasks(
     if containers := [task for task in tasks if task.spec.is_container]:
         from swarmtui.commands.containers import container_usage
 
-        found |= await container_usage(cluster, containers, nodes)
+        paused = await paused_nodes(cluster)
+        found |= await container_usage(cluster, [task for task in containers if task.node_id not in paused], nodes)
     return found
 
 

@@ -24,7 +24,7 @@ from swarmtui.commands.log_sources import Source, as_sources, sources_of
 from swarmtui.commands.output import Document, Note
 from swarmtui.commands.targets import EVERY_KIND, Kind
 from swarmtui.commands.time_span import SINCE, UNTIL, Span, asked_span
-from swarmtui.commands.views import fetch, fetch_view
+from swarmtui.commands.views import fetch, fetch_view, paused_nodes
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
 
 NEW_TASKS_POLL_S = 0.25
@@ -106,6 +106,9 @@ async def _started_at(context: Context) -> float:
 
 
 async def _show_once(context: Context, wanted: _Wanted, sources: Sequence[Source], show: Show) -> None:
+    paused = await paused_nodes(context.cluster)
+    skipped = {source.prefix: source.node_name for source in sources if source.task.node_id in paused}
+    sources = [source for source in sources if source.task.node_id not in paused]
     past, notes = Past(show, sources), _Notes(context)
 
     async def read(source: Source) -> None:
@@ -125,6 +128,8 @@ async def _show_once(context: Context, wanted: _Wanted, sources: Sequence[Source
         for source in await past.show_all(PAST_PATIENCE_S):
             text = f"{source.node_name} says nothing; what it holds is not shown"
             context.out.show(Note(f"{source.prefix}: {text}"))
+        for prefix, node in skipped.items():
+            context.out.show(Note(f"{prefix}: {node} is paused, so its output is not shown"))
         await notes.past_is_over()
         nursery.cancel_scope.cancel()
 

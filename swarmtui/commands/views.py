@@ -7,18 +7,22 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import attrs
+import trio
 
 from swarmtui.commands.command import Arguments, Context
 from swarmtui.commands.concurrently import together
 from swarmtui.commands.effects import View
-from swarmtui.commands.errors import TryLater
+from swarmtui.commands.errors import TryLater, exit_code_of
 from swarmtui.commands.listings import Shown
 from swarmtui.commands.output import Note
 from swarmtui.objects.records import Cluster, Config, Node, Secret, Service, Task
+from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import Consistency, Records
 
 if TYPE_CHECKING:
-    from swarmtui.commands.ports import StatusView
+    from swarmtui.commands.ports import ClusterPort, StatusView
+
+HOST_TIMEOUT_S = 0.3
 
 
 @attrs.frozen
@@ -93,6 +97,17 @@ def stale_line(status: StatusView, records: Records) -> str:
         f"stale: no quorum, {quorum.reachable} of {quorum.voters} managers answer, {quorum.needed} needed; "
         f"state as of index {records.index}"
     )
+
+
+async def paused_nodes(cluster: ClusterPort) -> set[str]:
+    """Returns the ids of the nodes that the host knows to be paused, which need not be waited for."""
+    try:
+        with trio.move_on_after(HOST_TIMEOUT_S):
+            return {node.node_id for node in (await cluster.host.report()).nodes if node.power is Power.PAUSED}
+    except Exception as error:
+        if exit_code_of(error) is None:
+            raise
+    return set()
 
 
 async def fetch_view(context: Context, *tables: str) -> View:

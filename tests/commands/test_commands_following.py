@@ -18,6 +18,7 @@ from swarmtui.commands.output import Document, Item, Note, Recorder
 from swarmtui.commands.task_output import FOLLOWED_PATIENCE_S, PAST_PATIENCE_S, show_logs
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
+from swarmtui.wire.host_calls import Power
 from swarmtui.wire.task_calls import OutputLine, OutputLines, TaskOutput
 from tests.commands.fake_answers import NOW, FakeNoQuorum
 from tests.commands.fakes import FakeCluster
@@ -257,6 +258,19 @@ async def test_a_task_that_cannot_start_again_and_again_says_why_once(
     notes = [item.text for item in items if isinstance(item, Note)]
     assert notes.count("web.1@n1: exec: no such file; the task wrote nothing") == 1
     assert len(notes) == 3  # the two that ran before wrote nothing either
+
+
+async def test_logs_does_not_wait_for_a_node_that_the_host_has_paused(order, talk, autojump_clock):
+    async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
+        if node == "n2":
+            await trio.sleep_forever()
+        yield OutputLines(call.task_id, (OutputLine(NOW, "stdout", f"from {node}"),))
+
+    talk.cluster.stream = stream
+    talk.cluster.host.powers["n2"] = (Power.PAUSED, "")
+    with trio.fail_after(0.1):
+        out = await order("logs --raw web")
+    assert [item.text for item in out.items] == ["from n1", "web.2@n2: n2 is paused, so its output is not shown"]
 
 
 async def test_a_node_that_says_nothing_is_named_and_not_waited_for(order, talk, autojump_clock):
