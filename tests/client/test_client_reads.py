@@ -158,6 +158,26 @@ async def test_enough_managers_but_no_leader_is_another_word(world):
         assert caught.value.exit_code == 4
 
 
+@pytest.mark.parametrize(("running", "error"), [(5, NoLeader), (2, NoQuorum)])
+async def test_which_reads_raise_without_a_leader(world, running, error):
+    """As docs/python.md lists them."""
+    await world.start(leader="")
+    for node in world.nodes.values():
+        node.stale, node.heard = True, tuple(f"n{number}" for number in range(1, running + 1))
+    async with connected(world) as cluster:
+        for read in (
+            lambda: cluster.kv.get("color"),
+            lambda: cluster.kv.list("c"),
+            lambda: cluster.records("node", consistency=Consistency.LINEARIZABLE),
+        ):
+            with pytest.raises(error):
+                await read()
+        assert (await cluster.records("node")).stale
+        assert len(await cluster.nodes.list()) == 6
+        assert not await cluster.services.list()
+        assert not await cluster.tasks.list()
+
+
 async def test_one_fresh_answer_is_enough(world):
     """Both sides of a partition answer; the side with the quorum is believed."""
     await world.start(leader="n5")
