@@ -58,6 +58,7 @@ class Choice:
     services: tuple[str, ...] = ()
     alone: bool = False
     is_stack: bool = False
+    awaited: str = ""  # the service of --exit-code-from, which enables its profiles as a named one does
     piped: Mapping[Path, str] = {}  # what came by standard input, under the path that stands for it
 
 
@@ -155,7 +156,7 @@ def project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Map
     beside, notes = (named, []) if choice.env_files else _env_beside(directory, shell)
 
     def read_file(named: str) -> str:
-        return decode_text(read_user_file(directory / Path(named).expanduser()))
+        return decode_text(read_user_file(directory / os.path.expanduser(named)))
 
     environment = {**beside, **shell}
     files = [
@@ -184,7 +185,7 @@ def read_project_files(
             managers=managers,
             workers=workers,
             profiles=texts.profiles,
-            named=choice.services,
+            named=(*choice.services, choice.awaited),
             read_file=texts.surroundings.read_file,
             for_all=texts.surroundings.for_all,
             is_stack=choice.is_stack,
@@ -221,7 +222,7 @@ def _named_env(names: Sequence[str], start: Path, shell: Mapping[str, str]) -> d
     variables: dict[str, str] = {}
     for name in names:
         try:
-            read = read_env_file(decode_text(read_user_file(start / Path(name).expanduser())), {**variables, **shell})
+            read = read_env_file(decode_text(read_user_file(start / os.path.expanduser(name))), {**variables, **shell})
         except OSError as error:
             raise CommandFailed(f"--env-file {name} cannot be read: {error.strerror or error}") from None
         if read.faults:

@@ -19,7 +19,8 @@ from textual.color import Color, ColorParseError
 from textual.theme import Theme
 
 from swarmtui.objects.text_files import decode_text, foreign_byte
-from swarmtui.objects.toml_text import line_of
+from swarmtui.objects.toml_text import line_of, read_toml
+from swarmtui.objects.tables import InvalidClusterFile
 from swarmtui.objects.user_files import read_user_file
 
 DEFAULT_THEME = "dark"
@@ -75,11 +76,9 @@ def parse_theme(name: str, text: str) -> Theme:
     if foreign := foreign_byte(text):
         raise BrokenTheme(f"theme {name}: {foreign}")
     try:
-        data: dict[str, Any] = tomllib.loads(text)
-    except tomllib.TOMLDecodeError as error:
+        data = read_toml(text)
+    except InvalidClusterFile as error:
         raise BrokenTheme(f"theme {name}: {error}") from None
-    except RecursionError:
-        raise BrokenTheme(f"theme {name}: is nested too deeply; a theme is a list of colours") from None
 
     def broken(key: str, what: str) -> BrokenTheme:
         line = line_of(text, key)

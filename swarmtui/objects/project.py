@@ -26,11 +26,13 @@ from swarmtui.objects.written import Source, Written, written
 from swarmtui.objects.yaml_text import read_yaml
 
 FILES_MAX = 100  # of one project, with those that it includes and extends
+EXTENDS_MAX = 100  # services in one chain of `extends`
 ENV_FILE = ".env"
 
 _COMPOSE_KEYS = ("name", "version", "services", "include", "networks", "volumes", "secrets", "configs", "models")
 PASSED = ("services", "include", "networks", "volumes", "secrets", "configs")
 """Of these, what the services need to be read."""
+_CHAIN_TOO_LONG = f"forms a chain of more than {EXTENDS_MAX} services"
 _OWN_KEY = "x-swarmtui"
 _COMMANDS = ("command", "entrypoint", "healthcheck.test")
 _OF_COMMANDS = {*_COMMANDS, *(f"{_OWN_KEY}.{key}" for key in _COMMANDS)}
@@ -166,8 +168,12 @@ class ProjectReader:
         extended = {}
         for name, service in services.table().items():
             extended[name] = service
-            with self._problems.collecting():
+            try:
                 extended[name] = self._with_base(name, service, known, ())
+            except InvalidClusterFile as error:
+                if error.message == _CHAIN_TOO_LONG:  # reported once, not for each service of the chain
+                    raise
+                self._problems.found.append(error)
         return root.with_value({**root.table(), "services": services.with_value(extended)})
 
     def _with_base(
@@ -179,6 +185,8 @@ class ProjectReader:
             return service
         key, place = f"services.{name}.extends", (service.source.name, name)
         said = {"service": reference.value} if isinstance(reference.value, str) else reference.plain()
+        if len(seen) >= EXTENDS_MAX:
+            raise self.refusal(reference, key, _CHAIN_TOO_LONG)
         if place in seen:
             raise self.refusal(reference, key, "goes in a circle")
         if not isinstance(said, dict) or not isinstance(said.get("service"), str) or set(said) - {"service", "file"}:

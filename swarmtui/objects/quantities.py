@@ -12,6 +12,7 @@ from decimal import Decimal, InvalidOperation
 SECOND_NS = 1_000_000_000
 DURATION_NS_MAX = 2**63 - 1  # Go's int64, about 292 years
 SIZE_BYTES_MAX = 2**63 - 1
+CPUS_MAX = 10**9  # so that nano-CPUs fit 64 bits
 NANO_CPUS_MIN = 1_000_000  # swarmkit: at least 0.001 CPU where any is named
 MEMORY_BYTES_MIN = 4 * 1024 * 1024  # swarmkit: at least 4 MiB where any is named
 
@@ -105,8 +106,11 @@ def parse_nano_cpus(text: str | float) -> int:
     try:
         if isinstance(text, bool):
             raise InvalidOperation
-        nano = int(Decimal(str(text).strip()) * 1_000_000_000)
-    except (InvalidOperation, ValueError, OverflowError):
+        cpus = Decimal(str(text).strip())
+        if abs(cpus) > CPUS_MAX:
+            raise OverflowError
+        nano = int(cpus * 1_000_000_000)
+    except (ArithmeticError, ValueError):
         raise ValueError(f'{text!r} is no number of CPUs; write one such as "0.5"') from None
     if nano < 0 or 0 < nano < NANO_CPUS_MIN:
         raise ValueError(f"{text!r} CPUs is too little; at least 0.001, or 0 for none")

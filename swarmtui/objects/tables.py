@@ -16,6 +16,9 @@ T = TypeVar("T")
 E = TypeVar("E", bound=enum.Enum)
 
 MISSING: Any = object()
+NESTING_MAX = 50  # of tables and lists in a file
+DIGITS_MAX = 300  # of a number; Python cannot convert much longer ones to a float or to text
+SHOWN_LENGTH_MAX = 100  # characters of a value in an error message
 
 
 class InvalidClusterFile(Exception):
@@ -176,7 +179,8 @@ def listed(names: Sequence[str]) -> str:
 
 def shown(value: object) -> str:
     """A wrong value as errors show it: of a table or a list, which may hold secrets, no more than that it is one."""
-    return "a table" if isinstance(value, dict) else "a list" if isinstance(value, list) else repr(value)
+    text = "a table" if isinstance(value, dict) else "a list" if isinstance(value, list) else repr(value)
+    return text if len(text) <= SHOWN_LENGTH_MAX else f"{text[:SHOWN_LENGTH_MAX]}…"
 
 
 def as_text(value: Any) -> str:
@@ -188,7 +192,7 @@ def as_text(value: Any) -> str:
 def as_integer(value: Any, low: int, high: int) -> int:
     """A whole number; a text of digits counts, since that is what `"${N}"` leaves, and so does 3.0."""
     number = value
-    if (isinstance(value, str) and value.strip().lstrip("-").isdecimal()) or (
+    if (isinstance(value, str) and len(value) <= DIGITS_MAX and value.strip().lstrip("-").isdecimal()) or (
         isinstance(value, float) and value.is_integer()
     ):
         number = int(value)

@@ -9,7 +9,7 @@ import re
 import tomllib
 from typing import Any
 
-from swarmtui.objects.tables import InvalidClusterFile, WrittenFloat, WrittenInteger
+from swarmtui.objects.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat, WrittenInteger
 from swarmtui.objects.written import Source, Written, written
 
 FILE_BYTES_MAX = 1024 * 1024
@@ -17,6 +17,7 @@ KEY_DOTS_MAX = 50  # of one key; reading a dotted key takes a step of recursion,
 
 _PLACE = re.compile(r" \(at line (\d+), column \d+\)$")
 _LONG_KEY = re.compile(rf"^[^=\"'#\n]*(?:\.[^=\"'#\n.]*){{{KEY_DOTS_MAX}}}", re.MULTILINE)
+_LONG_NUMBER = re.compile(rf"(?:^|[=\[,])[ \t]*[+-]?\d\w{{{DIGITS_MAX // 2}}}", re.MULTILINE)
 _ODD_INTEGER = re.compile(r"[=\[,]\s*[+-]?(?:0[xob]|\d+_)\w+")
 
 
@@ -28,11 +29,26 @@ def read_toml(text: str) -> dict[str, Any]:
         raise InvalidClusterFile("", "is nested too deeply")
     try:
         parsed = tomllib.loads(text, parse_float=WrittenFloat)
+        _check_limits(parsed)
         return _as_written(parsed, text) if _ODD_INTEGER.search(text) else parsed
     except tomllib.TOMLDecodeError as error:
         raise _no_toml(str(error), text) from None
+    except ValueError:
+        line = text.count("\n", 0, found.end()) + 1 if (found := _LONG_NUMBER.search(text)) else 0
+        raise InvalidClusterFile("", "a number is too large; put it in quotes if it is text", line=line) from None
     except RecursionError:
         raise InvalidClusterFile("", "is nested too deeply") from None
+
+
+def _check_limits(value: Any, depth: int = 0) -> None:
+    """Raises InvalidClusterFile for deep nesting, and ValueError for a huge number, as `tomllib` does."""
+    if depth > NESTING_MAX:
+        raise InvalidClusterFile("", "is nested too deeply")
+    if isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            _check_limits(item, depth + 1)
+    elif isinstance(value, int) and abs(value) >= 10**DIGITS_MAX:
+        raise ValueError("number too large")
 
 
 def read_written_toml(text: str, source: Source) -> Written:

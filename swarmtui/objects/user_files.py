@@ -21,6 +21,8 @@ _CHUNK = 64 * 1024
 
 def read_user_file(path: Path) -> bytes:
     """A regular file, or what is written to a pipe. Raises OSError, also for what is neither, is too long or does not end."""
+    if "\0" in str(path):
+        raise OSError(errno.EINVAL, "its name contains a NUL character", str(path))
     descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_NOCTTY | os.O_CLOEXEC)
     with os.fdopen(descriptor, "rb", buffering=0) as file:
         mode = os.fstat(descriptor).st_mode

@@ -8,13 +8,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarmtui.objects.tables import InvalidClusterFile, WrittenFloat
+from swarmtui.objects.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat
 from swarmtui.objects.text_files import foreign_byte
 from swarmtui.objects.written import Merge, Source, Written
 
 YAML_BYTES_MAX = 256 * 1024  # some thousand services; the library reads about 100 KiB a second
 VALUES_MAX = 100_000  # with what aliases repeat: a few that name one another would fill the memory
-NESTING_MAX = 50
 
 _TAG = "tag:yaml.org,2002:"
 _MERGES = {"!reset": Merge.REMOVE, "!override": Merge.REPLACE}
@@ -41,6 +40,9 @@ def read_yaml(text: str, source: Source) -> Written:
         raise InvalidClusterFile(
             "", "is no valid YAML: it holds characters that are no text", file=source.name
         ) from None
+    except (ValueError, OverflowError, AssertionError):  # the library does not check these numbers
+        why = "is no valid YAML: invalid %YAML version or \\U escape"
+        raise InvalidClusterFile("", why, file=source.name) from None
     except RecursionError:
         raise InvalidClusterFile("", "is nested too deeply", file=source.name) from None
     if root is None:
@@ -126,7 +128,7 @@ def _scalar(node: Any) -> str | int | float | bool | None:
         return None
     if kind == "bool":
         return text.lower() == "true"
-    if kind == "int" and text.removeprefix("-").isdecimal() and str(int(text)) == text:
+    if kind == "int" and len(text) <= DIGITS_MAX and text.removeprefix("-").isdecimal() and str(int(text)) == text:
         return int(text)
     if kind == "float":
         try:

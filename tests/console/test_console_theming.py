@@ -132,9 +132,9 @@ def test_a_bad_value_is_named(old: str, new: str, reason: str) -> None:
     [
         (b"\xef\xbb\xbf%s", ""),  # as an editor on Windows saves it
         (b"%s# caf\xe9\n", "theme mine: line 42 has a byte that is no UTF-8 (0xe9); save the file as UTF-8"),
-        (b"%sprimary\n", "theme mine: Expected '=' after a key in a key/value pair (at line 42, column 8)"),
+        (b"%sprimary\n", "theme mine: line 42: is no valid TOML: Expected '=' after a key in a key/value pair"),
         (b"%squieter = '#fff'\n", "theme mine, line 42: unknown quieter; did you mean quiet?"),
-        (b"%schip = 3\n", "theme mine: Cannot overwrite a value (at line 42, column 9)"),
+        (b"%schip = 3\n", "theme mine: line 42: is no valid TOML: 'chip' is given a second time; keep one"),
         (b"variables = 3\n", "theme mine, line 1: variables is a table of colours: [variables]"),
     ],
 )
