@@ -31,7 +31,7 @@ from swarmtui.objects.stacks import names_within, stack_of
 from swarmtui.objects.templates import check_template, fill_template
 from swarmtui.objects.text_files import decode_text
 from swarmtui.objects.user_files import read_user_file
-from swarmtui.paths import PACKAGE_PARENT
+from swarmtui.program import command as program_command
 
 ENV_FILE_NAME = ".env"
 CREDENTIALS_NAME = "cluster"  # in a task's private directory: how it reaches `kv` (`task_credentials`)
@@ -121,8 +121,7 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
         raise TaskRejected(f"working directory {cwd} does not exist")
     argv = [fill(argument) for argument in container.args]
     if is_own_program(argv):
-        argv[0:1] = [sys.executable, "-P"]
-        env["PYTHONPATH"] = os.pathsep.join(filter(None, [env.get("PYTHONPATH"), str(PACKAGE_PARENT)]))
+        argv = program_command(*argv[2:])  # not through PYTHONPATH, which the user's programs would inherit
     else:
         argv[0] = _find(argv[0], cwd, env["PATH"])
     if container.tty:

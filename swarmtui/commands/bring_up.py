@@ -31,6 +31,7 @@ from swarmtui.commands.follow_ups import OpenConsole
 from swarmtui.commands.host_names import hosts_line
 from swarmtui.commands.machine import permit
 from swarmtui.commands.output import Line, Note
+from swarmtui.commands.python_notes import inactive_venv_note
 from swarmtui.commands.shell_change import bring_shell
 from swarmtui.commands.timing import with_timing
 from swarmtui.commands.up_behind_console import RestOfUp
@@ -75,7 +76,11 @@ async def bring_up(context: Context, arguments: Arguments, *, for_run: bool = Fa
     if plan.file is not None and is_new and (line := hosts_line(plan.file.services)):
         context.out.show(Note(line))
     services = plan.file_to_apply.services if plan.file_to_apply is not None else {}
+    if note := inactive_venv_note(plan.base, services, context.place.environment):
+        context.out.show(Note(note))
     reset = _to_reset(services, arguments.texts("reset"))
+    if plan.file is not None and until in plan.file.others:
+        raise WrongUsage(f"--exit-code-from: {until} is not among the services to start; name it too")
     if until and until not in services:
         raise WrongUsage(f"--exit-code-from: the project has no service {until!r}; {nearest(until, services)}")
     manifest = _manifest(context, plan)

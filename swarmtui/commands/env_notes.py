@@ -18,7 +18,7 @@ from swarmtui.objects.text_files import decode_text
 from swarmtui.objects.user_files import read_user_file
 
 NAMES_SHOWN_MAX = 5
-_ALWAYS_OTHERS = ("PATH", "PYTHONPATH", "PYTHONUNBUFFERED", "PORT")  # tasks are given more than `.env` says of these
+_ALWAYS_OTHERS = ("PATH", "PYTHONUNBUFFERED", "PORT")  # tasks are given more than `.env` says of these
 
 
 def outdated_by_env(

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from swarmtui.commands.command import Context
 from swarmtui.commands.up_plan import UpPlan
-from swarmtui.objects.shell_variables import other_program, save_shell, with_saved
+from swarmtui.objects.shell_variables import programs_changed, save_shell, with_saved
 
 
 def bring_shell(context: Context, plan: UpPlan) -> Mapping[str, str]:
@@ -21,11 +21,4 @@ def bring_shell(context: Context, plan: UpPlan) -> Mapping[str, str]:
         return {}  # it is not writable, which is said soon
     if before is None or plan.file_to_apply is None or not context.machine.is_running(plan.directory):
         return {}
-    now, found = here.get("PATH", os.defpath), {}
-    for name, spec in plan.file_to_apply.services.items():
-        container = spec.task_template.container_spec
-        if spec.task_template.is_container or any(entry.startswith("PATH=") for entry in container.env):
-            continue
-        if program := other_program(container.args, before, now):
-            found[name] = program
-    return found
+    return programs_changed(plan.file_to_apply.services, before, here.get("PATH", os.defpath))

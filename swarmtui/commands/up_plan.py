@@ -160,6 +160,7 @@ def _plan(context: Context, arguments: Arguments) -> UpPlan:
         arguments.texts("profile"),
         arguments.texts("names"),
         arguments.flag("no_deps"),
+        awaited=str(arguments.get("exit_code_from") or ""),
     )
     if context.place.selector is not None:
         if arguments.get("file") is not None:

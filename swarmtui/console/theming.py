@@ -7,20 +7,18 @@ In a wheel the files lie beside this module; in a checkout they are the reposito
 from __future__ import annotations
 
 import difflib
-import tomllib
 from collections.abc import Iterable, Iterator, Mapping
 from importlib import resources
 from pathlib import Path
-from typing import Any
 
 import attrs
 import platformdirs
 from textual.color import Color, ColorParseError
 from textual.theme import Theme
 
+from swarmtui.objects.tables import InvalidClusterFile
 from swarmtui.objects.text_files import decode_text, foreign_byte
 from swarmtui.objects.toml_text import line_of, read_toml
-from swarmtui.objects.tables import InvalidClusterFile
 from swarmtui.objects.user_files import read_user_file
 
 DEFAULT_THEME = "dark"

@@ -9,6 +9,7 @@ from __future__ import annotations
 import posixpath
 import re
 
+from swarmtui.objects.notations import parse_port_number
 from swarmtui.objects.tables import InvalidClusterFile
 from swarmtui.objects.templates import as_plain_text
 from swarmtui.objects.written import Source, Written, written
@@ -48,7 +49,11 @@ def read_procfile(text: str, source: Source) -> Written:
         else:
             port = _first_port(source) + PORT_STEP * len(services)
             line = as_plain_text(found[2]).replace("$", "$$")  # a shell is to see it as it was written
-            service = {"command": ["sh", "-c", line], "environment": {"PORT": f"{{{{add {port - 1} .Task.Slot}}}}"}}
+            service = {
+                "command": ["sh", "-c", line],
+                "environment": {"PORT": f"{{{{add {port - 1} .Task.Slot}}}}"},
+                "stdin_open": True,  # asset watchers such as `esbuild --watch` exit at the end of their input
+            }
             services[found[1]] = written(service, source, number)
     if wrong:
         raise InvalidClusterFile("", wrong[0].message, line=wrong[0].line, file=source.name, others=tuple(wrong[1:]))
@@ -64,4 +69,7 @@ def _why_no_process(line: str) -> str:
 
 def _first_port(source: Source) -> int:
     text = source.environment.get("PORT", "").strip()
-    return int(text) if text.isdecimal() else PORT_FIRST
+    try:
+        return parse_port_number(text)
+    except ValueError:
+        return PORT_FIRST

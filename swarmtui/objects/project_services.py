@@ -16,6 +16,7 @@ import attrs
 from swarmtui.objects.builds import Build, default_image, read_build
 from swarmtui.objects.command_text import TASK_PORT
 from swarmtui.objects.merging import as_table, merged
+from swarmtui.objects.procfile import is_procfile
 from swarmtui.objects.project import ProjectReader, is_cluster_file
 from swarmtui.objects.project_containers import port_words, project_mounts, with_other_names
 from swarmtui.objects.states import Runtime
@@ -153,6 +154,8 @@ def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader:
     has_port = bool(service.get("ports")) and not is_container
     service = with_variables(service, key, reader, has_port=has_port)
     if environment := service.get("environment"):
+        if (port := environment.get("PORT")) and is_procfile(port.source.name) and _has_auto_port(service):
+            environment = environment.without("PORT")  # it would hide the task's own port
         changed["environment"] = _environment(environment)
     if is_container:
         changed["volumes"] = project_mounts(service, root)
@@ -166,6 +169,14 @@ def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader:
         if "restart" not in service.table() and not (service.get("deploy") or service).get("restart_policy"):
             changed["restart"] = "no"
     return service.with_keys(**changed)
+
+
+def _has_auto_port(service: Written) -> bool:
+    ports = written.plain() if (written := service.get("ports")) else []
+    return any(
+        port.get("target", "auto") == "auto" if isinstance(port, dict) else ":auto" in str(port)
+        for port in (ports if isinstance(ports, list) else [ports])
+    )
 
 
 def with_variables(service: Written, key: str, reader: ProjectReader, *, has_port: bool) -> Written:

@@ -15,6 +15,8 @@ import shutil
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
+from swarmtui.objects.specs import ServiceSpec
+
 NAMES = ("PATH", "VIRTUAL_ENV")
 FILE_NAME = "shell.json"
 WITHHELD_NAME = "withheld"
@@ -71,6 +73,18 @@ def is_own_program(args: Sequence[str]) -> bool:
     finds first: the project's own environment need not have swarmtui installed, nor be without a module of its name."""
     is_python = bool(args) and bool(_PYTHON.fullmatch(args[0])) and list(args[1:2]) == ["-m"]
     return is_python and len(args) > 2 and (args[2] == "swarmtui" or args[2].startswith("swarmtui."))
+
+
+def programs_changed(services: Mapping[str, ServiceSpec], before: str, now: str) -> dict[str, str]:
+    """Returns, by service, the program that PATH `now` finds in place of the one that PATH `before` did."""
+    found = {}
+    for name, spec in services.items():
+        container = spec.task_template.container_spec
+        if spec.task_template.is_container or any(entry.startswith("PATH=") for entry in container.env):
+            continue
+        if program := other_program(container.args, before, now):
+            found[name] = program
+    return found
 
 
 def other_program(args: Sequence[str], before: str, now: str) -> str:

@@ -137,8 +137,13 @@ def test_a_bad_line_of_env_is_left_out_and_named(tmp_path: Path) -> None:
 def test_programs_of_swarmtui_run_under_its_own_interpreter(tmp_path: Path) -> None:
     around = surroundings(tmp_path)
     program = make(task_of("python", "-m", "swarmtui.demo.web"), around)
-    assert program.argv == (sys.executable, "-P", "-m", "swarmtui.demo.web")
-    assert str(Path(__file__).parents[2]) in program.env["PYTHONPATH"]
+    assert program.argv == (
+        sys.executable,
+        "-P",
+        str(Path(__file__).parents[2] / "swarmtui/program.py"),
+        "swarmtui.demo.web",
+    )
+    assert "PYTHONPATH" not in program.env  # `swarmtui lock` would pass it on to the user's program
     other = make(task_of("python3", "-m", "swarmtuition"), around)
     assert other.argv[1:] == ("-m", "swarmtuition")
     assert "PYTHONPATH" not in other.env

@@ -71,6 +71,15 @@ async def test_the_exit_code_of_a_service_ends_the_cluster_and_is_that_of_up(
     assert not project.cluster.running
 
 
+async def test_exit_code_from_enables_the_profile_of_its_service(order, project, tmp_path, autojump_clock):
+    (tmp_path / "cluster.toml").write_text(f'{FILE}profiles = ["test"]')
+    project.after_connect = ending("tests", 7)
+    with pytest.raises(WrongUsage, match="tests is not among the services to start"):
+        await order("up --exit-code-from tests db")
+    assert await code_of(order, "up --exit-code-from tests") == 7
+    assert {task.service_name for task in project.cluster.store.all(Task)} == {"db", "tests"}
+
+
 async def test_a_service_that_ended_in_an_earlier_run_is_waited_for_anew(order, project, autojump_clock):
     project.after_connect = ending("tests", 7)
     assert await code_of(order, "up --exit-code-from tests") == 7

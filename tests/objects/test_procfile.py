@@ -7,6 +7,7 @@ import pytest
 from swarmtui.objects.cluster_file import ClusterFile, InvalidClusterFile, parse_project
 from swarmtui.objects.project import FileText
 from swarmtui.objects.states import RestartCondition
+from tests.objects.project_files import project
 
 
 def procfile(text: str, **environment: str) -> ClusterFile:
@@ -21,6 +22,25 @@ def test_a_line_is_run_by_a_shell_as_it_was_written() -> None:
     assert worker.container_spec.args == ("sh", "-c", "python worker.py")
     assert worker.restart_policy.condition is RestartCondition.NONE
     assert len(file.nodes) == 1
+
+
+def test_the_input_of_a_line_stays_open():
+    file = project("web: esbuild --watch", names=("Procfile",))
+    assert file.services["web"].task_template.container_spec.open_stdin
+
+
+@pytest.mark.parametrize(
+    ("keys", "variables"),
+    [
+        ("ports: ['80:auto']", ()),
+        ("ports: [{published: 80}]", ()),
+        ("ports: ['80:auto'], environment: [PORT=7]", ("PORT=7",)),
+        ("ports: ['9229:9229']", ("PORT={{add 4999 .Task.Slot}}",)),
+    ],
+)
+def test_an_auto_port_replaces_the_port_of_the_procfile(keys, variables):
+    file = project("web: serve", f"services: {{web: {{{keys}}}}}", names=("Procfile", "more.yaml"))
+    assert file.services["web"].task_template.container_spec.env == variables
 
 
 @pytest.mark.parametrize(("environment", "first"), [({}, 5000), ({"PORT": "8000"}, 8000)])
