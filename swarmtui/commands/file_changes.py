@@ -1,71 +1,128 @@
-"""Which files have changed, told after a pause in the typing.
+"""Reports changed files in groups, after a pause in the typing.
 
-A single file is watched through its directory: editors and Git put a new one in its place, and Linux would keep to the old.
+A watcher covers a fixed set of directories. When that set changes, a new watcher starts before the old one is read for the last
+time, so no change falls between them.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing
-from functools import partial
 from pathlib import Path
 
-import trio
-from watchfiles import Change, DefaultFilter, awatch
+from watchfiles import Change, awatch
 
-from swarmtui.commands.concurrently import leading_error, together
+from swarmtui.commands import build_context, gitignore
+from swarmtui.commands.concurrently import leading_error
 from swarmtui.commands.errors import CommandFailed
+from swarmtui.commands.watched_directories import Enters, WatchedDirectories, resolve_roots
+from swarmtui.platforms.file_events import watches_whole_trees
+from swarmtui.threads import run_in_thread
 
 PAUSE_MS = 300  # without another change, and the service is restarted
 GROUP_MS_MAX = 5000  # of changes that never pause
-LOOK_AGAIN_MS = 500  # for a directory that is gone
+LOOK_AGAIN_MS = 250  # for a watched path that is missing, or a link that points elsewhere
+START_RETRIES_MAX = 100  # while directories vanish between the scan and the start of their watcher
+_IGNORE_FILES = (gitignore.IGNORE_FILE, build_context.IGNORE_FILE)
 
 
-async def follow_changes(paths: Sequence[Path], take: Callable[[list[Path]], Awaitable[None]]) -> None:
-    """For ever; `take` gets one group at a time. Raises CommandFailed."""
-    trees = [path for path in paths if path.is_dir()]
-    files = {path.resolve(): path for path in paths if not any(path.is_relative_to(tree) for tree in trees)}
-    turn = trio.Lock()
+async def follow_changes(
+    paths: Sequence[Path],
+    take: Callable[[list[Path]], Awaitable[None]],
+    read_filter: Callable[[], Enters] = lambda: lambda _: True,
+) -> None:
+    """Runs until cancelled; `take` gets one group at a time. `read_filter` is called before each scan, as ignore files may have
+    changed. Raises CommandFailed."""
 
-    async def follow(directories: Iterable[Path], whole: bool) -> None:
-        async with aclosing(_groups(set(directories), whole)) as groups:
-            async for found in groups:
-                named = (path for file, path in files.items() if file in found or file.parent in found)
-                if changed := sorted(found if whole else named):
-                    async with turn:
-                        await take(changed)
+    async def scan() -> WatchedDirectories:
+        return await run_in_thread(lambda: WatchedDirectories.scan(paths, read_filter()))
 
-    watches = ((trees, True), ({file.parent for file in files}, False))
-    await together(*(partial(follow, directories, whole) for directories, whole in watches if directories))
+    _check_readable(paths)
+    async with aclosing(_groups(scan)) as groups:
+        async for changed in groups:
+            if changed:
+                await take(sorted(changed))
 
 
-async def _groups(directories: set[Path], whole: bool) -> AsyncGenerator[set[Path], None]:
-    """Linux forgets a directory that is deleted, as `dist` is by a build. It is watched again when it is back, and counts as changed."""
-    watched = directories
-    found: set[Path] = set()
-    while True:
-        groups = awatch(
-            *watched,
-            watch_filter=DefaultFilter(),
+def _check_readable(paths: Sequence[Path]) -> None:
+    for path, root in resolve_roots(paths).items():
+        if root.directory is None or (os.path.isdir(path) and root.directory != root.real):
+            raise CommandFailed(f"files cannot be watched: cannot read {path}")
+
+
+class _Watcher:
+    """Starts to watch with the first `read`."""
+
+    def __init__(self, watched: WatchedDirectories) -> None:
+        self.watched = watched
+        self.needs_scan = True  # at first for directories that were made since the scan
+        self.lost_directory = False  # Linux ends the watch of a deleted directory, even if it is made again
+        self._directories = directories = watched.directories
+        recursive = watches_whole_trees()
+        self._events = awatch(
+            *(one for one in directories if not recursive or directories.isdisjoint(one.parents)),
+            watch_filter=None,
             step=PAUSE_MS,
             debounce=GROUP_MS_MAX,
-            recursive=whole,
+            recursive=recursive,
+            ignore_permission_denied=recursive,
             rust_timeout=LOOK_AGAIN_MS,
             yield_on_timeout=True,
         )
+
+    async def read(self) -> set[Path]:
+        """The next group; empty if nothing changed for LOOK_AGAIN_MS."""
+        changed = {name for change, path in await anext(self._events) for name in self._note(change, Path(path))}
+        self.needs_scan |= resolve_roots(self.watched.roots) != self.watched.roots
+        return changed
+
+    def _note(self, change: Change, path: Path) -> set[Path]:
+        """Returns the watched paths that this event changes."""
+        if path.parent not in self._directories:  # a recursive watcher may have come through a link
+            path = Path(os.path.realpath(path.parent), path.name)
+        deleted = change is Change.deleted
+        self.lost_directory |= deleted and path in self._directories
+        if not (names := self.watched.names_of(path)):
+            return names
+        is_directory = os.path.isdir(path)
+        self.needs_scan |= is_directory or deleted or path.name.endswith(_IGNORE_FILES)
+        # A directory stands for all its files, and is "modified" even by a new file that is ignored.
+        return set() if is_directory and change is Change.modified else names
+
+    async def aclose(self) -> None:
+        await self._events.aclose()
+
+
+async def _start(scan: Callable[[], Awaitable[WatchedDirectories]]) -> tuple[_Watcher, set[Path]]:
+    """A running watcher, and its first group."""
+    retries = 0
+    while True:
+        watcher = _Watcher(await scan())
         try:
-            async with aclosing(groups):
-                async for group in groups:
-                    deleted = {Path(path) for change, path in group if change is Change.deleted}
-                    found |= {Path(path) for _, path in group} - (directories - deleted)
-                    there = set(filter(os.path.isdir, directories))
-                    if there != watched or deleted & watched:
-                        found, watched = found | (there ^ watched), there
-                        break  # these are told once the new watch stands, so that nothing is missed meanwhile
-                    yield found
-                    found = set()
-        except (OSError, ExceptionGroup) as error:  # a closed directory, too many, a name that is no UTF-8
-            raise CommandFailed(
-                f"files cannot be watched: {leading_error(error)}; name narrower paths in develop.watch"
-            ) from None
+            return watcher, await watcher.read()
+        except (FileNotFoundError, PermissionError):
+            retries += 1
+            if retries > START_RETRIES_MAX:
+                raise
+
+
+async def _groups(scan: Callable[[], Awaitable[WatchedDirectories]]) -> AsyncGenerator[set[Path], None]:
+    try:
+        watcher, changed = await _start(scan)
+        try:
+            while True:
+                needs_scan, watcher.needs_scan = watcher.needs_scan, False
+                if watcher.lost_directory or (needs_scan and await scan() != watcher.watched):
+                    async with aclosing(watcher) as old:
+                        watcher, first = await _start(scan)
+                        changed |= first | await old.read() | watcher.watched.changed_since(old.watched)
+                    changed |= await watcher.read()  # both saw the latest changes, which must be reported once
+                yield changed
+                changed = await watcher.read()
+        finally:
+            await watcher.aclose()
+    except (OSError, UnicodeError, ExceptionGroup) as error:  # too many directories, or a name that is not UTF-8
+        raise CommandFailed(
+            f"files cannot be watched: {leading_error(error)}; name narrower paths in develop.watch"
+        ) from None

@@ -8,21 +8,19 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from functools import lru_cache
 from pathlib import Path
 
-from pathspec import GitIgnoreSpec, PathSpec
 from watchfiles import Change, DefaultFilter
 
-from swarmtui.commands.build_context import BuildContext
+from swarmtui.commands.build_context import IGNORE_FILE, BuildContext
 from swarmtui.commands.dockerignore import DockerIgnore
+from swarmtui.commands.gitignore import GitIgnore, Pattern, kinds_of, parse_patterns
 from swarmtui.host.layout import DIRECTORY_NAME
 from swarmtui.objects.builds import Build
 from swarmtui.objects.watching import WatchRule
 
-PATTERNS_KEPT_MAX = 256
 _USUAL_FILTER = DefaultFilter()
 
 
@@ -30,8 +28,10 @@ class WatchedFiles:
     """For one group of changes, as ignore files may be edited. `base` is the project's directory."""
 
     def __init__(self, rule: WatchRule, base: Path, build: Build | None = None) -> None:
-        self._rule, self._root = rule, base / rule.path
-        self._git_base = self._root if is_ignored(self._root, base) else base
+        self._root = base / rule.path
+        self._ignore, self._include = _patterns(rule.ignore), _patterns(rule.include)
+        self._git = GitIgnore(self._root if GitIgnore(base).ignores(self._root) else base)
+        self.paths = [self._root, *self._git.files_for(self._root)]  # to watch; the ignore files may be missing
         self._docker, self._in_context = DockerIgnore(()), Path()
         if build is not None:
             with suppress(OSError, ValueError):  # outside of the context, or a faulty file, which a build reports
@@ -39,6 +39,11 @@ class WatchedFiles:
                 inside, ignore = self._root.resolve().relative_to(files.top), DockerIgnore(files.ignore_lines())
                 if not inside.parts or ignore.enters(inside.as_posix()):
                     self._docker, self._in_context = ignore, inside
+                    self.paths.append(files.top / IGNORE_FILE)
+
+    def enters(self, directory: Path) -> bool:
+        """Whether the rule may mean a file below this directory."""
+        return directory.is_relative_to(self._root) and not self._skips(directory)
 
     def among(self, paths: Iterable[Path]) -> Iterator[Path]:
         """With what is in the directories: of one that was moved here only the name is reported."""
@@ -51,7 +56,7 @@ class WatchedFiles:
             if os.path.isdir(path) and (path == self._root or not path.is_symlink()):
                 with suppress(OSError):
                     left += sorted(path.iterdir(), reverse=True)
-            elif not self._rule.include or self._matches(self._rule.include, path):
+            elif not self._include or self._matches(self._include, path):
                 yield path
 
     def _skips(self, path: Path) -> bool:
@@ -63,53 +68,23 @@ class WatchedFiles:
             DIRECTORY_NAME in below.parts
             or ".." in below.parts
             or not _USUAL_FILTER(Change.modified, str(below))
-            or self._matches(self._rule.ignore, path)
+            or self._matches(self._ignore, path)
             or (self._docker.ignores(in_context) if os.path.isfile(path) else not self._docker.enters(in_context))
-            or is_ignored(path, self._git_base)
+            or self._git.ignores(path)
         )
 
-    def _matches(self, lines: Iterable[str], path: Path) -> bool:
-        patterns = _patterns(*(re.sub(r"^(!?)\./", r"\1/", line) for line in lines))
-        below = path.name if path == self._root else path.relative_to(self._root).as_posix()
-        return True in _verdicts(patterns, below, path)
+    def _matches(self, patterns: Sequence[Pattern], path: Path) -> bool:
+        """The last pattern that matches the path or a parent decides. Unlike in Git, `!` brings back files of an ignored directory,
+        so a directory does not match if a negation follows."""
+        name = Path(path.name) if path == self._root else path.relative_to(self._root)
+        candidates = [(name, kind) for kind in kinds_of(path)] + [(parent, True) for parent in name.parents[:-1]]
+        for pattern in reversed(patterns):
+            if any(pattern.matches(*candidate) for candidate in candidates):
+                return not pattern.negated
+            if pattern.negated and os.path.isdir(path) and not os.path.islink(path):
+                break
+        return False
 
 
-def is_ignored(path: Path, base: Path) -> bool:
-    """By a `.gitignore` of its directory or one above, up to `base`: the nearest that says anything of it decides."""
-    for directory in (one for one in path.parents if one.is_relative_to(base)):
-        below = path.relative_to(directory)
-        if ".." in below.parts:
-            break
-        patterns = _patterns(*_lines(directory / ".gitignore"))
-        said = _verdicts(patterns, below.as_posix(), path)
-        if said != {None}:
-            return True in said
-    return False
-
-
-def _verdicts(patterns: GitIgnoreSpec, name: str, path: Path) -> set[bool | None]:
-    """None where no pattern fits. What is gone may have been a file or a directory."""
-    said = set()
-    if not os.path.isdir(path):
-        said.add(patterns.check_file(name).include)
-    if not os.path.isfile(path):  # the last pattern decides; GitIgnoreSpec would put `*` above a later `!*/`
-        said.add(PathSpec(patterns.patterns).check_file(f"{name}/").include)
-    return said
-
-
-@lru_cache(PATTERNS_KEPT_MAX)
-def _patterns(*lines: str) -> GitIgnoreSpec:
-    """A faulty one, such as `bin\\`, matches nothing, as in Git; the library would refuse them all."""
-    valid = []
-    for line in lines:
-        with suppress(ValueError, re.error):
-            GitIgnoreSpec.from_lines([line])
-            valid.append(line)
-    return GitIgnoreSpec.from_lines(valid)
-
-
-def _lines(path: Path) -> Iterable[str]:
-    try:
-        return path.read_text("utf-8-sig", errors="replace").splitlines()
-    except OSError:
-        return ()
+def _patterns(lines: Iterable[str]) -> tuple[Pattern, ...]:
+    return parse_patterns(*(re.sub(r"^(!?)\./", r"\1/", line) for line in lines))

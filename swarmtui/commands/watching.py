@@ -5,7 +5,7 @@ given the files while it runs (`container_sync`).
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
@@ -22,6 +22,7 @@ from swarmtui.commands.file_changes import follow_changes
 from swarmtui.commands.output import Failure, Line, Note
 from swarmtui.commands.services import change_spec
 from swarmtui.commands.up_plan import plan_up
+from swarmtui.commands.watched_directories import Enters
 from swarmtui.commands.watched_files import WatchedFiles
 from swarmtui.objects.builds import Build
 from swarmtui.objects.cluster_file import ClusterFile
@@ -86,7 +87,25 @@ async def watch_files(
             for rule in (rule for rule in rules[name] if rule.initial_sync):
                 await _sync(context, name, meant(name, rule, [base / rule.path]), rule, base)
 
-    await together(partial(follow_changes, paths, take), sync_at_first)
+    await together(partial(_follow, base, rules, file.builds, take), sync_at_first)
+
+
+async def _follow(
+    base: Path,
+    rules: Mapping[str, Sequence[WatchRule]],
+    builds: Mapping[str, Build],
+    take: Callable[[list[Path]], Awaitable[None]],
+) -> None:
+    """Follows the paths of the rules, and the ignore files that decide which directories are entered."""
+
+    def read_rules() -> list[WatchedFiles]:
+        return [WatchedFiles(rule, base, builds.get(name)) for name, own in rules.items() for rule in own]
+
+    def read_filter() -> Enters:
+        current = read_rules()
+        return lambda directory: any(files.enters(directory) for files in current)
+
+    await follow_changes(sorted({path for files in read_rules() for path in files.paths}), take, read_filter)
 
 
 def _loop(name: str, file: str) -> str:

@@ -12,8 +12,9 @@ import trio
 from swarmtui.commands import file_changes, watching
 from swarmtui.commands.container_sync import places_of
 from swarmtui.commands.errors import CommandFailed
+from swarmtui.commands.gitignore import GitIgnore
 from swarmtui.commands.output import Line
-from swarmtui.commands.watched_files import WatchedFiles, is_ignored
+from swarmtui.commands.watched_files import WatchedFiles
 from swarmtui.commands.watching import Loops
 from swarmtui.objects.builds import Build
 from swarmtui.objects.records import Service
@@ -45,7 +46,7 @@ async def test_a_stopped_service_is_not_said_to_be_restarted(order, cluster, tmp
     cluster.play = FakeCluster.run_services
     (tmp_path / "cluster.toml").write_text(FILE)
     (tmp_path / "src").mkdir()
-    monkeypatch.setattr(watching, "follow_changes", lambda paths, take: take([tmp_path / "src" / "app.py"]))
+    monkeypatch.setattr(watching, "follow_changes", lambda paths, take, _: take([tmp_path / "src" / "app.py"]))
     await order("service create -d --name web --replicas 0 -- web")
     await order("stop web")
     assert Line("web stays stopped: src/app.py changed") in (await order("watch web")).items
@@ -129,7 +130,7 @@ def test_the_nearest_gitignore_that_says_anything_decides(tmp_path: Path):
     (tmp_path / ".gitignore").write_text("*.log\nbuild/\n")
     (tmp_path / "src" / ".gitignore").write_text("!keep.log\n")
     expected = {"a.log": True, "src/a.log": True, "src/keep.log": False, "build/x.py": True, "src/a.py": False}
-    assert {name: is_ignored(tmp_path / name, tmp_path) for name in expected} == expected
+    assert {name: GitIgnore(tmp_path).ignores(tmp_path / name) for name in expected} == expected
 
 
 @pytest.mark.parametrize(
@@ -201,8 +202,8 @@ async def test_what_the_system_will_not_watch_is_one_sentence(tmp_path):
 
 def test_a_gitignore_written_on_windows_is_read_as_git_reads_it(tmp_path):
     (tmp_path / ".gitignore").write_text("*.log\r\nbin\\\r\n[z-a]\r\n", "utf-8-sig")
-    assert is_ignored(tmp_path / "app.log", tmp_path)
-    assert not is_ignored(tmp_path / "app.py", tmp_path)
+    assert GitIgnore(tmp_path).ignores(tmp_path / "app.log")
+    assert not GitIgnore(tmp_path).ignores(tmp_path / "app.py")
 
 
 def test_synced_files_are_for_the_image_that_they_were_copied_over(tmp_path):

@@ -1,0 +1,142 @@
+"""The patterns of gitignore(5). The tests compare them with `git check-ignore`.
+
+pathspec does not fit: its patterns also match everything below a directory, so `!build` would bring back the ignored files in it, and
+it has no character classes such as `[[:upper:]]`.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import string
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import lru_cache
+from pathlib import Path
+
+import attrs
+
+IGNORE_FILE = ".gitignore"
+CACHED_FILES_MAX = 256
+_CLASSES = {
+    "alnum": "a-zA-Z0-9",
+    "alpha": "a-zA-Z",
+    "blank": r" \t",
+    "cntrl": r"\x00-\x1f\x7f",
+    "digit": "0-9",
+    "graph": "!-~",
+    "lower": "a-z",
+    "print": " -~",
+    "punct": re.escape(string.punctuation),
+    "space": r" \t\n\r",
+    "upper": "A-Z",
+    "xdigit": "0-9a-fA-F",
+}
+_TOKEN = re.compile(
+    r"""(?P<directories> (?<![^/]) (?:\*\*+/)+ )
+      | (?P<everything> (?<![^/]) \*\*+$ )
+      | (?P<star> \*+ )
+      | (?P<any> \? )
+      | \[ (?P<not>[!^]?+) (?P<set> \]?+ (?: \[:\w+:\] | \\. | [^\]] )*+ ) \]
+      | (?P<invalid> \[ | \\$ )
+      | \\? (?P<literal> . )""",
+    re.VERBOSE,
+)
+_WILDCARDS = {"directories": "(?:.+/)?", "everything": ".+", "star": "[^/]*", "any": "[^/]"}
+_SET_MEMBER = re.compile(r"\[:(\w+):\]|\\?(.)(?:-\\?(.))?")
+
+
+@attrs.frozen
+class Pattern:
+    regex: re.Pattern[str]
+    negated: bool
+    directories_only: bool
+
+    def matches(self, name: Path, is_directory: bool) -> bool:
+        """Whether it matches this relative path itself, whatever its parents."""
+        return (is_directory or not self.directories_only) and bool(self.regex.fullmatch(name.as_posix()))
+
+
+@lru_cache(CACHED_FILES_MAX)
+def parse_patterns(*lines: str) -> tuple[Pattern, ...]:
+    """Skips comments and invalid patterns, as Git does."""
+    patterns = []
+    for line in lines:
+        if line and not line.startswith("#"):
+            with suppress(ValueError):
+                patterns.append(_parse(re.sub(r"(\\.)| +$", r"\1", line)))
+    return tuple(patterns)
+
+
+def _parse(line: str) -> Pattern:
+    glob = line.removeprefix("!").removesuffix("/")
+    glob = glob.removeprefix("/") if "/" in glob else f"**/{glob}"
+    return Pattern(re.compile(_TOKEN.sub(_translate, glob), re.DOTALL), line.startswith("!"), line.endswith("/"))
+
+
+def _translate(token: re.Match[str]) -> str:
+    match token.lastgroup:
+        case "literal":
+            return re.escape(token["literal"])
+        case "set":
+            return f"(?!/)[{'^' if token['not'] else ''}{_SET_MEMBER.sub(_translate_member, token['set'])}]"
+        case str(wildcard) if wildcard in _WILDCARDS:
+            return _WILDCARDS[wildcard]
+    raise ValueError(f"unmatched {token[0]}")
+
+
+def _translate_member(member: re.Match[str]) -> str:
+    name, first, last = member.groups("")
+    if not name:
+        return re.escape(first) + (f"-{re.escape(last)}" if last > first else "")
+    if name not in _CLASSES:
+        raise ValueError(f"unknown character class {name}")
+    return _CLASSES[name]
+
+
+def kinds_of(path: Path) -> tuple[bool, ...]:
+    """The possible values of `is_directory`: a deleted path may have been a file or a directory."""
+    return (os.path.isdir(path),) if os.path.exists(path) else (False, True)
+
+
+class GitIgnore:
+    """The `.gitignore` files in `base` and below. Reads each once."""
+
+    def __init__(self, base: Path) -> None:
+        self._base = base
+        self._patterns: dict[Path, tuple[Pattern, ...]] = {}
+        self._verdicts: dict[tuple[Path, bool], bool] = {}
+
+    def ignores(self, path: Path) -> bool:
+        return any(self._ignores(path, is_directory) for is_directory in kinds_of(path))
+
+    def _ignores(self, path: Path, is_directory: bool) -> bool:
+        """No pattern brings back a file whose directory is ignored."""
+        if path == self._base or path.name in ("", ".."):
+            return False
+        key = (path, is_directory)
+        if key not in self._verdicts:
+            self._verdicts[key] = self._ignores(path.parent, True) or self._matches(path, is_directory)
+        return self._verdicts[key]
+
+    def _matches(self, path: Path, is_directory: bool) -> bool:
+        """The last matching pattern of the nearest file decides."""
+        for file in self.files_for(path):
+            name = path.relative_to(file.parent)
+            for pattern in reversed(self._read(file)):
+                if pattern.matches(name, is_directory):
+                    return not pattern.negated
+        return False
+
+    def files_for(self, path: Path) -> Iterator[Path]:
+        """The files that apply to this path if they exist, nearest first."""
+        while path != self._base and path.is_relative_to(self._base) and path.name != "..":
+            path = path.parent
+            yield path / IGNORE_FILE
+
+    def _read(self, file: Path) -> tuple[Pattern, ...]:
+        if file not in self._patterns:
+            self._patterns[file] = ()
+            with suppress(OSError):
+                self._patterns[file] = parse_patterns(*file.read_text("utf-8-sig", errors="replace").split("\n"))
+        return self._patterns[file]
