@@ -252,7 +252,7 @@ class Agent:
         if order.complete or order.addresses:
             self._addresses = order.addresses
         for task in order.tasks:
-            self._apply(task)
+            self._apply(task, drain=task.id in order.draining)
         for task_id in order.removed:
             self._drop(task_id)
         if order.complete:
@@ -262,11 +262,11 @@ class Agent:
             self._strays.clear()
         self._leader_session.wake()
 
-    def _apply(self, task: Task) -> None:
+    def _apply(self, task: Task, *, drain: bool) -> None:
         runner = self._runners.get(task.id)
         known = self._reports.statuses.get(task.id)
         if runner is not None:
-            runner.want(task.desired_state)
+            runner.want(task.desired_state, drain=drain and not self._stopping)
         elif known is not None:
             if known.state > task.status.state:
                 self._reports.repeat(task.id)

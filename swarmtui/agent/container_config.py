@@ -50,10 +50,6 @@ class Made:
     def stack(self) -> str:
         return stack_of(self.task.spec.container_spec.labels)
 
-    def mapped(self, port: int) -> int:
-        """The port of this machine that leads to this one of its own, as far as there is one."""
-        return next((own.published_port for own in self.ports if own.target_port == port), port)
-
 
 def make_config(
     task: Task, around: Surroundings, run: str, ports: Iterable[PortConfig], image: Mapping[str, Any]

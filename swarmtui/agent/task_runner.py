@@ -33,6 +33,7 @@ from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import RestartCondition, TaskState
 
+CONNECTION_DRAIN_S = 2.0  # for the host to take a replaced task out of its ports, and for open requests to finish
 TELL_WHY_S = 2.0  # between two reports of why a task is not healthy yet
 MONITOR_STEP_S = 0.2
 LOG = logging.getLogger(__name__)
@@ -67,6 +68,7 @@ class TaskRunner:
         self.task = task
         self.status = TaskStatus()
         self._desired = task.desired_state
+        self._draining = False
         self._changed = trio.Event()
         self._executor, self._addresses = executor, addresses
         self._report, self._remember, self._remark = report, remember, remark
@@ -85,10 +87,11 @@ class TaskRunner:
         """As of its workload."""
         return self._workload.container if self._workload is not None else ("", "")
 
-    def want(self, desired: TaskState) -> None:
-        """The desired state; one that is lower than before is passed over."""
-        if desired > self._desired:
-            self._desired = desired
+    def want(self, desired: TaskState, *, drain: bool = False) -> None:
+        """Sets the desired state; a lower one than before is ignored. `drain` delays the stop signal by CONNECTION_DRAIN_S, and
+        a later order without it ends that delay."""
+        if desired >= self._desired:
+            self._desired, self._draining = desired, drain
             self._wake()
 
     async def act(self, action: TaskAction) -> None:
@@ -164,6 +167,8 @@ class TaskRunner:
 
     async def _stop_when_unwanted(self, workload: Workload) -> None:
         await self._until(self._unwanted)
+        with trio.move_on_after(CONNECTION_DRAIN_S):
+            await self._until(lambda: not self._draining)
         await workload.stop()
 
     async def _stop_when_unhealthy(self, workload: Workload, pace: Pace) -> None:
