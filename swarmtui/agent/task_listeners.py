@@ -12,7 +12,10 @@ from collections.abc import Iterable
 import psutil
 
 from swarmtui import loopback
-from swarmtui.agent.launcher_trees import Root, below, scan
+from swarmtui.agent.launcher_trees import Root
+from swarmtui.platforms.listeners import bound_addresses
+from swarmtui.platforms.process_table import below
+from swarmtui.platforms.processes import scan
 
 ENGINE_CLIENTS = frozenset({"docker", "docker-compose", "com.docker.cli", "podman", "podman-remote", "nerdctl"})
 """With `docker run -p` as a task's command, the engine listens on the task's behalf."""
@@ -58,9 +61,9 @@ def _addresses(pid: int, port: int) -> set[str]:
             return set()
         if process.name() in ENGINE_CLIENTS:
             return set(loopback.ADDRESSES)
-        bound = [one.laddr for one in process.net_connections("tcp") if one.status == psutil.CONN_LISTEN]
+        bound = bound_addresses(process, port)
     except (psutil.NoSuchProcess, FileNotFoundError, ProcessLookupError):
         return set()
     except (psutil.AccessDenied, OSError):  # started by sudo, for example
         return set(loopback.ADDRESSES)
-    return {address for one in bound if one and one.port == port for address in loopback.reaching(one.ip)}
+    return {address for one in bound for address in loopback.reaching(one)}

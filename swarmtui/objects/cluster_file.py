@@ -24,7 +24,7 @@ from swarmtui.objects.builds import Build
 from swarmtui.objects.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.objects.compose import ReadFile, Surroundings, read_service
 from swarmtui.objects.dependencies import refuse_vain_waiting, with_jobs
-from swarmtui.objects.fixed_ports import refuse_shared_ports, sharing_notes
+from swarmtui.objects.fixed_ports import refuse_shared_ports, sharing_notes, start_first_notes
 from swarmtui.objects.manifest import RaftSettings
 from swarmtui.objects.notations import check_name, parse_port_range
 from swarmtui.objects.profiles import PROFILES, Profile
@@ -148,7 +148,7 @@ def parse_project(
         read = _read(root.plain(), name, managers, workers, surroundings, problems, _managers_default(root))
     if read is None or problems.found:
         raise all_of(problems.once_each(), root, len(reader.names) > 1)
-    notes = [*reader.notes, *surroundings.notes, *sharing_notes(read.services)]
+    notes = [*reader.notes, *surroundings.notes, *sharing_notes(read.services), *start_first_notes(read.services)]
     if problems.skipped:
         notes.append(f"skipped, as swarmtui does not use it: {', '.join(sorted(problems.skipped))}")
     return attrs.evolve(

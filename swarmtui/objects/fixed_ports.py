@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from swarmtui.objects.specs import PortConfig, ReplicatedJobMode, ReplicatedMode, ServiceSpec
-from swarmtui.objects.states import PublishMode
+from swarmtui.objects.states import PublishMode, UpdateOrder
 from swarmtui.objects.tables import Problems
 
 
@@ -63,6 +63,15 @@ def sharing_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
         if not _runs_alone(spec)
         for port in spec.endpoint_spec.ports
         if _taken_by_program(port)
+    ]
+
+
+def start_first_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
+    """One sentence for each service that asks for start-first and cannot have it."""
+    return [
+        f"{name}: updates use stop-first instead of start-first, because two tasks cannot listen on port {port}"
+        for name, spec in services.items()
+        if spec.update_config.order is UpdateOrder.START_FIRST and (port := fixed_port(spec))
     ]
 
 

@@ -18,9 +18,14 @@ def listener_of(port: int) -> psutil.Process | None:
     return psutil.Process(min(pids)) if pids else None
 
 
+def bound_addresses(process: psutil.Process, port: int) -> set[str]:
+    """The addresses at which this process listens on the port. Raises psutil.Error, OSError."""
+    listening = (one.laddr for one in process.net_connections("tcp") if one.status == psutil.CONN_LISTEN)
+    return {address.ip for address in listening if address.port == port}
+
+
 def _listens(pid: int, port: int) -> bool:
     try:
-        connections = psutil.Process(pid).net_connections("tcp")
+        return bool(bound_addresses(psutil.Process(pid), port))
     except (psutil.Error, OSError):  # gone, or another user's
         return False
-    return any(one.status == psutil.CONN_LISTEN and one.laddr.port == port for one in connections)

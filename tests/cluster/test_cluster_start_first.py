@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from tests.bench.bench_start_first import load, serving, update_and_drain
-from tests.cluster.conftest import RealCluster
+from tests.bench.bench_start_first import FILE, SERVER, is_answered, load, serving, update_and_drain
+from tests.cluster.conftest import RealCluster, wait_for
 from tests.container_engine import why_none
+from tests.ports import free_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 needs_engine = pytest.mark.skipif(bool(why_none()), reason=why_none())
@@ -18,3 +19,14 @@ def test_an_update_and_a_drain_lose_no_request(cluster: RealCluster, containers:
         update_and_drain(cluster)
     assert answers
     assert answers.count(False) == 0
+
+
+def test_on_a_fixed_port_a_version_that_never_listens_is_rolled_back(cluster: RealCluster) -> None:
+    port = free_port()
+    (cluster.directory / "server.py").write_text(SERVER)
+    up = cluster.up(FILE.format(program=f'command = ["python", "server.py"]\nports = ["{port}:{port}"]'))
+    assert "updates use stop-first instead of start-first" in up.stdout + up.stderr
+    cluster.run("service", "update", "--force", "web")
+    options = ("--update-failure-action", "rollback", "--health-interval", "200ms")
+    cluster.run("service", "update", *options, "web", "--", "sleep", "300", expect=1)
+    wait_for("an answer of the previous version", lambda: is_answered(port))
