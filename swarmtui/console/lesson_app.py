@@ -19,6 +19,7 @@ from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import NOT_YET, Backend
 from swarmtui.console.cluster_link import ClusterLink
 from swarmtui.console.hangup import hang_up_with_the_terminal
+from swarmtui.console.layouts import RAFT
 from swarmtui.console.panes.lesson_panel import LessonPanel
 from swarmtui.console.trio_host import TrioStopped
 from swarmtui.lessons.course import Course, Turn
@@ -52,6 +53,8 @@ class LessonApp(ConsoleApp):
         self.course = Course(lesson, player.figures)
         self.panel = LessonPanel(self.course, player, notes=notes)
         self.wants_restart = False
+        self._pane = RAFT  # the last one that the lesson chose
+        self._is_filtered = False
         self.cluster.hides_services = not lesson.cluster.services
         self._player, self._play = player, play
 
@@ -119,8 +122,15 @@ class LessonApp(ConsoleApp):
         self._show_pane()
 
     def _show_pane(self) -> None:
-        if pane := self.course.page.pane:
-            self.cluster.pick(PANES.index(pane) + 1, focus=False)
+        page = self.course.page
+        if self._is_filtered:
+            self.cluster.panes[self._pane].set_filter("")
+        if page.pane:
+            self._pane = PANES.index(page.pane) + 1
+            self.cluster.pick(self._pane, focus=False)
+        self._is_filtered = bool(page.filter)
+        if self._is_filtered:
+            self.cluster.panes[self._pane].set_filter(page.filter)
 
     def _open_page(self) -> None:
         page, answer = self.course.page, self.panel.answer

@@ -28,6 +28,7 @@ class Page:
     is_good: bool = True
     is_last: bool = False
     leads_to: Step | None = None
+    filter: str = ""
 
     @property
     def is_off_course(self) -> bool:
@@ -81,7 +82,8 @@ class Course:
         self._at = len(self._seen) - 1
 
     def _filled(self, page: Page) -> Page:
-        return attrs.evolve(page, text=filled(page.text, self._figures), notes=filled(page.notes, self._figures))
+        text, notes, words = (filled(text, self._figures) for text in (page.text, page.notes, page.filter))
+        return attrs.evolve(page, text=text, notes=notes, filter=words)
 
     def _pages(self) -> Generator[Page, Turn, None]:
         lesson, prediction = self.lesson, self.lesson.prediction
@@ -89,8 +91,10 @@ class Course:
         said = (yield Page("predict", prediction.question, asks="your prediction", leads_to=lesson.steps[0])).typed
         for number, (step, following) in enumerate(zip_longest(lesson.steps, lesson.steps[1:]), 1):
             place, asks = f"step {number}/{len(lesson.steps)}", "the number" if step.read else ""
-            turn = yield Page(place, step.text, step.notes, step.pane, asks, step, leads_to=following)
-            result = Page(place, step.then, step.notes, leads_to=following)
+            turn = yield Page(
+                place, step.text, step.notes, step.pane, asks, step, leads_to=following, filter=step.filter
+            )
+            result = Page(place, step.then, step.notes, leads_to=following, filter=step.filter)
             if step.read:
                 found = turn.figures.get(step.read, NONE)
                 yield _judged(result, turn.typed, found, turn.typed == found)

@@ -25,6 +25,7 @@ class Step:
     then: str = ""
     read: str = ""
     pane: str = ""
+    filter: str = ""  # of the pane, for this step only
     notes: str = ""
     line: int = 0
 

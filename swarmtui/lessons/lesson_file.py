@@ -26,7 +26,7 @@ TEXT_LETTERS_MAX = 400  # more leaves no room for the cluster at 80x24
 WITHIN_MAX_S = 600
 CLUSTER_KEYS = ("cluster", "raft", "nodes", "services")
 LESSON_KEYS = ("title", "goal", "notes", "setup", "reset", "prediction", "step", *CLUSTER_KEYS)
-STEP_KEYS = ("text", "requires", "remember", "run", "until", "within", "then", "read", "pane", "notes")
+STEP_KEYS = ("text", "requires", "remember", "run", "until", "within", "then", "read", "pane", "filter", "notes")
 FAULTS = (
     "kill",
     "stop",
@@ -124,6 +124,7 @@ class _Reader:
             within_s=table.read("within", _limit_s, WITHIN_S),
             then=table.read("then", self._text, ""),
             read=table.read("read", self._figure, ""),
+            filter=table.read("filter", self._text, ""),
             pane=table.read("pane", _pane, ""),
             line=line_of(self._numbered, table.path),
         )

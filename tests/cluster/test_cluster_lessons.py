@@ -1,4 +1,4 @@
-"""Each lesson is its own test."""
+"""`lesson run --check`. What the lessons show is tested in `test_cluster_lesson_screens`."""
 
 from __future__ import annotations
 

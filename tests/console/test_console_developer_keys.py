@@ -14,12 +14,12 @@ from swarmtui.console.backend import Answer
 from swarmtui.console.keys import ALIASES, KEYS
 from swarmtui.console.layouts import Layout, first_layout
 from swarmtui.console.model.observations import OutputSeen, TaskUsage, UsageSeen
-from swarmtui.console.model.versions import version_of
 from swarmtui.console.own_keys import parse_own_keys
 from swarmtui.console.panes.ink import needs_ascii
 from swarmtui.console.screen_files import screen_text
 from swarmtui.objects.specs import ContainerSpec, Runtime, TaskSpec
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.versions import version_of
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.fake_nodes import fake_manifest
 

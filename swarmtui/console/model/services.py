@@ -15,10 +15,10 @@ import attrs
 
 from swarmtui.commands.cluster_health import Replicas
 from swarmtui.commands.service_trouble import Trouble
-from swarmtui.console.model.versions import version_of
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update
+from swarmtui.objects.versions import version_of
 
 LOOPBACK = "127.0.0.1"
 HISTORY_SHOWN_MAX = 3  # ended attempts shown under a slot

@@ -71,11 +71,13 @@ class LogGrid(StreamPane):
         conflicts = view.log.conflicts(self._managers, self._leader)
         if self.filter:
             rows = view.log.rows(self._managers, self._voters, self._leader, last, FILTER_DEPTH)
-            self._found = [
-                row
-                for row in sorted([*rows, *conflicts], key=row_key)
+            rows = sorted([*rows, *conflicts], key=row_key)
+            indexes = {  # conflicting entries are shown together
+                row.index
+                for row in rows
                 if matches(self.filter, str(row.index), f"t{row.term}", entry_text(row), state_text(row))
-            ]
+            }
+            self._found = [row for row in rows if row.index in indexes]
             return len(self._found)
         # A live log may grow faster than it is read. A held one has nothing to wait for.
         end = view.log.readable(self._answering) if self.following and view.held_at is None else last
@@ -118,7 +120,7 @@ class LogGrid(StreamPane):
 
     def missing(self) -> list[tuple[str, int, int]]:
         """The ranges to ask for, so that what is in sight can be shown: (node, first, last)."""
-        if self._book is None or not self.window or not self.count:
+        if self._book is None or not self.window or not (self.count or self.filter):
             return []
         if self.filter:
             return self._book.missing(self._answering, self._book.last, min(FILTER_DEPTH, 200))
