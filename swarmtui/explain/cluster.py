@@ -9,12 +9,12 @@ from swarmtui.explain.elections import explain_term, role_of, sentence, win_of
 from swarmtui.explain.entries import explain_truncation, given_up, is_truncation
 from swarmtui.explain.explanation import Explanation, listed
 from swarmtui.explain.facts import Facts
+from swarmtui.explain.faults import TOLD_LATE_S
 from swarmtui.explain.tasks import slot_of, why_not_moved
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import Availability, NodeState, TaskState
 
-TOLD_LATE_S = 0.3  # the host tells of a fault when it is made, and nodes may have noticed it before
 TASKS_TOLD = 8
 TITLE = "the cluster"
 

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import itertools
+from collections import Counter
 from collections.abc import Mapping, Sequence
 
 from swarmtui.durations import measured
 from swarmtui.explain import rules
 from swarmtui.explain.explanation import Explanation, in_order, listed
 from swarmtui.explain.facts import Facts
+from swarmtui.explain.faults import absence
 from swarmtui.objects.events import Event
 from swarmtui.objects.membership import majority
 
 BECAUSE: Mapping[str, str] = {
     "genesis": "it is the first manager of a new cluster",
-    "timer": "its timer ran out after {timer}",
+    "timer": "its {timer} timer ran out",
     "only-voter": "it is the only voter",
     "dial-refused": "it found the leader's port closed",
     "transfer-asked": "{by} handed over to it",
@@ -23,8 +26,9 @@ BECAUSE: Mapping[str, str] = {
     "contact-lost": "for {patience} it reached only {heard} voters, itself included; it needs {needed}",
     "living-leader": "it heard its leader {leader} only {age} ago",
     "living-leader/itself": "it leads, and heard a majority only {age} ago",
-    "rival": "{rival} is already standing in term {mine}",
+    "rival": "{rival} is already a candidate in term {mine}",
     "old-term": "{other} asked in term {asked}, and it is in term {mine} already",
+    "old-term/pre-vote": "term {asked} has already begun",
     "voted": "it already voted for {vote} in term {mine}",
     "log-behind": "its log ends at {my_last}, {other}'s at {its_last}",
     "log-behind/term": "its log ends at {my_last} in term {my_term}, {other}'s at {its_last} in the older term {its_term}",
@@ -44,6 +48,8 @@ def because(event: Event, other: str = "") -> str:
             name += "/term"
         elif name == "living-leader" and "leader" not in operands:
             name += "/itself"
+        elif name == "old-term" and event.data.get("what") == "pre-vote refused":
+            name += "/pre-vote"
         elif name == "conflict" and not operands["here"]:
             name += "/missing"
         spans = {key[:-3]: measured(_seconds(event, key)) for key in operands if key.endswith("_ms")}
@@ -80,13 +86,13 @@ def votes_in(events: Sequence[Event], term: int) -> dict[str, str]:
 
 
 def who_won(events: Sequence[Event], term: int) -> str:
-    """`n5 won: its timer ran out first, after 3.2 s; n2, n3 and n4 voted for it`; "" if nobody is known to have."""
+    """`n5 won: its 3.2 s timer ran out first; n2, n3 and n4 voted for it`; "" if nobody is known to have."""
     win = win_of(events, term)
     if win is None:
         return ""
     cause = because(win)
     if win.data.get("rule") == "timer" and _was_first(win, events):
-        cause = cause.replace(" after ", " first, after ")
+        cause += " first"
     voters = [name for name, vote in votes_in(events, term).items() if vote == win.node != name]
     return f"{win.node} won: {cause}" + (f"; {listed(voters)} voted for it" if voters else "")
 
@@ -103,6 +109,55 @@ def _was_first(win: Event, events: Sequence[Event]) -> bool:
     return not any(began < event.time < ended for event in timeouts if event.node != win.node)
 
 
+def lost_terms(won: int, facts: Facts) -> str:
+    """`term 3 had no winner: n2 and n3 split the votes`, of the terms just before this one; "" if none was lost."""
+    first = won
+    while votes_in(facts.events, first - 1) and not _leader_of(first - 1, facts):
+        first -= 1
+    parts = []
+    for cause, group in itertools.groupby(range(first, won), lambda term: _why_lost(term, facts)[0]):
+        start, *more = group
+        terms = f"terms {start} to {more[-1]}" if more else f"term {start}"
+        parts.append(f"{terms} had no winner: {cause}")
+    return "; ".join(parts)
+
+
+def _why_lost(term: int, facts: Facts) -> tuple[str, rules.Rule]:
+    """Of a term that is over, had a candidate and no leader."""
+    counts = Counter(_known_votes(term, facts).values())
+    best, count = counts.most_common(1)[0]
+    if len(counts) > 1 and count < facts.needed:
+        return f"{listed(counts)} split the votes", rules.ONE_VOTE
+    roles = [event for event in facts.events if role_of(event)]
+    ended = min((event.time for event in roles if event.term > term), default=facts.now)
+    again = next((one for one in roles if (one.node, one.term, role_of(one)) == (best, term, "pre-candidate")), None)
+    if again is None and (state := absence(best, best, ended, facts.events)):
+        return f"the candidate {best} was {state}", rules.ELECTION
+    if again is not None and again.data.get("rule") == "dial-refused":  # only nodes of 0.5.0 and before do that
+        return f"{best} started over before its votes arrived", rules.EARLY
+    if count < facts.needed:
+        return f"too few voted for {best}", rules.MAJORITY
+    if again is not None:
+        return f"{best}'s timer ran out before its votes arrived", rules.ELECTION
+    return f"the next term began before {best}'s votes arrived", rules.TERMS
+
+
+def _known_votes(term: int, facts: Facts) -> dict[str, str]:
+    told = {name: one.vote for name, one in facts.standings.items() if one.term == term and one.vote}
+    return votes_in(facts.events, term) | told
+
+
+def _leader_of(term: int, facts: Facts) -> str:
+    """By its own account or a follower's; "" if the term is not known to have had one."""
+    if win := win_of(facts.events, term):
+        return win.node
+    leaders = [one.follows for one in facts.standings.values() if one.term == term]
+    leaders += [
+        facts.node_name(one.data.get("leader", "")) for one in facts.events if one.term == term and role_of(one)
+    ]
+    return next(filter(None, leaders), "")
+
+
 def sentence(event: Event, events: Sequence[Event]) -> str:
     """One event of an election."""
     node, term, data = event.node, event.term, event.data
@@ -112,7 +167,7 @@ def sentence(event: Event, events: Sequence[Event]) -> str:
         case "pre-candidate" | "pre-vote asked again":
             return f"{node} asked whether it would win term {term + 1}: {because(event)}"
         case "candidate":
-            return f"{node} stood for term {term} and voted for itself: {because(event)}"
+            return f"{node} became a candidate in term {term} and voted for itself: {because(event)}"
         case "follower" | "learner" as role:
             led = _role_before(event, events) == "leader" or data.get("rule") == "contact-lost"
             return f"{node} {'stepped down' if led else f'is a {role} in term {term}'}: {because(event)}"
@@ -120,12 +175,14 @@ def sentence(event: Event, events: Sequence[Event]) -> str:
             to = data["to"]
             return f"{node} voted for {to}: it had not voted in term {term} yet, and {to}'s log is not behind its own"
         case "pre-vote granted":
+            to, asked = data["to"], data.get("asked", term + 1)
             return (
-                f"{node} would vote for {data['to']}: it hears no leader, and {data['to']}'s log is not behind its own"
+                f"{node} would vote for {to} in term {asked}: it hears no leader, and {to}'s log is not behind its own"
             )
-        case "vote refused" | "pre-vote refused":
+        case "vote refused" | "pre-vote refused" as what:
             candidate = data.get("to", node)
-            return f"{data.get('by', node)} refused {candidate}: {because(event, candidate)}"
+            refused = f"{candidate}'s pre-vote" if what == "pre-vote refused" else candidate
+            return f"{data.get('by', node)} refused {refused}: {because(event, candidate)}"
     return f"{node}: {event.text}"
 
 
@@ -152,20 +209,26 @@ def rules_of(event: Event) -> list[rules.Rule]:
 def explain_term(term: int, facts: Facts) -> Explanation:
     title = f"term {term}"
     events = [event for event in facts.events if event.kind == "election"]
-    told = {name: one.vote for name, one in facts.standings.items() if one.term == term and one.vote}
-    votes, win = votes_in(events, term) | told, win_of(events, term)
+    votes, win = _known_votes(term, facts), win_of(events, term)
     if facts.standings and term > facts.term and not votes:
         return Explanation(title, [f"Term {term} has not begun: the newest is {facts.term}."], [rules.ELECTION])
     refusals = _refusals(events, term, win)
     rows = [
-        (name, votes.get(name, "-"), _part_of(name, votes.get(name, ""), refusals, events))
+        (
+            name,
+            votes.get(name, "-"),
+            _part_of(name, votes.get(name, ""), refusals, events) or _why_no_vote(name, term, facts),
+        )
         for name in in_order([*votes, *(win.data.get("voters", facts.voters) if win else facts.voters)])
     ]
     if win is None:
-        answer, cited = [_without_win(term, votes, events, facts)], [rules.ONE_VOTE]
+        text, rule = _without_win(term, votes, facts)
+        answer, cited = [text], [rule]
     else:
         own = sum(vote == win.node for vote in votes.values())
         count = f"With its own that is {own} of {len(rows)} votes; it needed {majority(len(rows))}."
+        if lost := lost_terms(term, facts):
+            count += f" Before that, {lost}."
         answer = [f"{who_won(events, term)}. {count}", f"It was elected at {facts.clock(win.time)}. {_end(win, facts)}"]
         cited = rules_of(win)
     cited += [rules_of(event)[0] for event in refusals]
@@ -186,24 +249,41 @@ def _refusals(events: Sequence[Event], term: int, win: Event | None) -> list[Eve
 def _part_of(name: str, vote: str, refusals: Sequence[Event], events: Sequence[Event]) -> str:
     parts = [sentence(event, events) for event in refusals if event.data.get("by", event.node) == name]
     if vote:
-        parts.insert(0, "it stood itself" if vote == name else f"{vote} asked first with a log not behind its own")
-    return "; ".join(parts) or "no vote is known: down, cut off or not asked in time"
+        parts.insert(0, "it voted for itself" if vote == name else f"{vote} asked first with a log not behind its own")
+    return "; ".join(parts)
 
 
-def _without_win(term: int, votes: Mapping[str, str], events: Sequence[Event], facts: Facts) -> str:
-    leaders = [one.follows for one in facts.standings.values() if one.term == term and one.follows]
-    leaders += [facts.node_name(one.data["leader"]) for one in events if one.term == term and one.data.get("leader")]
-    if leaders:
-        return f"{leaders[0]} won term {term}. The events of that election are no longer kept."
+def _why_no_vote(name: str, term: int, facts: Facts) -> str:
+    """Of a voter of which neither a vote nor a refusal is known."""
+    of_term = [event for event in facts.events if event.term == term]
+    asked = win_of(of_term, term) or next((event for event in of_term if role_of(event) == "candidate"), None)
+    if asked is not None:
+        if state := absence(name, asked.node, asked.time, facts.events):
+            return f"it was {state}"
+        if asked.data.get("rule") == "dial-refused" and asked.data["operands"].get("leader") == name:
+            return "its process was gone"
+    if any(event.node == name and event.data.get("rule") == "leader-heard" for event in of_term):
+        return "it heard from the winner before any request for its vote"
+    if name not in facts.standings:
+        return "no vote is known: it does not answer now"
+    return "no vote is known: its events show no request"
+
+
+def _without_win(term: int, votes: Mapping[str, str], facts: Facts) -> tuple[str, rules.Rule]:
+    if leader := _leader_of(term, facts):
+        return f"{leader} won term {term}. The events of that election are no longer kept.", rules.ELECTION
     if not votes and term == 1:
-        return "Term 1 had no election: a new cluster begins in it, with an entry that names its voters."
+        return "Term 1 had no election: a new cluster begins in it, with an entry that names its voters.", rules.FIRST
     if not votes:
-        return f"No election of term {term} is among the events that are kept."
-    counts = {name: list(votes.values()).count(name) for name in in_order(votes.values())}
-    tally = ", ".join(f"{name} got {count}" for name, count in counts.items())
-    outcome = f"Nobody won term {term}" if term < facts.term else f"Nobody has won term {term} yet"
-    late = ", but the votes had not all reached it" if max(counts.values()) >= facts.needed else ""
-    return f"{outcome}: {facts.needed} of {len(facts.voters)} votes are needed, and {tally}{late}."
+        return f"No election of term {term} is among the events that are kept.", rules.ELECTION
+    counts = Counter(votes.values())
+    got = ", ".join(f"{name} got {counts[name]}" for name in in_order(counts))
+    tally = f"{facts.needed} of {len(facts.voters)} votes are needed, and {got}"
+    if term < facts.term:
+        cause, rule = _why_lost(term, facts)
+        return f"Nobody won term {term}: {cause}. {tally}.", rule
+    late = ", but the votes have not all reached it" if max(counts.values()) >= facts.needed else ""
+    return f"Nobody has won term {term} yet: {tally}{late}.", rules.ONE_VOTE
 
 
 def _end(win: Event, facts: Facts) -> str:

@@ -6,10 +6,10 @@ import attrs
 
 from swarmtui.durations import measured
 from swarmtui.explain import elections, rules
-from swarmtui.explain.cluster import TOLD_LATE_S
 from swarmtui.explain.entries import explain_truncation, given_up, is_truncation
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
+from swarmtui.explain.faults import TOLD_LATE_S
 from swarmtui.explain.nodes import explain_node
 from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task

@@ -43,9 +43,16 @@ PRE_VOTE = Rule(
     "Raft dissertation, section 9.6",
 )
 EARLY = Rule(
-    "When the leader's port refuses connections its process is gone, so swarmtui does not wait for the timer as plain Raft "
-    "does. A majority must vote all the same.",
-    "Raft paper, section 5.2",
+    "When the leader's port refuses connections its process is gone, so a manager asks for votes without waiting for its "
+    "timer. A majority must still vote. This shortcut is swarmtui's own: the Raft paper always waits for the timer."
+)
+FIRST = Rule(
+    "The first manager of a new cluster, and a manager that is the only voter, start an election at once. This shortcut "
+    "is swarmtui's own: the Raft paper always waits for a timer."
+)
+RIVAL = Rule(
+    "A manager that has just voted refuses the pre-votes of others for a moment, so that the election under way can "
+    "finish. This rule is swarmtui's own."
 )
 LIVING_LEADER = Rule(
     "A manager that has heard a leader within the last election timeout votes for nobody. So one with a bad connection "
@@ -144,7 +151,7 @@ LEASE = Rule(
     "A lock is held as long as its holder renews its lease. The leader ends a lease that was not renewed in time."
 )
 GAP = Rule(
-    "Time in which this machine slept counts as nobody's silence. Events that come faster than they are read are left out "
+    "Time in which a node was paused or its machine slept counts as nobody's silence. Events that come faster than they are read are left out "
     "rather than slowing the cluster."
 )
 HOST = Rule(
@@ -153,12 +160,14 @@ HOST = Rule(
 )
 
 _REASONS = {
-    ELECTION: "genesis timer only-voter",
+    ELECTION: "timer",
+    FIRST: "genesis only-voter",
+    RIVAL: "rival",
     EARLY: "dial-refused",
     TRANSFER: "transfer-asked transfer leader-leaves",
     HEARTBEAT: "leader-heard",
     TERMS: "newer-term old-term wrong-term",
-    ONE_VOTE: "election-lost voted rival peer-says no-reason",
+    ONE_VOTE: "election-lost voted peer-says no-reason",
     STEP_DOWN: "contact-lost",
     DURABLE: "disk-hangs entries-gone",
     LIVING_LEADER: "living-leader",

@@ -8,6 +8,7 @@ from swarmtui.explain import rules
 from swarmtui.explain.elections import win_of
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
+from swarmtui.explain.faults import fault_between
 from swarmtui.explain.services import HEADINGS, choices, node_rows
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.dispatch import NEW_LEADER_PATIENCE
@@ -48,9 +49,15 @@ def why_not_moved(old: Task, facts: Facts) -> str:
 
 
 def _patience(name: str, facts: Facts) -> str:
+    """Which wait of `manager/node_health.py` applies to this node."""
     timeout_s = facts.settings.node_timeout_s * facts.pace
     win = win_of(facts.events, facts.standings[facts.leader].term)
-    if win is not None and facts.now < win.time + NEW_LEADER_PATIENCE * timeout_s:
+    fault = fault_between(name, facts.leader, facts.now, facts.events)
+    if fault is not None and fault.data["kind"] in ("kill", "stop") and facts.settings.death_is_down:
+        return f"{name} counts as down once the leader finds its port closed"
+    # A node that has never reported to this leader gets longer. Without a known fault, only a recent win suggests that.
+    missing_since = facts.now - NEW_LEADER_PATIENCE * timeout_s if fault is None else fault.time
+    if win is not None and missing_since < win.time:
         return f"a new leader gives {name} {NEW_LEADER_PATIENCE * timeout_s:g} s to report"
     return f"{name} counts as down after {timeout_s:g} s of silence"
 

@@ -7,7 +7,7 @@ def test_the_banner_says_who_won_and_why_a_task_has_not_moved(observed):
     observed.cluster.step(1)
     observed.cluster.order("pause", "n1")
     won, waits = observed.picture().banner.why
-    assert won == "n3 won: its timer ran out first, after 0.8 s; n2, n4 and n5 voted for it"
+    assert won == "n3 won: its 0.8 s timer ran out first; n2, n4 and n5 voted for it"
     assert waits.endswith("has not moved: a new leader gives n1 6 s to report")
 
 
@@ -57,7 +57,7 @@ def test_e_explains_what_is_shown_and_not_what_has_happened_since(ui):
         await pilot.press("e")
         assert app.screen.text.startswith("n1 leads term")
         await pilot.press("escape", "space", "e")
-        assert "n3 won: its timer ran out first" in app.screen.text
+        assert "n3 won: its 0.8 s timer ran out first" in app.screen.text
         await pilot.press("e")
         assert app.screen.page_title.startswith("Why? node")
         await pilot.press("e", "1", "up", "e")

@@ -56,16 +56,16 @@ def test_every_reason_of_the_core_has_its_rule():
 
 
 def test_the_winner_is_told_with_its_timer_and_all_who_voted_for_it():
-    assert who_won(election(), 7) == "n5 won: its timer ran out first, after 3.2 s; n2, n3 and n4 voted for it"
-    assert "after 64 s" in who_won(election(pace=20), 7)
+    assert who_won(election(), 7) == "n5 won: its 3.2 s timer ran out first; n2, n3 and n4 voted for it"
+    assert "its 64 s timer" in who_won(election(pace=20), 7)
 
 
 def test_a_winner_is_not_called_first_when_another_was_refused_before():
     behind = Why("log-behind", my_last=41, my_term=6, its_last=39, its_term=6)
     events = [became("n2", Role.PRE_CANDIDATE, term=6), said("n4", "pre-vote refused", behind, 6, to="n2"), *election()]
     explanation = explain_term(7, facts(events))
-    assert explanation.answer[0].startswith("n5 won: its timer ran out after 3.2 s")
-    assert "n4 refused n2: its log ends at 41, n2's at 39" in explanation.rows[3][2]
+    assert explanation.answer[0].startswith("n5 won: its 3.2 s timer ran out;")
+    assert "n4 refused n2's pre-vote: its log ends at 41, n2's at 39" in explanation.rows[3][2]
 
 
 @pytest.mark.parametrize(
@@ -94,7 +94,9 @@ def test_a_refusal_reads_the_same_from_both_ends(why, text, section):
 def test_split_votes_are_counted_and_terms_that_nobody_knows_are_said_to_be_so():
     events = [became("n1", Role.CANDIDATE), became("n2", Role.CANDIDATE), said("n3", "vote granted", to="n1")]
     known = facts(events, n1=Standing("follower", 8))
-    assert explain_term(7, known).answer == ["Nobody won term 7: 3 of 5 votes are needed, and n1 got 2, n2 got 1."]
+    assert explain_term(7, known).answer == [
+        "Nobody won term 7: n1 and n2 split the votes. 3 of 5 votes are needed, and n1 got 2, n2 got 1."
+    ]
     assert "among the events that are kept" in explain_term(5, known).answer[0]
     assert "has not begun" in explain_term(9, known).answer[0]
 

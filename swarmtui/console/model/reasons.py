@@ -11,7 +11,7 @@ from swarmtui.console.model.incident import SHOWN_FOR_S, Incident
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.console.model.situation import Situation
-from swarmtui.explain.elections import who_won, win_of
+from swarmtui.explain.elections import lost_terms, who_won, win_of
 from swarmtui.explain.entries import given_up, is_truncation
 from swarmtui.explain.facts import Facts, Standing
 from swarmtui.explain.tasks import why_not_moved
@@ -41,10 +41,11 @@ class Reasons:
 
     def heard(self, event: Event) -> None:
         is_answer_to_pre_vote = event.data.get("what") in ("pre-vote granted", "pre-vote refused")
-        if (event.kind == "election" and not is_answer_to_pre_vote) or is_truncation(event):
+        if (event.kind in ("election", "fault") and not is_answer_to_pre_vote) or is_truncation(event):
             self._events.append(event)
 
     def added_to(self, banner: Banner | None, of: Incident | Recovery | Drain | None, facts: Facts) -> Banner | None:
+        facts = attrs.evolve(facts, events=self._events)
         win = win_of(self._events, facts.standings[facts.leader].term) if facts.leader else None
         if banner is None or of is None:
             return self._election(win, facts)
@@ -52,11 +53,11 @@ class Reasons:
             win = None
         if win is not None and (isinstance(of, Drain) or (of.term_after != win.term and (of.closed or of.term_after))):
             return self._election(win, facts) or banner
-        reasons = [who_won(self._events, win.term) if win is not None else ""]
+        reasons = _how_won(win, facts) if win is not None else []
         if isinstance(of, Recovery):
             reasons.insert(0, given_up(event for event in self._events if event.time > of.began - HEARD_LATE_S))
         elif facts.leader and (isinstance(of, Incident) or not banner.settled):
-            reasons.append(_waiting(of, attrs.evolve(facts, events=self._events)))
+            reasons.append(_waiting(of, facts))
         return attrs.evolve(banner, why=tuple(filter(None, reasons)))
 
     def _election(self, win: Event | None, facts: Facts) -> Banner | None:
@@ -66,7 +67,11 @@ class Reasons:
         if win.data["rule"] == "dial-refused" and facts.now - win.time < HEARD_LATE_S:
             return None  # the host is about to tell of the death
         parts = (f"election → {win.node} leads term {win.term}",)
-        return Banner(parts, settled=True, ink="good", since=win.time, why=(who_won(self._events, win.term),))
+        return Banner(parts, settled=True, ink="good", since=win.time, why=tuple(_how_won(win, facts)))
+
+
+def _how_won(win: Event, facts: Facts) -> list[str]:
+    return list(filter(None, (lost_terms(win.term, facts), who_won(facts.events, win.term))))
 
 
 def _waiting(of: Incident | Drain, facts: Facts) -> str:

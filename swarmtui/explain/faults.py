@@ -1,0 +1,43 @@
+"""Which fault kept a node out of reach at some moment, read from the host's events."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from swarmtui.objects.events import Event
+
+TOLD_LATE_S = 0.3  # the host tells of a fault when it is made, and nodes may have noticed it before
+POWER_STATES = {"kill": "killed", "stop": "stopped", "pause": "paused"}
+
+
+def fault_between(node: str, peer: str, moment: float, events: Sequence[Event]) -> Event | None:
+    """The fault in force at `moment` that kept `node` from answering `peer`. One of its process comes before one of links."""
+    in_force: dict[int, Event] = {}
+    for event in events:
+        if event.kind != "fault" or "id" not in event.data:
+            continue
+        action, fault_id = event.data["action"], event.data["id"]
+        if event.time > moment + (TOLD_LATE_S if action == "begin" else 0.0):
+            continue
+        if action == "end":
+            in_force.pop(fault_id, None)
+        else:
+            in_force[fault_id] = event
+    own = [fault for fault in in_force.values() if node in fault.data["nodes"]]
+    power = next((fault for fault in own if fault.data["kind"] in POWER_STATES), None)
+    return power or next((fault for fault in own if _separates(fault, node, peer)), None)
+
+
+def _separates(fault: Event, node: str, peer: str) -> bool:
+    if peer == node or peer not in fault.data["nodes"]:
+        return False
+    if fault.data["kind"] == "partition":
+        sides = fault.text.partition(",")[0].split("/")  # only the text has them: `partition n1 / n2 n3, healed: n3`
+        return not any({node, peer} <= set(side.split()) for side in sides)
+    return bool(fault.data["kind"] == "cut")
+
+
+def absence(node: str, peer: str, moment: float, events: Sequence[Event]) -> str:
+    """`killed`, `cut off from n3`; "" if no fault is known."""
+    fault = fault_between(node, peer, moment, events)
+    return "" if fault is None else POWER_STATES.get(fault.data["kind"], f"cut off from {peer}")
