@@ -108,7 +108,7 @@ def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> N
         assert re.match(rf"{leader} killed → n\d leads term \d+ after \d", story), story
         assert "writes stopped for" in story
         assert re.search(r"\d tasks? moved in", story), story
-        assert "none may fail now" in story
+        assert "one more failure stops writes" in story
         picture = console.picture
         assert picture.node(leader).condition is NodeCondition.KILLED
         assert picture.leadership.term > term
@@ -116,7 +116,7 @@ def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> N
         await console.pilot.press("R")
         await console.whole()
         await console.until(
-            "the healing told", lambda p: p.banner and p.banner.parts[0].startswith(f"{leader} healed → back")
+            "the healing told", lambda p: p.banner and p.banner.parts[0].startswith(f"{leader} started → back")
         )
 
     on(live, scene)

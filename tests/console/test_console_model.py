@@ -132,7 +132,7 @@ def test_healing_is_summed_up_too(observed) -> None:
     observed.cluster.order("start", "n4")
     observed.cluster.step(0.3)
     assert observed.picture().banner.parts == (
-        "n4 healed → back after 0.3 s",
+        "n4 started → back after 0.3 s",
         "n1 leads term 7",
         "5 of 5 up",
         "2 may fail",
@@ -142,7 +142,7 @@ def test_healing_is_summed_up_too(observed) -> None:
     observed.cluster.order("heal")
     observed.cluster.step(0.2)
     observed.picture()
-    assert observed.picture().banner.parts[0] == "network healed → whole after 0.2 s"
+    assert observed.picture().banner.parts[0] == "network healed → reconnected after 0.2 s"
 
 
 def test_in_a_partition_both_sides_are_seen(observed) -> None:

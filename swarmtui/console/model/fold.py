@@ -200,7 +200,7 @@ class Model:
         if condition is not None and (known := self._node(event.node)) is not None:
             known.lane.recall(event.time, condition, event.term)
         if condition is NodeCondition.LEADER:
-            self.leaderships.led(event.node, event.term, event.time)
+            self.leaderships.led(event.node, event.term, event.time).votes = tuple(event.data.get("votes", ()))
         elif event.kind == "raft" and event.data.get("milestone") == "leading":
             self.leaderships.wrote(event.term, event.time)
 

@@ -27,7 +27,7 @@ SAME_STEP_S = 0.4  # faults closer together than this are one incident
 class Incident:
     """`verb` and `nodes` make the head (`n1 killed`). Of the tasks that ran there `slots` are those that will run elsewhere
     (name to id), `bound` those of global services, which belong to their node. Fields that end in `_after_s` are figures,
-    None until known."""
+    None until known. `earlier` are the heads of the faults before this one in the same outage, which started at `began`."""
 
     began: float
     verb: str
@@ -37,12 +37,28 @@ class Incident:
     loses_tasks: bool
     bound: tuple[str, ...] = ()
     subject: str = ""
+    earlier: tuple[str, ...] = ()
+    last_fault_at: float = attrs.Factory(lambda self: self.began, takes_self=True)
     leader_after_s: float | None = None
     leader_after: str = ""
     term_after: int = 0
     writes_after_s: float | None = None
     moved: dict[str, float] = attrs.field(factory=dict)
     closed: bool = False  # no more figures are waited for
+
+    def followed_by(self, later: Incident) -> Incident:
+        """Both as one incident, whose figures count from the start of this one."""
+        is_alike = later.verb == self.verb
+        return attrs.evolve(
+            later,
+            began=self.began,
+            leader_before=self.leader_before,
+            earlier=self.earlier if is_alike else (*self.earlier, self._fault()),
+            nodes=tuple(dict.fromkeys((*self.nodes, *later.nodes))) if is_alike else later.nodes,
+            slots=self.slots | later.slots,
+            bound=tuple(dict.fromkeys((*self.bound, *later.bound))),
+            loses_tasks=self.loses_tasks or later.loses_tasks,
+        )
 
     def answered(self, node: str, moment: float) -> None:
         """Who answers tells nothing of a fault."""
@@ -86,9 +102,13 @@ class Incident:
         elif quorum.health in (Health.NO_LEADER, Health.ELECTING, Health.AT_RISK):
             ink = "warn"
         waits = self._waits(quorum)
-        return Banner(tuple(parts), settled=not waits, ink=ink, since=self.began)
+        return Banner(tuple(parts), settled=not waits, ink=ink, since=self.last_fault_at)
 
     def _head(self) -> str:
+        between = ["…"] if len(self.earlier) > 1 else []
+        return ", ".join([*self.earlier[:1], *between, self._fault()])
+
+    def _fault(self) -> str:
         return f"{self.subject or ' '.join(self.nodes)} {self.verb}".strip()
 
     def _who_leads(self, now: float, quorum: Quorum, leadership: Leadership) -> str:
@@ -122,7 +142,7 @@ class Incident:
         if moved < len(self.slots):
             why = "" if quorum.held else " for a leader"
         elif self.bound:
-            why = f" for {' '.join(self.nodes)}"
+            why = " for " + " ".join(dict.fromkeys(name.rpartition(".")[2] for name in self.bound))
         if not moved and why:
             return f"{total} {noun} {'waits' if total == 1 else 'wait'}{why}"
         if not why:
@@ -139,7 +159,7 @@ class Incident:
             return "no node answers"
         left = quorum.may_fail
         if not left:
-            return "none may fail now"
+            return "one more failure stops writes"
         return f"{left} more may fail" if quorum.up < quorum.voters else f"{left} may fail"
 
     def _waits(self, quorum: Quorum) -> bool:

@@ -45,6 +45,7 @@ class Incidents:
         self._known_faults: dict[int, FaultReport] = {}
         self._ended: set[str] = set()
         self._without_writes = 0.0  # the last moment without a quorum
+        self._outage: Incident | None = None  # what stopped the writes, until they go on
 
     def answered(self, node: str, moment: float) -> None:
         """The node said something at this moment."""
@@ -80,13 +81,27 @@ class Incidents:
         powered = [fault for fault in ended if fault.kind in ("kill", "pause", "stop")]
         nodes = tuple(dict.fromkeys(name for fault in powered for name in fault.nodes))
         began = min((power.since for power in report.nodes if power.name in nodes and power.since), default=state.now)
-        subject = " ".join(nodes) if len(powered) == len(ended) else "network" if not nodes else "everything"
+        if len(powered) < len(ended):
+            subject = "everything healed" if nodes else "network healed"
+        else:
+            verbs = {"resumed" if fault.kind == "pause" else "started" for fault in powered}
+            subject = f"{' '.join(nodes)} {verbs.pop() if len(verbs) == 1 else 'healed'}"
+        began = max(began, state.now - 1.0)
+        outage = self._outage_at(began)
         self.current = Recovery(
-            began=max(began, state.now - 1.0),
-            subject=f"{subject} healed",
+            began=began,
+            subject=subject,
             nodes=nodes,
             had_leader=state.situation.leader is not None,
+            outage_began=outage.began if outage else None,
         )
+
+    def _outage_at(self, moment: float) -> Incident | None:
+        """The incident that stopped the writes, if they had not gone on by this moment."""
+        if self._outage is None:
+            return None
+        spans = self._leaderships.since(self._outage.began)
+        return None if any(span.wrote_at is not None and span.wrote_at <= moment for span in spans) else self._outage
 
     def _endings(self, report: HostReport, state: ClusterState, is_first: bool) -> None:
         ended = {power.name for power in report.nodes if power.power is Power.EXITED}
@@ -100,19 +115,14 @@ class Incidents:
     def open(
         self, began: float, verb: str, nodes: tuple[str, ...], loses_tasks: bool, state: ClusterState, subject: str = ""
     ) -> None:
-        """Something broke at `began`: from here on figures are measured. Steps close together are one incident."""
+        """Something broke at `began`: from here on figures are measured. Steps close together are one incident, and
+        so are all faults of one outage."""
         current, situation = self.current, state.situation
         slots, bound = incident.tasks_on(state.tasks, nodes) if loses_tasks else ({}, ())
         if len(situation.dead) == len(situation.nodes):
             subject = "all nodes"  # the last to go tells nothing
-        if isinstance(current, Incident) and current.verb == verb and abs(began - current.began) < incident.SAME_STEP_S:
-            current.nodes = tuple(dict.fromkeys((*current.nodes, *nodes)))
-            current.slots.update(slots)
-            current.bound = tuple(dict.fromkeys((*current.bound, *bound)))
-            current.subject = subject
-            return
         leading = self._leaderships.before(began)
-        self.current = Incident(
+        opened = Incident(
             began=began,
             verb=verb,
             nodes=nodes,
@@ -122,6 +132,12 @@ class Incidents:
             loses_tasks=loses_tasks,
             subject=subject,
         )
+        if isinstance(current, Incident) and current.verb == verb and abs(began - current.began) < incident.SAME_STEP_S:
+            opened = current.followed_by(opened)
+        elif (outage := self._outage_at(began)) is not None:
+            opened = outage.followed_by(opened)
+        self.current = opened
+        self._outage = None if situation.quorum.held else opened
 
     def drained(self, node: str, began: float, state: ClusterState) -> None:
         """`state` is that before the drain. Nodes that are drained together are told of together."""
@@ -135,6 +151,8 @@ class Incidents:
     def settle(self, situation: Situation) -> None:
         """Take the figures that are known by now; they stand from here on."""
         current, now = self.current, situation.now
+        if situation.quorum.held:
+            self._outage = None
         if current is None or current.closed:
             return
         banner = self._measured(current, situation)
@@ -147,9 +165,10 @@ class Incidents:
 
     def banner(self, state: ClusterState) -> Banner | None:
         """What is told now, None where nothing happened lately. Changes nothing."""
-        if self.current is None or state.now - self.current.began > incident.SHOWN_FOR_S:
+        if self.current is None:
             return None
-        return self._measured(copy.copy(self.current), state.situation)
+        banner = self._measured(copy.copy(self.current), state.situation)
+        return banner if state.now - banner.since <= incident.SHOWN_FOR_S else None
 
     def _measured(self, current: Incident | Recovery | Drain, situation: Situation) -> Banner:
         current.led(self._leaderships.since(current.began))

@@ -13,13 +13,15 @@ LEADERSHIPS_MAX = 50
 
 @attrs.define
 class LeadershipSpan:
-    """`base`: the highest commit that was known when it began. `wrote_at`: when it first committed more than that."""
+    """`base`: the highest commit that was known when it began. `wrote_at`: when it first committed more than that.
+    `votes`: who is known to have elected it."""
 
     name: str
     term: int
     led_at: float
     base: int
     wrote_at: float | None = None
+    votes: tuple[str, ...] = ()
 
 
 class Leaderships:

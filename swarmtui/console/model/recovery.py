@@ -17,12 +17,14 @@ from swarmtui.durations import measured
 @attrs.define
 class Recovery:
     """Faults were ended at `began`. `nodes` are those that had lost their power; `subject` says what was healed.
-    `back` is when each node answered again, in seconds after `began`."""
+    `back` is when each node answered again, in seconds after `began`. `outage_began`: when writes stopped, if they had."""
 
     began: float
     subject: str
     nodes: tuple[str, ...]
     had_leader: bool
+    outage_began: float | None = None
+    outage_s: float | None = None
     back: dict[str, float] = attrs.field(factory=dict)
     leader_after: str = ""
     term_after: int = 0
@@ -40,6 +42,13 @@ class Recovery:
         if not self.closed and not self.had_leader and leaderships:
             span = leaderships[0]
             self.leader_after, self.term_after, self.leader_after_s = span.name, span.term, span.led_at - self.began
+            # A node may vote long before the console has reached it again.
+            voted = {node: self.leader_after_s for node in (span.name, *span.votes) if node in self.nodes}
+            self.back = self.back | {
+                node: min(after_s, self.back.get(node, after_s)) for node, after_s in voted.items()
+            }
+            if self.outage_began is not None and span.wrote_at is not None:
+                self.outage_s = span.wrote_at - self.outage_began
 
     def runs(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
         """Tasks stay where they are when a node comes back."""
@@ -50,26 +59,37 @@ class Recovery:
         whole = quorum.up == quorum.voters
         if whole and self.whole_after_s is None and not self.closed:
             self.whole_after_s = max(0.001, now - self.began)
-        parts = [f"{self.subject} → {self._came_back()}"]
+        cut_off = self._still_cut_off(situation)
+        parts = [f"{self.subject} → {cut_off or self._came_back()}"]
         if self.leader_after:
             parts.append(
                 f"{self.leader_after} leads term {self.term_after} after {measured(self.leader_after_s or 0.0)}"
             )
         elif leadership.name:
             parts.append(f"{leadership.name} leads term {leadership.term}")
+        if self.outage_s is not None:
+            parts.append(f"writes stopped for {measured(self.outage_s)}")
         parts.append(f"{quorum.up} of {quorum.voters} up")
         health = quorum.health
         parts.append("no writes yet" if health.stops_writes else quorum.sentence.partition(": ")[2])
-        ink = "good" if health in (Health.HEALTHY, Health.MAY_FAIL) else "warn"
+        ink = "good" if health in (Health.HEALTHY, Health.MAY_FAIL) and not cut_off else "warn"
         settled = self.closed or (len(self.back) == len(self.nodes) and quorum.held)
         return Banner(tuple(parts), settled=settled, ink=ink, since=self.began)
+
+    def _still_cut_off(self, situation: Situation) -> str:
+        """`n1 is still cut off and believes it leads term 2`; "" if no fault of links keeps these nodes away."""
+        names = [name for name in self.nodes or situation.nodes if name in situation.far_side]
+        if len(names) != 1:
+            return f"{' '.join(names)} are still cut off" if names else ""
+        term = dict(situation.leadership.claims).get(names[0])
+        return f"{names[0]} is still cut off" + (f" and believes it leads term {term}" if term else "")
 
     def _came_back(self) -> str:
         if not self.nodes:
             return (
-                f"whole after {measured(self.whole_after_s)}"
+                f"reconnected after {measured(self.whole_after_s)}"
                 if self.whole_after_s is not None
-                else "finding one another"
+                else "reconnecting"
             )
         waiting = [node for node in self.nodes if node not in self.back]
         if waiting:

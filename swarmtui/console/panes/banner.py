@@ -13,6 +13,8 @@ from swarmtui.console.view import View
 from swarmtui.durations import clock_text
 
 LINES_MAX = 2
+BEFORE_UNIT = re.compile(r"(?<=\d) (?=m?s\b)")
+NO_BREAK = "\N{NO-BREAK SPACE}"
 
 
 class BannerLine(LineWidget):
@@ -76,7 +78,9 @@ class BannerLine(LineWidget):
         ]
         parts = list(banner.parts)
         if banner.settled and banner.ink == "good":  # a green tick beside `n4 killed` read as praise
-            parts[0] = re.sub(r"(killed|stopped|paused|ended|cut off) → ", r"\1: recovered → ", parts[0], count=1)
+            parts[0] = re.sub(
+                r"(killed|stopped|paused|ended|cut off) → ", r"\1: cluster recovered → ", parts[0], count=1
+            )
         lines = _lines(parts, banner.ink, "▸", width)
         return lines[: room - len(why)] + why
 
@@ -99,7 +103,9 @@ def _rows(parts: Sequence[str], width: int, most: int) -> list[str]:
         else:
             rows.append(part)
     if most > 0 and any(len(row) + 4 > width for row in rows):  # broken between words, more of it fits
-        return textwrap.wrap(" · ".join(parts), max(width - 4, 9), max_lines=most, placeholder=" …")
+        text = BEFORE_UNIT.sub(NO_BREAK, " · ".join(parts))
+        wrapped = textwrap.wrap(text, max(width - 4, 9), max_lines=most, placeholder=" …")
+        return [row.replace(NO_BREAK, " ") for row in wrapped]
     return rows
 
 

@@ -1,0 +1,67 @@
+"""The banner when faults overlap or are healed in part, on the scripted cluster."""
+
+from __future__ import annotations
+
+import re
+
+from swarmtui.console.panes.banner import _rows
+
+
+def test_faults_of_one_outage_count_from_its_start(observed):
+    cluster = observed.cluster
+    cluster.order("pause", "n3", "n4", "n5")
+    cluster.step(7)
+    cluster.order("kill", "n1")
+    cluster.step(2)
+    banner = observed.picture().banner
+    assert banner.parts[0].startswith("n3 n4 n5 paused, n1 killed → no quorum")
+    assert "no writes for 9.0 s" in banner.parts
+    assert banner.since == cluster.now - 2  # a banner that was put away comes back with the new fault
+    cluster.order("resume", "n3", "n4")
+    cluster.step(4)
+    cluster.elect([node for node in cluster.managers if node.lives])
+    assert "writes stopped for 13 s" in observed.picture().banner.parts
+
+
+def test_a_fault_after_writes_went_on_counts_from_itself(observed):
+    observed.cluster.order("kill", "n1")
+    observed.cluster.step(7)
+    observed.cluster.order("kill", "n3")
+    assert re.fullmatch(r"n3 killed → n2 leads term 9 after \d+ ms", observed.picture().banner.parts[0])
+
+
+def test_a_node_that_voted_was_back_by_then(observed):
+    cluster = observed.cluster
+    cluster.order("kill", "n3", "n4", "n1")
+    cluster.step(5)
+    cluster.order("start", "n3")
+    cluster.now += 0.3
+    cluster.event("n2", "election", "", term=8, role="leader", votes=["n2", "n3", "n5"])
+    cluster.step(0.9)
+    assert observed.picture().banner.parts[:2] == ("n3 started → back after 0.3 s", "n2 leads term 8 after 0.3 s")
+
+
+def test_a_leader_that_wakes_behind_a_partition_is_not_called_healed(observed):
+    cluster = observed.cluster
+    cluster.order("partition", "n1", "n2")
+    cluster.order("pause", "n1")
+    cluster.step(8)
+    cluster.order("resume", "n1")
+    cluster.nodes["n1"].raft_role, cluster.nodes["n1"].term = "leader", 7
+    cluster.step(0.1)
+    assert observed.picture().banner.parts[0] == "n1 resumed → n1 is still cut off and believes it leads term 7"
+
+
+def test_the_banner_names_a_term_without_a_winner(observed):
+    cluster = observed.cluster
+    for name in ("n2", "n3"):
+        cluster.nodes[name].term = 8
+        cluster.event(name, "election", "", term=8, role="candidate")
+    cluster.order("kill", "n1")
+    assert observed.picture().banner.why[0] == "term 8 had no winner: n2 and n3 split the votes"
+
+
+def test_a_number_stays_with_its_unit_at_every_width():
+    parts = ["n3 killed: cluster recovered → n1 leads term 3 after 83 ms", "writes stopped for 0.9 s", "x " * 60]
+    for width in range(40, 120):
+        assert not any(re.search(r"(83|0\.9)( …)?$", row) for row in _rows(parts, width, 2))
