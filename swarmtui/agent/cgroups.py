@@ -1,7 +1,7 @@
 """A task's control group, version 1 or 2. Part of the launcher: standard library only.
 
 No cgroup is changed but those made here. They lie below the node's own. Version 2 gives no controllers to the children of a
-cgroup that has processes, so there they lie beside it, unless that would take a task out of a limit that the node is under.
+cgroup that has processes, so there they lie beside it, unless that would take a task out of the node's systemd unit or limits.
 """
 
 from __future__ import annotations
@@ -15,6 +15,17 @@ SWITCH = "SWARMTUI_CGROUPS"  # "off": none is made
 PERIOD_US = 100_000
 PERIOD_US_MAX = 1_000_000
 QUOTA_US_MIN = 1000
+UNIT_SUFFIXES = (".scope", ".service")
+LIMIT_FILES = (
+    "memory.max",
+    "memory.high",
+    "memory.swap.max",
+    "cpu.max",
+    "pids.max",
+    "cpuset.cpus",
+    "cpuset.mems",
+    "io.max",
+)
 
 Limits = dict[str, int]
 """By resource, only those that are set: bytes, 1e-9 processors, processes and threads."""
@@ -43,7 +54,7 @@ def find_parents(proc: str = "/proc/self") -> Parents:
                 continue  # this mount does not show our cgroup
             directory = os.path.normpath(f"{point}/{os.path.relpath(path, root)}")
             if version == 2:
-                if directory != point and not _is_limited(directory):
+                if directory != point and _may_leave(directory):
                     directory = os.path.dirname(directory)
                 offered = read(f"{directory}/cgroup.subtree_control").split()
             else:
@@ -53,9 +64,10 @@ def find_parents(proc: str = "/proc/self") -> Parents:
     return parents
 
 
-def _is_limited(directory: str) -> bool:
-    values = (read(f"{directory}/{name}") for name in ("memory.max", "memory.high", "cpu.max"))
-    return any(value[:1].isdigit() for value in values)
+def _may_leave(directory: str) -> bool:
+    """Whether tasks may be placed beside this cgroup. The parent of a unit belongs to systemd, even where it is writable."""
+    is_limited = any(read(f"{directory}/{name}")[:1].isdigit() for name in LIMIT_FILES)
+    return not is_limited and not directory.endswith(UNIT_SUFFIXES)
 
 
 def enforcement() -> dict[str, str]:

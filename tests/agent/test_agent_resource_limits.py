@@ -159,6 +159,10 @@ DESKTOP = {"apps/cgroup.subtree_control": "memory pids\n", "apps/shell/memory.ma
     [
         ("0::/apps/shell", "/", V2, DESKTOP, {"memory": (2, "apps"), "pids": (2, "apps")}),
         ("0::/apps/shell", "/", V2, {**DESKTOP, "apps/shell/memory.max": "4096\n"}, {}),
+        ("0::/apps/shell", "/", V2, {**DESKTOP, "apps/shell/pids.max": "50\n"}, {}),
+        ("0::/apps/shell", "/", V2, {**DESKTOP, "apps/shell/cpuset.cpus": "0-1\n"}, {}),
+        ("0::/app.slice/a.scope", "/", V2, {"app.slice/cgroup.subtree_control": "pids"}, {}),
+        ("0::/a.service/main", "/", V2, {"a.service/cgroup.subtree_control": "pids"}, {"pids": (2, "a.service")}),
         ("0::/", "/", V2, {"cgroup.subtree_control": "\n"}, {}),
         ("0::/../outside", "/", V2, {"cgroup.subtree_control": "cpu\n"}, {}),
         ("3:cpu,cpuacct:/box/a", "/box", "cgroup cgroup rw,cpu,cpuacct", {"a/tasks": ""}, {"cpu": (1, "a")}),
