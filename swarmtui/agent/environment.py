@@ -79,6 +79,7 @@ class Program:
     notes: tuple[str, ...] = ()
     test: tuple[str, ...] = ()
     entry: str = ""  # what its standard input is (`launcher_streams`)
+    uid: int = 0  # the other user that it runs as, if any
 
 
 def make_program(task: Task, around: Surroundings, port: int, private: Path, addresses: Mapping[str, str]) -> Program:
@@ -134,7 +135,7 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
     notes = [*beside.faults, *beside.notes]
     if container.user and account is None:
         notes.append(f"user {container.user} is left out: only a swarmtui that runs as root can run tasks as others")
-    return Program(tuple(argv), env, cwd, tuple(notes), test, _entry(container))
+    return Program(tuple(argv), env, cwd, tuple(notes), test, _entry(container), account.uid if account else 0)
 
 
 def _entry(container: ContainerSpec) -> str:

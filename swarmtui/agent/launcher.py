@@ -257,9 +257,11 @@ class LauncherLink:
         output: str,
         entry: str = "",
         limits: Limits | None = None,
+        *,
+        owner: int = 0,
     ) -> Child:
-        """Starts a task's program. `entry`: its standard input is a `pipe` or a `terminal` (`launcher_streams`). Raises LauncherRefused
-        (with the step that failed) or LauncherLost."""
+        """Starts a task's program. `entry`: its standard input is a `pipe` or a `terminal` (`launcher_streams`). `owner`: the uid
+        that its streams are given to. Raises LauncherRefused (with the step that failed) or LauncherLost."""
         child = Child()
         try:
             frame = {
@@ -271,6 +273,7 @@ class LauncherLink:
                 "output": to_text(output),
                 "input": entry,
                 "limits": limits,
+                "owner": owner,
             }
         except UnicodeError as error:
             raise LauncherRefused(f"its command or environment is no text: {error}") from None

@@ -9,6 +9,7 @@ in its pipe. `output` (the node's side) reads the files back.
 from __future__ import annotations
 
 import binascii
+import codecs
 import contextlib
 import os
 import time
@@ -29,6 +30,7 @@ OUTPUT_BYTES_PER_S = 8 * 1024 * 1024  # of each task, as written: with its time 
 OUTPUT_BURST_BYTES = 2 * OUTPUT_BYTES_PER_S
 LINE_BYTES_MAX = 16 * 1024  # a longer line is cut into pieces, as Docker does; all but its last are marked `partial`
 READ_BYTES = 16 * 1024  # at once from one pipe: small, so that other tasks and requests get their turn
+FLUSH_AFTER_S = 1.0  # text that waits this long for its newline, such as a prompt, is stored as a `partial` piece
 LAST_LINE_CHARACTERS_MAX = 200
 ERROR_LINES_KEPT = 60  # enough to reach the message above a stack trace
 PARTIAL = ',"partial":true'
@@ -52,6 +54,8 @@ class Recorder:
         self._path = os.path.join(directory, OUTPUT_NAME)
         self._file_bytes_max = file_bytes_max
         self._partial = dict.fromkeys(streams.values(), b"")
+        self._flushed = dict.fromkeys(streams.values(), 0)  # bytes of `_partial` that are already stored
+        self.flush_at: dict[str, float] = {}  # by stream, when `flush` is due
         self._error_lines: list[str] = []
         self._file = -1
         self._size = 0
@@ -95,7 +99,17 @@ class Recorder:
         *begun, (self._partial[name], _) = _pieces(rest)
         if lines or begun:
             self._write(name, lines + begun)
+        if self._partial[name]:
+            self.flush_at.setdefault(name, time.monotonic() + FLUSH_AFTER_S)
         return True
+
+    def flush(self, now: float) -> None:
+        """Stores text that has waited too long for its newline."""
+        for name in [name for name, due in self.flush_at.items() if due <= now]:
+            del self.flush_at[name]
+            if piece := _complete_part(self._partial[name][self._flushed[name] :]):
+                self._flushed[name] += len(piece)
+                self._store(name, [(piece, True)])
 
     def finish(self) -> None:
         """Takes what is left in the pipes, without waiting for processes that may still hold them, and closes everything."""
@@ -118,14 +132,20 @@ class Recorder:
             self._partial[name] = b""
 
     def _write(self, name: str, lines: list[tuple[bytes, bool]]) -> None:
-        head = f'{{"time":{time.time():.3f},"stream":"{name}","text":'
-        texts = [(*_text_of(line), partial) for line, partial in lines]
         if name == "stderr" or self.is_terminal:
-            spoken = (words for text, _, _ in reversed(texts) if (words := one_line(text).rstrip()))
+            spoken = (words for line, _ in reversed(lines) if (words := one_line(_text_of(line)[0]).rstrip()))
             self._error_lines += reversed(
                 [words[:LAST_LINE_CHARACTERS_MAX] for words in islice(spoken, ERROR_LINES_KEPT)]
             )
             del self._error_lines[:-ERROR_LINES_KEPT]
+        (first, goes_on), flushed = lines[0], self._flushed[name]
+        self._flushed[name] = max(0, flushed - len(first))
+        self.flush_at.pop(name, None)
+        self._store(name, [(first[flushed:], goes_on), *lines[1:]])
+
+    def _store(self, name: str, lines: list[tuple[bytes, bool]]) -> None:
+        head = f'{{"time":{time.time():.3f},"stream":"{name}","text":'
+        texts = [(*_text_of(line), partial) for line, partial in lines]
         data = "".join(
             [f"{head}{quote(text)}{raw}{PARTIAL if partial else ''}}}\n" for text, raw, partial in texts]
         ).encode()
@@ -172,6 +192,12 @@ def _text_of(line: bytes) -> tuple[str, str]:
     except UnicodeDecodeError:
         text = kept.decode("utf-8", "replace")
     return text, f',"raw":"{binascii.b2a_base64(line, newline=False).decode()}"'
+
+
+def _complete_part(data: bytes) -> bytes:
+    """Leaves out an incomplete UTF-8 character at the end, and returns that may belong to the line ending."""
+    _, length = codecs.utf_8_decode(data, "replace", False)
+    return data[:length].rstrip(b"\r")
 
 
 def _pieces(line: bytes) -> list[tuple[bytes, bool]]:

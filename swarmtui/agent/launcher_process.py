@@ -105,6 +105,9 @@ class Launcher:
                     self._tell({"lost": running.task, "reason": running.recorder.failure})
             if isinstance(running, Recording) and not running.recorder.streams:
                 self._tell_exit(running.task, running.recorder, 0, 0, "")
+        for descriptor, running in self._pipes.items():
+            if running.recorder.flush_at and descriptor in self._polled:  # else the rest may be waiting in the pipe
+                running.recorder.flush(now)
         self._attachments.serve(ready)
         self._tasks.look()
         return True
@@ -113,6 +116,8 @@ class Launcher:
         """How long poll may wait: for ever without a task, else until one is ending, has to be slowed down or looked at."""
         look_at = self._tasks.next_look()
         waits = [] if look_at is None else [look_at - now]
+        for descriptor in self._polled & self._pipes.keys():
+            waits += [due - now for due in self._pipes[descriptor].recorder.flush_at.values()]
         if throttled:
             waits.append(THROTTLE_PAUSE_S)
         return max(0.0, min(waits)) * 1000 + 1 if waits else None
@@ -222,9 +227,10 @@ class Launcher:
         limits = _want(frame, "limits", dict) if frame.get("limits") else {}
         if not all(isinstance(amount, int) for amount in limits.values()):
             raise BadRequest("limits are whole numbers")
+        owner = _want(frame, "owner", int) if frame.get("owner") else 0
         limiter = Limiter(mark, limits, time.monotonic()) if limits else None
         with (
-            Streams(frame.get("input")) as streams,
+            Streams(frame.get("input"), owner) as streams,
             limiter.starting() if limiter else contextlib.nullcontext() as enter,
         ):
             pid = launcher_spawn.spawn(

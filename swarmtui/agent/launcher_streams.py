@@ -8,6 +8,7 @@ input         standard input         both outputs
 
 from __future__ import annotations
 
+import contextlib
 import os
 
 from swarmtui.agent.launcher_attach import set_size
@@ -22,8 +23,9 @@ if TYPE_CHECKING:
 class Streams:
     """Open within `with`, where the program is started; what `keep` was not asked for is closed at its end."""
 
-    def __init__(self, kind: object) -> None:
+    def __init__(self, kind: object, owner: int = 0) -> None:
         self._kind = kind
+        self._owner = owner  # the uid that the program changes to, if any
         self.is_terminal = kind == "terminal"
         self.theirs = (-1, -1, -1)  # the program's, in order; the first -1 for none
         self._outputs: dict[int, str] = {}
@@ -36,6 +38,10 @@ class Streams:
                 self._open_terminal()
             else:
                 self._open_pipes()
+            if self._owner:  # opening /dev/stderr checks who owns the pipe or terminal
+                for descriptor in set(self.theirs) - {-1}:
+                    with contextlib.suppress(OSError):  # without CAP_CHOWN the descriptors still work
+                        os.fchown(descriptor, self._owner, -1)
         except BaseException:
             self.__exit__()
             raise

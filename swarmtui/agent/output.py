@@ -16,7 +16,8 @@ from typing import BinaryIO
 import msgspec
 import trio
 
-from swarmtui.agent.launcher_output import OUTPUT_FILES_MAX, OUTPUT_NAME, PARTIAL
+from swarmtui.agent.launcher_output import LINE_BYTES_MAX, OUTPUT_FILES_MAX, OUTPUT_NAME, PARTIAL
+from swarmtui.screen_text import one_line
 from swarmtui.threads import run_in_thread
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 
@@ -172,6 +173,21 @@ class OutputReader:
             *whole, self._rest = (self._rest + data).split(b"\n")
             lines = [line for line in map(_parse, whole) if line is not None]
         return lines
+
+
+class TextSearch:
+    """Looks for a text within lines that may come in pieces, ignoring colors."""
+
+    def __init__(self, text: str) -> None:
+        self._text = one_line(text)
+        self._tails: dict[str, str] = {}  # by stream, the end of its unfinished line
+
+    def feed(self, line: OutputLine) -> bool:
+        """True if the text is found with this piece."""
+        joined = self._tails.pop(line.stream, "") + line.text
+        if line.partial:
+            self._tails[line.stream] = joined[-LINE_BYTES_MAX:]
+        return self._text in one_line(joined)
 
 
 def _seek_back(file: BinaryIO, count: int) -> int:

@@ -16,13 +16,12 @@ from swarmtui import loopback
 from swarmtui.agent.environment import Program
 from swarmtui.agent.launcher import Child, LauncherLost, LauncherRefused
 from swarmtui.agent.launcher_output import OUTPUT_NAME
-from swarmtui.agent.output import OutputReader
+from swarmtui.agent.output import OutputReader, TextSearch
 from swarmtui.agent.port_probes import Connect, NotConnected, NothingListens, check_http, check_tcp
 from swarmtui.agent.sweep import MARK
 from swarmtui.agent.task_listeners import TaskListeners
 from swarmtui.objects.health import Kind
 from swarmtui.objects.specs import PortConfig
-from swarmtui.screen_text import one_line
 from swarmtui.threads import run_in_thread
 
 KILL_LIMIT_S = 5.0
@@ -33,7 +32,9 @@ Probe = Callable[[], Awaitable[str]]
 
 
 class Launcher(Protocol):
-    async def spawn(self, task_id: str, argv: list[str], env: dict[str, str], cwd: str, output: str) -> Child: ...
+    async def spawn(
+        self, task_id: str, argv: list[str], env: dict[str, str], cwd: str, output: str, *, owner: int = 0
+    ) -> Child: ...
     async def kill(self, task_id: str) -> None: ...
 
 
@@ -101,6 +102,7 @@ class _Output:
     def __init__(self, path: Path, text: str) -> None:
         self._path, self._text = path, text
         self._reader: OutputReader | None = None
+        self._search = TextSearch(text)
         self._seen = False
 
     async def look(self) -> str:
@@ -112,7 +114,7 @@ class _Output:
             self._reader = OutputReader(self._path)
             self._reader.begin(OUTPUT_LINES)
         while lines := self._reader.more()[0]:
-            if any(one_line(self._text) in one_line(line.text) for line in lines):
+            if any(map(self._search.feed, lines)):
                 self._reader.close()
                 return True
         return False
@@ -132,7 +134,7 @@ class _Command:
         try:
             self._directory.mkdir(mode=0o700, exist_ok=True)
             child = await self._launcher.spawn(
-                self._name, self._argv, self._env, self._program.cwd, str(self._directory)
+                self._name, self._argv, self._env, self._program.cwd, str(self._directory), owner=self._program.uid
             )
         except (LauncherRefused, LauncherLost, OSError) as error:
             return f"{self._argv[0]}: {error}"

@@ -45,6 +45,8 @@ class Launcher(Protocol):
         output: str,
         entry: str = "",
         limits: Limits | None = None,
+        *,
+        owner: int = 0,
     ) -> Child: ...
     async def signal(self, task_id: str, number: int, patience_s: float) -> None: ...
     async def kill(self, task_id: str) -> None: ...
@@ -176,6 +178,7 @@ class ProcessWorkload:
                 str(self._directory),
                 program.entry,
                 self._limits,
+                owner=program.uid,
             )
         except LauncherRefused as error:
             if error.step == "fork" and error.number == errno.EAGAIN:

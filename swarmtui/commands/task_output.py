@@ -32,6 +32,7 @@ PAST_PATIENCE_S = 2.0  # for what was written before to come from every node; a 
 FOLLOWED_PATIENCE_S = 0.5  # the same where it is shown later if it comes later
 LATE_S = 0.25  # for a line that was written before --until to arrive
 RETRY_S = 0.5  # after the connection to a node has ended
+PREVIEW_S = 0.25  # how long an unfinished line must stay unchanged before `-f` shows it
 JOINED_CHARACTERS_MAX = 1024 * 1024  # of a long line, whose pieces are shown as one
 
 
@@ -81,7 +82,7 @@ async def show_logs(
 
     if wanted.follow:
         view = await fetch_view(context, "node", "service", "task")
-        await _follow(context, wanted, view, find(view), find, lines.show)
+        await _follow(context, wanted, view, find(view), find, lines)
     elif words:
         await _show_once(context, wanted, find(await fetch_view(context, "node", "service", "task")), lines.show)
     else:  # no word is to be understood, for which every node would be asked
@@ -170,10 +171,10 @@ async def _follow(
     view: View,
     sources: Sequence[Source],
     find: Callable[[View], list[Source]],
-    show: Show,
+    lines: _Lines,
 ) -> None:
     seen = {source.task.id for source in sources}
-    past, live, notes = Past(show, sources), Live(show), _Notes(context)
+    past, live, notes = Past(lines.show, sources), Live(lines.show), _Notes(context)
     limit_s = math.inf if wanted.span.until is None else wanted.span.until - context.wall() + LATE_S
 
     async def follow_one(source: Source) -> None:
@@ -201,6 +202,8 @@ async def _follow(
                 nursery.start_soon(follow_one, source)
             await past.show_all(FOLLOWED_PATIENCE_S)
             nursery.start_soon(live.run)
+            if not wanted.raw:  # programs that parse raw output need whole lines
+                nursery.start_soon(lines.preview)
             await notes.past_is_over()
             nursery.start_soon(look_for_new)
     past.show_held()  # what of it was here when the time was over
@@ -337,6 +340,7 @@ class _Lines:
     _context: Context
     _wanted: _Wanted
     _begun: dict[tuple[str, str], tuple[Source, OutputLine]] = attrs.field(factory=dict)  # by task and stream
+    _previewed: dict[tuple[str, str], int] = attrs.field(factory=dict)  # characters of `_begun`
     _shades: dict[str, int] = attrs.field(factory=dict)  # by service
     any: bool = False
 
@@ -348,9 +352,22 @@ class _Lines:
         goes_on = line.partial and len(whole.text) < JOINED_CHARACTERS_MAX
         if goes_on:
             self._begun[key] = (source, whole)
+        else:
+            self._previewed.pop(key, None)
         shade = self._shades.setdefault(source.task.service_id, len(self._shades))
         shown = _document(source, line, whole, self._wanted, goes_on=goes_on)
         self._context.out.show(attrs.evolve(shown, shade=shade))
+
+    async def preview(self) -> None:
+        """Shows people what is new in unfinished lines, such as a prompt. The whole line still follows when it ends."""
+        while True:
+            before = dict(self._begun)
+            await trio.sleep(PREVIEW_S)
+            for key, (source, line) in before.items():
+                if self._begun.get(key) is before[key] and (new := line.text[self._previewed.get(key, 0) :]):
+                    self._previewed[key] = len(line.text)
+                    shown = _document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._wanted)
+                    self._context.out.show(attrs.evolve(shown, value={}, shade=self._shades[source.task.service_id]))
 
     def finish(self) -> None:
         """What never came to its end."""

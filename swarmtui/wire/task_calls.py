@@ -24,7 +24,7 @@ class OutputLine:
     time: float
     stream: str  # stdout | stderr
     text: str
-    partial: bool = False  # the line was too long and goes on in the next piece of this stream
+    partial: bool = False  # the line was too long or unfinished, and goes on in the next piece of this stream
     raw: bytes = b""  # as it was written, where the text does not say it: no UTF-8, or blanks left out
 
     @property

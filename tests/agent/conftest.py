@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 
 import pytest
+import trio
 
+from swarmtui.agent.launcher import LauncherLink, start_launcher
 from tests.agent.helpers import Herd, VictimNode
 
 
@@ -27,3 +29,15 @@ def victim() -> Iterator[Callable[..., VictimNode]]:
     yield start
     for node in nodes:
         node.end()
+
+
+@pytest.fixture
+async def link() -> AsyncIterator[LauncherLink]:
+    async def nothing() -> None:
+        return
+
+    link = start_launcher("test")
+    async with trio.open_nursery() as nursery:
+        await nursery.start(link.run, nothing)
+        yield link
+        nursery.cancel_scope.cancel()

@@ -12,23 +12,11 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.agent.launcher import Child, LauncherLink, LauncherRefused, start_launcher
+from swarmtui.agent.launcher import Child, LauncherLink, LauncherRefused
 from swarmtui.agent.launcher_attach import UNREAD_BYTES_MAX
 from swarmtui.agent.launcher_frames import FrameReader, pack
 
 pytestmark = pytest.mark.cluster
-
-
-@pytest.fixture
-async def link() -> AsyncIterator[LauncherLink]:
-    async def nothing() -> None:
-        return
-
-    link = start_launcher("test")
-    async with trio.open_nursery() as nursery:
-        await nursery.start(link.run, nothing)
-        yield link
-        nursery.cancel_scope.cancel()
 
 
 async def start(link: LauncherLink, directory: Path, program: str, entry: str) -> Child:

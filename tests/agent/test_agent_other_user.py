@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.agent.executor import TaskRejected
+from swarmtui.agent.launcher import LauncherLink
 from swarmtui.agent.other_user import Account, account_of, give, run_as, variables_of
 
 is_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can become somebody else")
@@ -49,3 +50,12 @@ def test_the_program_is_that_user_and_can_write_in_its_volume() -> None:
         assert done.stderr.count("ermission denied") == 2
         assert (volume / "file").stat().st_uid == nobody.uid
         assert stat.S_IMODE(cluster.stat().st_mode) == 0o711
+
+
+@is_root
+@pytest.mark.parametrize("entry", ["", "pipe", "terminal"])
+async def test_the_user_can_open_its_streams_by_name(link: LauncherLink, tmp_path: Path, entry: str) -> None:
+    nobody = account_of("nobody")
+    argv = run_as(nobody, ["/bin/sh", "-ec", ": </dev/stdin; echo a >/dev/stdout; echo b >/dev/stderr"])
+    child = await link.spawn("t", list(argv), {}, "/", str(tmp_path), entry, owner=nobody.uid)
+    assert (await child.ended()).status == 0

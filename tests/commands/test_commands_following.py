@@ -191,6 +191,21 @@ async def test_a_line_in_pieces_is_one_for_people_and_marked_for_programs(
     ]
 
 
+async def test_an_unfinished_line_is_previewed_and_then_shown_whole(talk, machine, autojump_clock, monkeypatch):
+    async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
+        for text in ("Sure? ", "..", "yes"):
+            yield OutputLines(call.task_id, (OutputLine(NOW, "stdout", text, partial=text != "yes"),), caught_up=True)
+            await trio.sleep(2)
+
+    monkeypatch.setattr(talk.cluster, "stream", stream)
+    out = Recorder()
+    context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=talk.cluster, wall=lambda: NOW)
+    with trio.move_on_after(6):
+        await show_logs(context, Arguments({"follow": True}), ("web.1",))
+    assert [item.text[item.own :] for item in out.items if not item.goes_on] == ["Sure? …", "..…", "Sure? ..yes"]
+    assert [item.value["text"] for item in out.items if item.value] == ["Sure? ", "..", "yes"]
+
+
 async def test_a_connection_that_ends_loses_and_doubles_no_line(followed, talk, autojump_clock, monkeypatch):
     """Several lines have the same time: only so many of them are passed over as were shown."""
     written = [OutputLine(NOW + number // 3, "stdout", str(number)) for number in range(20)]
