@@ -241,13 +241,22 @@ def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
     }
 
 
-async def apply_file(context: Context, file: ClusterFile, reset: Collection[str], stack: str = "") -> int:
-    """Returns how many parts were refused."""
+def _completed(tables: Tables) -> set[str]:
+    """The names of the services whose tasks have all finished successfully."""
+    by_service = tables.tasks_by_service()
+    standings = (convergence_of(one, by_service[one.id], tables.nodes) for one in tables.services if not one.schedule)
+    return {one.service for one in standings if one.ended >= one.wanted > 0 and not one.failures}
+
+
+async def apply_file(
+    context: Context, file: ClusterFile, reset: Collection[str], stack: str = "", *, rerun: bool = True
+) -> int:
+    """Returns how many parts were refused. `rerun`: services that have completed run again, as with Compose's `up`."""
     async with stored_values(context, file.services, file.sources) as stored:
         for text in stored.refused:
             context.out.show(Failure(text))
         others = (*file.others, *file.services)
-        return len(stored.refused) + await apply_services(context, stored.services, others, reset, stack)
+        return len(stored.refused) + await apply_services(context, stored.services, others, reset, stack, rerun=rerun)
 
 
 async def apply_services(
@@ -256,6 +265,8 @@ async def apply_services(
     others: Collection[str] = (),
     reset: Collection[str] = (),
     stack: str = "",
+    *,
+    rerun: bool = True,
 ) -> int:
     """Writes the changed services, one line each, and returns how many parts were refused. What was refused because another
     client wrote meanwhile, as another `up` of the same file, is worked out anew."""
@@ -263,9 +274,9 @@ async def apply_services(
     refused_for: Changes | None = None
     for _ in range(ATTEMPTS_MAX):
         tables = await fetch(context, "service", "task", "node", consistent=True)
-        changes = changes_of(
-            wanted, tables.services, others=others, ended=ended_services(tables), reset=reset, stack=stack
-        )
+        kept = set() if rerun else _completed(tables)
+        ended = {name: tasks for name, tasks in ended_services(tables).items() if name not in kept}
+        changes = changes_of(wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack)
         if changes == refused_for:
             break  # nothing was written since: so it stays
         refused = [text for group in together(changes.write) for text in await _write(context, group)]
@@ -275,6 +286,8 @@ async def apply_services(
     refused += changes.refused
     for text in differing_services(wanted, (await fetch(context, "service")).services) if not refused else ():
         context.out.show(Note(text))
+    for name in sorted(kept.intersection(wanted) - {change.file.name for change in changes.write}):
+        context.out.show(Note(f"{name} has already completed; to run it again: swarmtui start {name}"))
     for name in changes.orphans:
         context.out.show(
             Note(f"{name} is no longer in the file and keeps running; remove it with: swarmtui service rm {name}")

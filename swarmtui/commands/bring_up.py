@@ -193,7 +193,8 @@ def _manifest(context: Context, plan: UpPlan) -> Manifest:
         raise CommandFailed(
             f"{plan.base} cannot be made: {error.strerror}; for a cluster in this directory: swarmtui up --managers 3"
         ) from None
-    backup = plan.backup.with_stopped(plan.held_back) if plan.backup and plan.held_back else plan.backup
+    held = plan.file_to_apply.services if plan.file_to_apply is not None else ()
+    backup = plan.backup.with_held(held) if plan.backup is not None else None
     made = context.machine.create(file, plan.base, plan.paths, backup)
     context.interrupted = "the cluster is created and does not run; start it with: swarmtui up"
     if made is not None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 
+import attrs
 import trio
 
 from swarmtui.commands.command import Context
@@ -86,6 +87,13 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
     for group in in_order(services, names_of(one.spec for one in services.values())):
         for name in group:
             await _change(context, services[name], started)
+
+
+async def release_held(context: Context) -> None:
+    """Let the services of a restored or copied cluster run, also those that an interrupted `up` left waiting."""
+    for service in (await fetch(context, "service")).services:
+        if service.held:
+            await _change(context, service, lambda now: attrs.evolve(now, held=False))
 
 
 async def start_lost(context: Context, names: Collection[str]) -> set[str]:

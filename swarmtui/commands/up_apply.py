@@ -16,7 +16,7 @@ from swarmtui.commands.healthy import OFF, POLL_S, HealthWait, once_it_answers, 
 from swarmtui.commands.output import Failure, Line, Note
 from swarmtui.commands.ports import StatusView
 from swarmtui.commands.quorum_advice import only_way, way_back
-from swarmtui.commands.stopped import start_in_order, start_lost, start_or_say
+from swarmtui.commands.stopped import release_held, start_lost, start_or_say
 from swarmtui.commands.up_plan import UpPlan
 from swarmtui.commands.views import fetch
 from swarmtui.objects.manifest import Manifest
@@ -68,11 +68,10 @@ async def apply_and_wait(
             if plan.is_packaged:
                 refused = len(lines) + await apply_with_free_port(context, file.services, reset)
             else:
-                refused = len(lines) + await apply_file(context, file, reset)
+                refused = len(lines) + await apply_file(context, file, reset, rerun=not plan.is_restore)
             await _restart_for(context, programs)
-            if plan.held_back:
-                await start_in_order(context, plan.held_back)
             await start_or_say(context, file.services, by_name)
+        await release_held(context)
         applied = True
         on_applied()
         with trio.move_on_after(patience_s):

@@ -65,11 +65,8 @@ class UpPlan:
         return None if self.backup is not None and not self.paths else self.file
 
     @property
-    def held_back(self) -> list[str]:
-        """Services of a copy or a backup that start only when the file is applied: until then their ports and addresses are the
-        original's, which may be running."""
-        file = self.file_to_apply
-        return self.backup.running(file.services) if self.backup is not None and file is not None else []
+    def is_restore(self) -> bool:
+        return self.backup is not None and self.copied is None
 
     @property
     def directory(self) -> Path:

@@ -4,7 +4,8 @@ services and keys.
     kept        services, secrets, configs and keys as they were, with their versions
                 (secrets have their values only if their key came along)
     made anew   the cluster's id and record, the node records, the authority; as the cluster file says, else as in the backup
-    gone        tasks (they are scheduled anew); client sessions, leases and the keys that vanish with these, such as locks
+    stopped     tasks, as by `down`: finished ones stay finished, and jobs and updates resume
+    gone        client sessions, leases and the keys that vanish with these, such as locks
                 (their holders had the old cluster's certificates)
 
 Indexes go on above those of the backup, with `INDEXES_SKIPPED` left out, and above all that any log can have reached by now
@@ -15,7 +16,7 @@ behind it; terms begin anew with the cluster.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from pathlib import Path
 from time import time as wall_time
 
@@ -30,7 +31,8 @@ from swarmtui.host.secrets_keys import find_key
 from swarmtui.manager.genesis import cluster_record
 from swarmtui.objects.cluster_file import ClusterFile, NodeDefinition
 from swarmtui.objects.manifest import Manifest, NodeEntry, node_record
-from swarmtui.objects.records import Cluster, Node, Record, Secret, Service, Task, stamped, stopped
+from swarmtui.objects.records import Cluster, Node, Record, Secret, Service, Task, stamped
+from swarmtui.objects.states import TaskState
 from swarmtui.storage.backup import BackupRefused, Head, check_backup, read_state
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.log import GENESIS_TERM, RaftStorage
@@ -60,13 +62,10 @@ class Backup:
         secrets = () if self.head.secrets_key else self.state.tables.get(Secret.TABLE, {}).values()
         return sorted({secret.name for secret in secrets})
 
-    def running(self, names: Collection[str]) -> list[str]:
-        """Those of these services that it has, and that are not stopped."""
-        return [one.name for one in self.state.tables[Service.TABLE].values() if one.name in names and not one.stopped]
-
-    def with_stopped(self, names: Collection[str]) -> Backup:
+    def with_held(self, names: Collection[str]) -> Backup:
+        """The same state, in which these services wait for `up` to apply the project's file."""
         services = {
-            id: stopped(one) if one.name in names else one for id, one in self.state.tables[Service.TABLE].items()
+            id: attrs.evolve(one, held=one.name in names) for id, one in self.state.tables[Service.TABLE].items()
         }
         return attrs.evolve(self, state=attrs.evolve(self.state, tables={**self.state.tables, Service.TABLE: services}))
 
@@ -158,13 +157,23 @@ def in_new_cluster(state: Frozen, manifest: Manifest, before: Manifest) -> Froze
         }
 
     state = state.without_leases()
+    old_nodes = state.tables[Node.TABLE].values()
+    node_ids = {old.id: new.id for old in old_nodes if (new := manifest.node(old.name)) is not None}
     tables = {
         **state.tables,
         Cluster.TABLE: table(cluster_record(manifest)),
         Node.TABLE: table(*(_node_record(entry, before, state) for entry in manifest.nodes)),
-        Task.TABLE: {},
+        Task.TABLE: {id: _restored_task(task, node_ids, born) for id, task in state.tables[Task.TABLE].items()},
     }
     return attrs.evolve(state, index=index, term=GENESIS_TERM, tables=tables, sessions=FrozenSessions())
+
+
+def _restored_task(task: Task, node_ids: Mapping[str, str], now: float) -> Task:
+    """The task as history of the new node with the same name. None of the old cluster's processes runs in the new one."""
+    status = task.status
+    if not status.state.is_terminal:
+        status = attrs.evolve(status, state=TaskState.SHUTDOWN, timestamp=now, message="restored", error="", pid=0)
+    return attrs.evolve(task, node_id=node_ids.get(task.node_id, task.node_id), status=status)
 
 
 def _node_record(entry: NodeEntry, before: Manifest, state: Frozen) -> Node:

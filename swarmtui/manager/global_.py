@@ -37,6 +37,8 @@ class GlobalOrchestrator(Orchestrator):
         service = self.store.get(Service, key)
         if service is None or not isinstance(service.mode, GlobalMode) or cluster_of(self.store).shutting_down:
             return None
+        if service.held:
+            return None
         if service.stopped:
             return self.stop_all(service)
         slots = self.slots(service, moment)

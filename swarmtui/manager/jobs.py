@@ -50,6 +50,8 @@ class JobOrchestrator(Orchestrator):
         service = self.store.get(Service, key)
         if service is None or not isinstance(service.mode, JobMode) or cluster_of(self.store).shutting_down:
             return None
+        if service.held:
+            return None
         mode, status = service.mode, status_of(service)
         if service.stopped:
             halted = self._ended(service, moment) if status.is_running else status

@@ -155,7 +155,7 @@ class ReplicatedOrchestrator(Orchestrator):
         service = self.store.get(Service, key)
         if service is None:
             return self._remove_all(key)
-        if not isinstance(service.mode, ReplicatedMode):
+        if service.held or not isinstance(service.mode, ReplicatedMode):
             return None
         if service.stopped:
             return self.stop_all(service)

@@ -174,6 +174,8 @@ class Service(_Object):
     job_status: JobStatus | None = None
     left_out: bool = False
     revived: int = 0
+    # Restored or copied, and waiting for `up` to apply the file: its ports are still those of the original, which may be running.
+    held: bool = False
 
     @property
     def name(self) -> str:
@@ -206,6 +208,7 @@ def stopped(service: Service) -> Service:
 def started(service: Service) -> Service:
     """The service as an order to start leaves it: each slot has a new task, whatever became of the last one. A schedule
     that was stopped only goes on."""
+    service = attrs.evolve(service, held=False)
     if service.stopped and service.schedule:
         return attrs.evolve(service, stopped=False, left_out=False)
     return attrs.evolve(service, spec=with_tasks_anew(service.spec), update_status=None, stopped=False, left_out=False)

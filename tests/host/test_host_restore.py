@@ -19,7 +19,7 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Create, Put, Transaction
 from swarmtui.objects.records import Cluster, KeyValue, Lease, Node, Secret, Service, Task
 from swarmtui.objects.specs import NodeSpec, ServiceSpec
-from swarmtui.objects.states import Availability
+from swarmtui.objects.states import Availability, TaskState
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import Entry, EntryKind
@@ -104,7 +104,9 @@ def test_every_manager_is_born_with_the_same_state(backup: Path, tmp_path: Path)
     assert store.by_name(Service, "web") is not None
     assert [secret.data for secret in store.all(Secret)] == [b"secret"]
     assert {node.id for node in store.all(Node)} == {node.id for node in manifest.nodes}
-    assert store.count(Task) == 0
+    assert [(task.node_id, task.status.state) for task in store.all(Task)] == [
+        (manifest.nodes[0].id, TaskState.SHUTDOWN)
+    ]
     (cluster,) = store.all(Cluster)
     assert (cluster.id, cluster.name, cluster.shutting_down) == (manifest.id, "test", False)
 
