@@ -18,6 +18,7 @@ import attrs
 from swarmtui.agent.executor import TaskRejected
 from swarmtui.agent.other_user import account_of, give, may_be_others, run_as, variables_of
 from swarmtui.agent.secret_files import SECRETS_NAME, hand_to, with_real_paths
+from swarmtui.agent.stored_paths import locate
 from swarmtui.agent.sweep import MARK, mark_for
 from swarmtui.agent.volumes import Volumes
 from swarmtui.objects.env_file import EnvFile, read_env_file
@@ -117,7 +118,7 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
         env[key] = with_real_paths(fill(value), container, secrets)
     env[MARK] = mark_for(around.manifest.id, around.node.id, task.id)
     env["PATH"] = _path(env.get("PATH", os.defpath))
-    cwd = os.path.join(around.base, os.path.expanduser(fill(container.dir))) if container.dir else str(around.base)
+    cwd = locate(fill(container.dir), around.state_directory, around.manifest)
     if not os.path.isdir(cwd):
         raise TaskRejected(f"working directory {cwd} does not exist")
     argv = [fill(argument) for argument in container.args]

@@ -18,7 +18,7 @@ from swarmtui.objects.command_text import TASK_PORT
 from swarmtui.objects.merging import as_table, merged
 from swarmtui.objects.procfile import is_procfile
 from swarmtui.objects.project import ProjectReader, is_cluster_file
-from swarmtui.objects.project_containers import port_words, project_mounts, with_other_names
+from swarmtui.objects.project_containers import ignored_by_process, port_words, project_mounts, with_other_names
 from swarmtui.objects.states import Runtime
 from swarmtui.objects.written import Written
 
@@ -157,6 +157,8 @@ def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader:
         if (port := environment.get("PORT")) and is_procfile(port.source.name) and _has_auto_port(service):
             environment = environment.without("PORT")  # it would hide the task's own port
         changed["environment"] = _environment(environment)
+    for ignored in () if is_container else ignored_by_process(service, root):
+        reader.skip(f"{ignored} of a process's volume")
     if is_container:
         changed["volumes"] = project_mounts(service, root)
     elif directory := service.get("working_dir"):
