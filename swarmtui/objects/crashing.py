@@ -96,8 +96,14 @@ def ends_of(service: Service, tasks: Iterable[Task]) -> list[End]:
         looping = {task.name for task in run.active if task.restarts >= ENDS_MIN}
         tasks = [task for task in tasks if task.name in looping]
     own = (task for task in tasks if task.service_id == service.id and is_clean(task, service))
-    own = (task for task in own if not is_revived(task, service))
+    own = (task for task in own if not is_revived(task, service) and not _predates_update(task, service))
     return [end for end in map(end_of, own) if end is not None]
+
+
+def _predates_update(task: Task, service: Service) -> bool:
+    """Comparing specs is not enough: an observer or a recording cannot see that the value of a variable has changed."""
+    update = service.update_status
+    return update is not None and task.service_spec_version != service.spec_version and task.version < update.since
 
 
 def crash_loop(ends: Iterable[End], now: float) -> CrashLoop | None:

@@ -18,9 +18,10 @@ import attrs
 
 from swarmtui.objects.codec import MalformedObject, decode
 from swarmtui.objects.operations import Create, Operation, Put, Remove, Require, Transaction, Update
-from swarmtui.objects.records import AnyRecord, Config, KeyValue, Lease, Secret, Service, Task
+from swarmtui.objects.records import AnyRecord, Config, KeyValue, Lease, Secret, Service, Task, UpdateStatus
 from swarmtui.objects.specs import ServiceSpec, TaskSpec
 from swarmtui.objects.transactions import Bundle
+from swarmtui.objects.updates import current_update, tasks_digest
 from swarmtui.wire.calls import Answer, Call, PeerRole
 from swarmtui.wire.node_calls import ListRecords, Propose, Records, RecordsChanged, WatchRecords
 
@@ -98,6 +99,7 @@ def _without_passwords(record: AnyRecord) -> AnyRecord:
             return attrs.evolve(
                 record,
                 spec=_spec(record.spec),
+                update_status=_update_status(record),
                 previous_spec=None if previous is None else _spec(previous),
                 file_spec=None if file is None else _spec(file),
             )
@@ -105,6 +107,13 @@ def _without_passwords(record: AnyRecord) -> AnyRecord:
             return attrs.evolve(record, data=b"")
         case _:
             return record
+
+
+def _update_status(service: Service) -> UpdateStatus | None:
+    """An update names its spec by a digest, which must match the spec that is shown."""
+    if (update := current_update(service)) is None:
+        return service.update_status
+    return attrs.evolve(update, tasks=tasks_digest(_spec(service.spec)))
 
 
 def _spec(spec: ServiceSpec) -> ServiceSpec:
