@@ -23,20 +23,17 @@ from swarmtui.console.listener import EVERYTHING
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import WhyPage
-from swarmtui.console.model.faults import pace_of
 from swarmtui.console.order_dispatch import ON_TERMINAL, OrderDispatch
 from swarmtui.console.orders import NoOrder, Order, Target, in_full, order_for
 from swarmtui.console.own_keys import load_own_keys
+from swarmtui.console.pace_keys import PaceKeys
 from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.screen_files import free_names, save_screen
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.slow_motion import stepped
 
 DETAIL_LINES = 10  # of output, on the page of a task
-
-PACE_ANSWER_S = 1.0  # by then the picture shows the pace that was ordered
 
 
 class ConsoleApp(HistoryApp):
@@ -60,7 +57,7 @@ class ConsoleApp(HistoryApp):
     def __init__(self, manifest: Manifest, backend: Backend, **options: Any) -> None:
         super().__init__(manifest, backend, **options)
         self.orders = OrderDispatch(self)
-        self._pace_ordered = 1.0, 0.0  # by a key, and when
+        self._pace_keys = PaceKeys(self, self.orders)
         self._typed_from: ListPane | NodeStrip = self.cluster.nodes
         self.developer_keys = DeveloperKeys(
             self, self.orders, prompt=self.action_command, run_words=self.run_words, listen_to=self.listen_to
@@ -101,20 +98,7 @@ class ConsoleApp(HistoryApp):
         await self.developer_keys.own(self.own_keys[number])
 
     def action_pace(self, steps: int) -> None:
-        """So many steps slower. A key that is pressed again before the host has answered counts on from the last order."""
-        if self.orders.is_read_only("pace"):
-            return
-        now = self.now()
-        pace, ordered_at = self._pace_ordered
-        if now - ordered_at > PACE_ANSWER_S:
-            pace = pace_of(self.model.host)
-        if (wanted := stepped(pace, steps)) == pace:
-            self.notify(
-                "this is full speed; - is slow motion" if steps < 0 else "this is the slowest pace; + is faster"
-            )
-            return
-        self._pace_ordered = wanted, now
-        self.orders.carry_out(Order(("pace", f"{wanted:g}")))
+        self._pace_keys.step(steps)
 
     def action_partition(self) -> None:
         if self.orders.is_read_only("partition"):

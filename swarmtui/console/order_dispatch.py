@@ -36,6 +36,11 @@ class OrderDispatch:
             self._app.under_way.add(order)
             self._app.run_worker(self._carry_out(order, typed), group="orders", exit_on_error=False)
 
+    async def complete(self, order: Order) -> None:
+        """Like `carry_out`, for a worker that waits until the command has ended."""
+        self._app.under_way.add(order)
+        await self._carry_out(order, typed=False)
+
     async def _carry_out(self, order: Order, typed: bool) -> None:
         try:
             if not await self._may_be_done(order):

@@ -21,8 +21,9 @@ class OutputRow:
     label: str  # web.2@n3
     letter: str  # the service's
     ink: int
-    text: str  # as it is shown: without colours and other escape sequences
+    text: str  # without colours and other escape sequences
     error: bool  # came from standard error
+    coloured: str = ""  # the text with its colour sequences, if it has any
 
 
 class OutputBook:
@@ -56,9 +57,12 @@ class OutputBook:
         if lines.missing:
             self.missing[label] = lines.missing
         for line in lines.lines:
-            shown = one_line(for_terminal(line.text).replace("\t", "    "))
+            safe = for_terminal(line.text).replace("\t", "    ")
+            shown = one_line(safe)
             shown += "…" if line.partial else ""  # a long line, in pieces
-            row = OutputRow(line.time, label, letter, ink, shown, line.stream == "stderr")
+            row = OutputRow(
+                line.time, label, letter, ink, shown, line.stream == "stderr", safe if "\x1b" in safe else ""
+            )
             if self.rows and line.time < self.rows[-1].time:
                 self._insert(row)
             else:

@@ -10,6 +10,8 @@ from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.panes.ink import Pen, Span
 
+NOT_MEASURED = {"cpu": -1.0, "memory": -1.0}  # sorts below every measured value
+
 
 @attrs.frozen
 class Column:
@@ -40,12 +42,19 @@ def write_columns(pen: Pen, columns: Iterable[Column], values: Mapping[str, Span
     return pen.skip()
 
 
-def usage_values(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, Span]:
-    """`cpu` and `memory` of these tasks together; nothing where none was measured."""
+def usage_of(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, float]:
+    """`cpu` in percent and `memory` in bytes of these tasks together; nothing where none was measured."""
     living = (task for task in tasks if not task.state.is_terminal and not task.lost)
     used = [picture.usage[task.id] for task in living if task.id in picture.usage]
     if not used:
         return {}
-    percent, megabytes = round(sum(one.cpu_percent for one in used)), sum(one.memory_bytes for one in used) / 2**20
+    return {"cpu": sum(one.cpu_percent for one in used), "memory": sum(one.memory_bytes for one in used)}
+
+
+def usage_values(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, Span]:
+    """`usage_of` as it is shown."""
+    if not (used := usage_of(tasks, picture)):
+        return {}
+    percent, megabytes = round(used["cpu"]), used["memory"] / 2**20
     memory = f"{max(1, megabytes):.0f} MB" if megabytes < 999.5 else f"{megabytes / 1024:.1f} GB"
     return {"cpu": (f"{percent}%", "" if percent else "quiet"), "memory": (memory, "")}

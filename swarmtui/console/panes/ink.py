@@ -20,6 +20,7 @@ Line = tuple[Span, ...]
 
 TERM_INKS = 6
 PLAIN = ""
+LITERAL_INK = "style:"  # prefix of a Rich style that a program chose for its output; no theme defines it
 INKS: tuple[str, ...] = (
     "quiet",  # said, but not to be read first
     "faint",  # structure: rules, dots, empty bars
@@ -95,6 +96,15 @@ def fit_name(name: str, width: int) -> str:
     if not dot or cell_len(name) <= width or cell_len(rest) + 4 > width:
         return fit(name, width)
     return fit(service, width - cell_len(rest) - 1).rstrip() + dot + rest
+
+
+def spans_up_to(line: Line, column: int) -> Line:
+    """The start of the line, ending with the span that covers this column; empty if none does."""
+    for position, (text, _) in enumerate(line):
+        column -= cell_len(text)
+        if column < 0:
+            return line[: position + 1]
+    return ()
 
 
 class Pen:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarmtui.console.keys import CHANGE_KEYS, KEY_BY_ID, LOOK_KEYS, OUTPUT_KEYS, SERVICE_KEYS, Key
+from textual import events
+
+from swarmtui.console.keys import CHANGE_KEYS, KEY_BY_ID, KEYS, LOOK_KEYS, OUTPUT_KEYS, SERVICE_KEYS, Key
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.orders import Target
@@ -14,7 +16,9 @@ from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 from swarmtui.objects.states import Availability
 
+LEFT_BUTTON = 1
 ROOMY_WIDTH_MIN = 72  # below it another key is worth more than a second cell between them
+ARROWS = "↑ ↓"
 PLACES_TO_CHOOSE = (("0", "nodes"), ("2", "services"), ("3", "tasks"))
 DETAIL, ALL = KEY_BY_ID["view.detail"], KEY_BY_ID["tasks.past"]
 OF_NODES = (*CHANGE_KEYS, DETAIL)
@@ -39,6 +43,14 @@ class KeyBar(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         return [self._changes(view, width), self._looks(view, width)]
 
+    def on_click(self, event: events.Click) -> None:
+        """A click on a key or on its word presses the key."""
+        hit = self.drawn_up_to(event.x, event.y)[-2:]
+        shown = next((text.strip() for text, ink in hit if ink == "key"), "")
+        if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a double click would pause and resume
+            names = {key.shown: key.key for key in KEYS if key.bar} | {own.shown: own.key for own in self.own_keys}
+            self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))
+
     def _changes(self, view: View, width: int) -> Line:
         pen = Pen(width).skip()
         if view.watch:
@@ -46,7 +58,7 @@ class KeyBar(LineWidget):
         target = self.target
         if target is None and not self.is_output:
             pen.write("choose a target ▸", "quiet")
-            _write_keys(pen, [*((("↑ ↓", "here"),) if self.has_choice else ()), *PLACES_TO_CHOOSE])
+            _write_keys(pen, [*(((ARROWS, "here"),) if self.has_choice else ()), *PLACES_TO_CHOOSE])
             return self._with_echo(pen, view)
         pen.write(shorten(target.name, 14) if target else "output", "strong").write(" ▸", "quiet")
         entries = [self._entry(key, key.bar) for key in OF_OUTPUT if self.is_output]

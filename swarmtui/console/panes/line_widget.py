@@ -8,7 +8,7 @@ from textual.geometry import Region, Size
 from textual.strip import Strip
 from textual.widget import Widget
 
-from swarmtui.console.panes.ink import Line, to_ascii
+from swarmtui.console.panes.ink import LITERAL_INK, Line, spans_up_to, to_ascii
 from swarmtui.console.view import View
 
 
@@ -66,6 +66,10 @@ class LineWidget(Widget):
         if self.view is not None:
             self.show(self.view)
 
+    def drawn_up_to(self, x: int, y: int) -> Line:
+        """The spans of line `y`, ending with the one at `x`: what a click there has hit."""
+        return spans_up_to(self._lines[y], x) if 0 <= y < len(self._lines) else ()
+
     def render_line(self, y: int) -> Strip:
         width = self.size.width
         style = self._base
@@ -101,6 +105,8 @@ class LineWidget(Widget):
         return style + self._ink("cursor" if self.is_place else "cursor-idle")
 
     def _ink(self, name: str) -> Style:
+        if name.startswith(LITERAL_INK):
+            return Style.parse(name.removeprefix(LITERAL_INK))
         style = self._inks.get(name)
         if style is None:
             style = self.screen.get_component_rich_style(f"ink--{name}", partial=True)

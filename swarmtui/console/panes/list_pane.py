@@ -9,6 +9,7 @@ from textual import events
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.panes.ink import Line, Pen, Span, one_line, rule
 from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.console.panes.sorting import Sorting
 from swarmtui.console.view import View
 
 WHEEL_ROWS = 3
@@ -28,6 +29,7 @@ class ListPane(LineWidget, can_focus=True):
 
     HAS_CURSOR: ClassVar[bool] = False
     HAS_HEADER: ClassVar[bool] = True
+    SORTS: ClassVar[bool] = False  # `load` applies `sorting`
     TOLD_BY_NODES: ClassVar[bool] = False  # before any node has answered, no rows mean nothing
     NUMBER: ClassVar[str] = ""
     TITLE: ClassVar[str] = ""
@@ -39,6 +41,7 @@ class ListPane(LineWidget, can_focus=True):
         self.chosen_id = ""  # "" until there is a row
         self.is_gone = False  # what was chosen has gone
         self.filter = ""
+        self.sorting = Sorting()
         self.titled = False  # stands alone under its own title, as side by side on a wide screen
         self.behind: tuple[ListPane, ...] = ()  # the panes that take turns with it in its place
         self._head = 0  # lines above the rows
@@ -77,7 +80,7 @@ class ListPane(LineWidget, can_focus=True):
             spans.append((f" {self.top + 1:,}–{min(self.count, self.top + self.window):,} of {self.count:,} ", "quiet"))
         if self.shift:
             spans.append((f" ←{self.shift} ", "warn"))
-        return spans
+        return spans + self.sorting.detail()
 
     def take(self, view: View) -> None:
         """The user comes here: know what there is before it is drawn, so that something is chosen at once."""
@@ -201,6 +204,13 @@ class ListPane(LineWidget, can_focus=True):
         position = self.top + event.y - self._head
         if self.top <= position < self.count:
             self.clicked(position)
+        elif self.SORTS and event.y == self._head - 1:
+            spans = self.drawn_up_to(event.x, event.y)
+            if spans and (title := spans[-1][0].strip()).isalpha():  # neither a gap nor cut off
+                self.sorting.choose(title)
+                self.redraw()
+                if self.count > self.window:  # the window follows the cursor, and the first rows are what was asked for
+                    self.action_home()
 
     def clicked(self, position: int) -> None:
         self.action_move(position - self.cursor)

@@ -14,6 +14,7 @@ from rich.cells import chop_cells
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputRow
 from swarmtui.console.panes.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.panes.list_pane import MARGIN, matches
+from swarmtui.console.panes.output_colours import coloured
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
 from swarmtui.durations import clock_text
@@ -80,12 +81,13 @@ class OutputView(StreamPane):
 
     def row(self, position: int, width: int) -> Line:
         row, number, text = self.rows[position]
-        pen = Pen(width)
+        start = self.shift + sum(len(piece) for _, _, piece in self.rows[position - number : position])
+        pen, spans = Pen(width), coloured(row, start, start + len(text))
         if number and position != self.top:
-            return pen.skip(PREFIX_WIDTH + self._labels).write(text).line()
+            return pen.skip(PREFIX_WIDTH + self._labels).spans(spans).line()
         pen.skip().write(clock_text(row.time, utc=self._utc), "quiet").skip()
         pen.write(fit_name(row.label, self._labels), service_ink(row.ink)).skip()
-        return pen.write("!" if row.error else " ", "strong").write(text).line()
+        return pen.write("!" if row.error else " ", "strong").spans(spans).line()
 
 
 @lru_cache(maxsize=OUTPUT_LINES_MAX)

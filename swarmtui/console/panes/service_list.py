@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import ServiceRow, ServiceState
-from swarmtui.console.panes.columns import Column, fitting, usage_values, write_columns
+from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting, usage_of, usage_values, write_columns
 from swarmtui.console.panes.ink import Line, Pen, one_line, service_ink
 from swarmtui.console.panes.list_pane import ListPane, matches
+from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
 from swarmtui.durations import elapsed
 
@@ -36,6 +38,7 @@ class ServiceList(ListPane):
     """One row for each service."""
 
     HAS_CURSOR: ClassVar[bool] = True
+    SORTS = True
     TOLD_BY_NODES = True
     NUMBER: ClassVar[str] = "2"
     TITLE: ClassVar[str] = "Services"
@@ -53,6 +56,7 @@ class ServiceList(ListPane):
                 self.filter, service.name, service.mode, service.ports, service.address, service.version, service.text
             )
         ]
+        self.sorting.sort(self.services, lambda service: _sort_values(service, view.picture))
         return len(self.services)
 
     def identity(self, position: int) -> str:
@@ -108,3 +112,18 @@ class ServiceList(ListPane):
 def _name_width(width: int, services: list[ServiceRow]) -> int:
     longest = max([7, *(len(service.name) for service in services)])
     return min(longest, max(10, width // 3))
+
+
+def _sort_values(service: ServiceRow, picture: Picture) -> SortValues:
+    return {
+        **(usage_of((task for task in picture.tasks if task.service == service.name), picture) or NOT_MEASURED),
+        "service": service.name,
+        "tasks": service.running,
+        "restarts": service.restarts,
+        "age": picture.now - service.created_at,
+        "version": service.version,
+        "address": service.address,
+        "port": service.ports,
+        "mode": service.mode,
+        "state": service.text,
+    }

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import Override, TaskRow, brief
-from swarmtui.console.panes.columns import Column, fitting, usage_values, write_columns
+from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting, usage_of, usage_values, write_columns
 from swarmtui.console.panes.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.panes.list_pane import ListPane, matches
+from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
 from swarmtui.durations import elapsed
 from swarmtui.objects.states import TaskState
@@ -22,6 +24,7 @@ class TaskList(ListPane):
     Where not all fit, those that ended well give way, the oldest first, until `a` or a filter asks for them."""
 
     HAS_CURSOR: ClassVar[bool] = True
+    SORTS = True
     TOLD_BY_NODES = True
     NUMBER: ClassVar[str] = "3"
     TITLE: ClassVar[str] = "Tasks"
@@ -47,6 +50,7 @@ class TaskList(ListPane):
         self._left_out = len(spare)
         if spare:
             self.tasks = [task for task in self.tasks if task.id not in spare]
+        self.sorting.sort(self.tasks, lambda task: _sort_values(task, view.picture))
         return len(self.tasks)
 
     def _spare(self) -> set[str]:
@@ -171,3 +175,19 @@ def task_look(task: TaskRow) -> tuple[str, str, str]:
     if state <= TaskState.PENDING and task.error:
         return "◐", state.word.lower(), "bad"  # as its service, which is stuck
     return "◐", state.word.lower(), "warn" if task.error else ""
+
+
+def _sort_values(task: TaskRow, picture: Picture) -> SortValues:
+    return {
+        **(usage_of([task], picture) or NOT_MEASURED),
+        "task": task.name,
+        "node": task.node,
+        "state": task_look(task)[1],
+        "age": picture.now - task.since if task.since else -1,
+        "version": task.version,
+        "restarts": -1 if task.past else task.restarts,
+        "pid": task.pid if task.is_running else -1,
+        "port": task.port if task.address else -1,
+        "path": task.path,
+        "why": brief(task.why),
+    }

@@ -1,0 +1,44 @@
+"""The keys for slow motion: every press counts, however late the host answers."""
+
+from __future__ import annotations
+
+from swarmtui.console.cluster_app import ClusterApp
+from swarmtui.console.model.faults import pace_of
+from swarmtui.console.order_dispatch import OrderDispatch
+from swarmtui.console.orders import Order
+from swarmtui.objects.slow_motion import stepped
+
+REPORT_DELAY_S = 2.0  # after its answer, until the host's report shows the new pace
+
+
+class PaceKeys:
+    """Runs one `pace` command at a time, because concurrent ones can overtake each other."""
+
+    def __init__(self, app: ClusterApp, orders: OrderDispatch) -> None:
+        self._app, self._orders = app, orders
+        self._wanted = 1.0
+        self._is_sending = False
+        self._answered_at = 0.0
+
+    def step(self, steps: int) -> None:
+        """Goes this many steps slower, or faster if negative."""
+        app = self._app
+        if self._orders.is_read_only("pace"):
+            return
+        if not self._is_sending and app.now() - self._answered_at > REPORT_DELAY_S:
+            self._wanted = pace_of(app.model.host)
+        before, self._wanted = self._wanted, stepped(self._wanted, steps)
+        if self._wanted == before:
+            app.notify("this is full speed; - is slow motion" if steps < 0 else "this is the slowest pace; + is faster")
+        elif not self._is_sending:
+            self._is_sending = True
+            app.run_worker(self._send(), group="orders", exit_on_error=False)
+
+    async def _send(self) -> None:
+        sent = None
+        try:
+            while sent != self._wanted:
+                sent = self._wanted
+                await self._orders.complete(Order(("pace", f"{sent:g}")))
+        finally:
+            self._is_sending, self._answered_at = False, self._app.now()

@@ -1,0 +1,41 @@
+"""The order of a table's rows, chosen by clicking a column title."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import TypeVar
+
+from swarmtui.commands.listings import natural
+from swarmtui.console.panes.ink import Span
+
+Row = TypeVar("Row")
+SortValues = Mapping[str, str | float]
+"""What a row is sorted by, for each column title."""
+
+
+class Sorting:
+    """The first click puts text in alphabetical order and the largest numbers first, the second reverses that, and the
+    third restores the table's own order."""
+
+    def __init__(self) -> None:
+        self._title = ""
+        self._is_reversed = False
+
+    def choose(self, title: str) -> None:
+        if title != self._title:
+            self._title, self._is_reversed = title, False
+        elif self._is_reversed:
+            self._title = ""
+        else:
+            self._is_reversed = True
+
+    def sort(self, rows: list[Row], values_of: Callable[[Row], SortValues]) -> None:
+        def key(row: Row) -> tuple[object, ...]:
+            value = values_of(row)[self._title]
+            return (natural(value),) if isinstance(value, str) else (-value,)
+
+        if self._title:
+            rows.sort(key=key, reverse=self._is_reversed)
+
+    def detail(self) -> list[Span]:
+        return [(f" by {self._title}{', reversed' if self._is_reversed else ''} ", "strong")] if self._title else []
