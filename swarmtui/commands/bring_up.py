@@ -37,6 +37,7 @@ from swarmtui.commands.timing import with_timing
 from swarmtui.commands.up_behind_console import RestOfUp
 from swarmtui.commands.up_plan import UpPlan, plan_up
 from swarmtui.commands.versions import take_over
+from swarmtui.commands.volume_check import check_declared_volumes
 from swarmtui.commands.words import counted
 from swarmtui.host.info import is_same
 from swarmtui.host.layout import Layout
@@ -64,6 +65,8 @@ async def bring_up(context: Context, arguments: Arguments, *, for_run: bool = Fa
     is_new = not (plan.is_there and context.machine.is_running(plan.directory))
     if is_new and plan.file is not None:
         await _refuse_ports_of_others(context, plan.file.services, plan.directory)
+    if plan.file is not None:
+        await check_declared_volumes(context, plan.file.services.values(), plan.base, None if plan.copied else existing)
     if plan.introduction:
         context.out.show(Line(plan.introduction))
     for note in plan.file.notes if plan.file is not None else ():

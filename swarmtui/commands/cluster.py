@@ -222,7 +222,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("down",),
         summary="Stop the whole cluster; its data stays",
-        parameters=(flag("-v --volumes", "Delete its data as well, with its named volumes"), YES),
+        parameters=(flag("-v --volumes", "Delete its data as well, with its volumes"), YES),
         run=run_down,
         risk=Risk.DESTROYS,
         undo="up",

@@ -9,7 +9,7 @@ from swarmtui.objects.cluster_file import ClusterFile
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.profiles import PROFILES
 
-ANEW = "settings are fixed when a cluster is created; to make it anew: swarmtui down --volumes && swarmtui up"
+ANEW = "settings are fixed when a cluster is created; to recreate it, which deletes its data: swarmtui down --volumes && swarmtui up"
 
 
 def with_timing(file: ClusterFile | None, asked: str, existing: Manifest | None) -> ClusterFile | None:

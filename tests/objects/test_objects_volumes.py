@@ -1,0 +1,58 @@
+"""Top-level volumes, and paths in a project that has moved."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from swarmtui.objects.cluster_file import InvalidClusterFile, parse_cluster_file
+from swarmtui.objects.cluster_toml import as_toml
+from swarmtui.objects.project_paths import after_move, relative_if_inside
+from swarmtui.objects.specs import Mount
+from swarmtui.objects.states import MountType
+from tests.objects.project_files import project
+
+SERVICE = "services: {db: {image: db, volumes: ['data:/data:ro']}}\nvolumes:\n  data: "
+
+
+@pytest.mark.parametrize(
+    ("declared", "source", "fields"),
+    [
+        ("{driver: local, external: false}", "data", {}),
+        ("{name: shared}", "shared", {"external": True}),
+        ("{external: {name: old}}", "old", {"external": True, "must_exist": True}),
+        ("{driver: ebs, driver_opts: {size: 5}}", "data", {"driver": "ebs", "driver_opts": {"size": "5"}}),
+    ],
+)
+def test_a_declared_volume_reaches_the_mount_and_the_output_of_config(declared, source, fields) -> None:
+    file = project(SERVICE + declared)
+    expected = Mount(MountType.VOLUME, source, "/data", read_only=True, **fields)
+    assert file.services["db"].task_template.container_spec.mounts == (expected,)
+    assert parse_cluster_file(as_toml(file), environment={}, name="shop").services == file.services
+
+
+@pytest.mark.parametrize("declared", ["{driver_opts: 3}", "{external: true, driver_opts: {o: bind}}", "{driver: [x]}"])
+def test_invalid_driver_options_are_refused_with_their_line(declared: str) -> None:
+    with pytest.raises(InvalidClusterFile, match="driver") as refusal:
+        project(SERVICE + declared)
+    assert refusal.value.line == 3
+
+
+def test_driver_options_of_a_process_are_reported_as_skipped() -> None:
+    file = project(SERVICE.replace("image", "command") + "{driver_opts: {type: tmpfs}}")
+    assert "driver_opts of a process's volume" in file.notes[-1]
+
+
+def test_only_paths_inside_the_project_become_relative() -> None:
+    assert relative_if_inside("/shop/~app", Path("/shop")) == "./~app"
+    for path in ("/shop2/app", "/shop/../app", "app", ""):
+        assert relative_if_inside(path, Path("/shop")) == path
+
+
+def test_what_a_move_left_behind_is_found_where_it_is(tmp_path: Path) -> None:
+    now = tmp_path / "shop"
+    (now / "app").mkdir(parents=True)
+    (tmp_path / "photos").mkdir()
+    found = [after_move(tmp_path / name, now, [tmp_path]) for name in ("app", "photos", "shop/new")]
+    assert found == [now / "app", tmp_path / "photos", now / "new"]
