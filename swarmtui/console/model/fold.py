@@ -36,10 +36,12 @@ from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.picture import Banner, NodeRow, Picture
 from swarmtui.console.model.reasons import Reasons, facts_of
 from swarmtui.console.model.record_book import RecordBook
+from swarmtui.console.model.rollback_banner import with_rollbacks
 from swarmtui.console.model.service_book import ServiceBook
 from swarmtui.console.model.service_table import ServiceTable
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.model.situation import Situation
+from swarmtui.explain.entries import is_truncation
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -116,6 +118,7 @@ class Model:
                             last=mark.last,
                             commit=mark.commit,
                             truncated_from=mark.truncated_from,
+                            follows=mark.raft_role != "leader" and bool(mark.leader_id),
                         )
                     if before is None or quiet_for > QUIET_S or _condition_may_differ(before, mark):
                         self._note_lane(known, now)
@@ -194,6 +197,8 @@ class Model:
 
     def _after_event(self, event: Event) -> None:
         self.reasons.heard(event)
+        if is_truncation(event):
+            self.log.truncated(event.node, event.data.get("entries", ()))
         if event.kind == "host" and event.text.startswith(SHUTTING_DOWN) and self.host is not None:
             self.down_by = self.host.pid
         condition = CONDITION_OF_RAFT_ROLE.get(str(event.data.get("role"))) if event.kind == "election" else None
@@ -308,6 +313,7 @@ class Model:
         connection, connection_since, connection_reason = situation.connection
         facts = facts_of(situation, self.records.everything(), faults.pace_of(self.host))
         banner = self.incidents.banner(ClusterState(situation, task_rows))
+        banner = self._or_recorded(self.reasons.added_to(banner, self.incidents.current, facts), now)
         return Picture(
             now=now,
             name=self.manifest.name,
@@ -326,7 +332,7 @@ class Model:
             host_answers=self.host is not None,
             host_reason=self.host_reason,
             gone=self.gone,
-            banner=self._or_recorded(self.reasons.added_to(banner, self.incidents.current, facts), now),
+            banner=with_rollbacks(banner, self.records.stored(Service), now),
             facts=facts,
             usage=self.usage,
             event_rate=self.events.rate(now),

@@ -1,0 +1,34 @@
+"""The banner for a rollback: afterwards the service looks healthy, and nothing else says that its update was undone."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from swarmtui.console.model.picture import Banner
+from swarmtui.console.model.services import brief
+from swarmtui.objects.records import Service
+from swarmtui.objects.states import UpdateState
+from swarmtui.objects.versions import version_of
+
+SHOWN_S = 300.0  # after the rollback has completed
+
+
+def with_rollbacks(incident: Banner | None, services: Iterable[Service], now: float) -> Banner | None:
+    """Choose the newest banner. A fault that the cluster has not recovered from comes first."""
+    if incident is not None and not incident.settled:
+        return incident
+    banners = [incident, *(_banner(service, now) for service in services)]
+    return max(filter(None, banners), key=lambda banner: banner.since, default=None)
+
+
+def _banner(service: Service, now: float) -> Banner | None:
+    status = service.update_status
+    if status is None:
+        return None
+    is_done = status.state is UpdateState.ROLLBACK_COMPLETED and now - status.completed_at < SHOWN_S
+    if not (is_done or status.state is UpdateState.ROLLBACK_STARTED):
+        return None
+    what = "rollback completed, back on" if is_done else "rolling back to"
+    text = f"{service.name}: {what} version {version_of(service.spec.task_template)}"
+    why = brief(status.message.removeprefix("rollback completed").removeprefix(": "))
+    return Banner((text,), is_done, "warn", status.started_at, (why,) if why else ())
