@@ -14,9 +14,11 @@ from swarmtui.commands.quorum_advice import way_back
 from swarmtui.commands.service_trouble import Trouble, troubles_in
 from swarmtui.commands.views import Tables, tables_of
 from swarmtui.objects.dependencies import known_from, why_not_running
+from swarmtui.version import FIRST_RELEASE, __version__, rank
 
 if TYPE_CHECKING:
     from swarmtui.commands.ports import NodeView, ServiceView, StatusView
+    from swarmtui.wire.host_calls import HostReport
 
 HEADINGS = ("NODE", "ROLE", "STATE", "TERM", "COMMIT", "LAST", "AVAILABILITY", "STATUS", "PID")
 
@@ -27,7 +29,15 @@ async def run_status(context: Context, arguments: Arguments) -> None:
     tables = tables_of(records) if records is not None else Tables(0, False)
     troubles = troubles_in(tables, host, context.wall())
     waiting = _waiting(tables, context.wall()) if status.quorum.held else ()
-    context.out.show(Document(status_values(status, troubles), text_of_status(status, way, troubles, waiting)))
+    text = text_of_status(status, way, troubles, waiting) + _upgrade_note(host)
+    context.out.show(Document(status_values(status, troubles), text))
+
+
+def _upgrade_note(host: HostReport | None) -> str:
+    if host is None or rank(host.version) >= rank(__version__):
+        return ""
+    running = host.version or FIRST_RELEASE
+    return f"\nNOTE: the cluster runs an older swarmtui ({running}); upgrade it to {__version__} with: swarmtui up"
 
 
 def _waiting(tables: Tables, now: float) -> tuple[str, ...]:

@@ -9,6 +9,7 @@ import attrs
 
 from swarmtui.client.errors import Refused
 from swarmtui.objects.manifest import NodeEntry
+from swarmtui.version import __version__
 from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power, PublishedPort
 from swarmtui.wire.node_calls import LinkFault
 from tests.commands.fake_answers import FakeRefused
@@ -49,6 +50,7 @@ class FakeHost:
             self.links,
             self.published,
             directory,
+            version=__version__,
             started_at=self.started_at,
         )
 
