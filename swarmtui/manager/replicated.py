@@ -1,6 +1,6 @@
 """Keeps every replicated service at its wanted number of slots (swarmkit manager/orchestrator/replicated).
 
-Too few: new tasks in the lowest free slot numbers. Too many: slots go that share their node with most others, of those
+Too few: new tasks in stopped slots, then in the lowest free numbers. Too many: slots go that share their node with most others, of those
 the ones that do not run, of those the highest numbers. Slots in which nothing can run and nothing will be restarted by
 the policy stay occupied (a job that is done, a program that used up its attempts) until an update replaces them.
 """
@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Generator, Iterable
+from itertools import chain, count
 from typing import ClassVar
 
 import attrs
@@ -199,11 +200,12 @@ class ReplicatedOrchestrator(Orchestrator):
 
 
 def _free_slots(grouped: dict[tuple[int, str], Slot], missing: int) -> dict[int, Slot]:
-    """The unoccupied slots with the lowest numbers, as many as one decision may fill."""
+    """Unoccupied slots, as many as one decision may fill. Stopped ones come first, because they have the service's volumes."""
     free: dict[int, Slot] = {}
-    number = 0
+    stopped = sorted(slot.number for slot in grouped.values() if slot.number and slot.tasks and not slot.occupied)
+    numbers = chain(stopped, count(1))
     while len(free) < min(missing, OPERATIONS_MAX):
-        number += 1
+        number = next(numbers)
         slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
         if not slot.occupied:
             free[number] = slot
