@@ -72,7 +72,7 @@ def _displaced(facts: Facts, recent: list[Event]) -> str:
 def _whereabouts(task: Task, facts: Facts) -> str:
     name, source = facts.task_name(task), facts.node_name(task.node_id)
     if not task.slot:
-        return f"{name} belongs to its node and does not move."
+        return f"{name} belongs to its node and is not replaced elsewhere."
     if why := why_not_moved(task, facts):
-        return f"{name} has not moved from {source}: {why}."
-    return f"{name} moved from {source} to {facts.node_name(slot_of(task, facts)[-1].node_id)}."
+        return f"{name} of {source} has not been replaced: {why}."
+    return f"{name} ran on {source} and was replaced on {facts.node_name(slot_of(task, facts)[-1].node_id)}."

@@ -14,6 +14,8 @@ from swarmtui.explain.nodes import explain_node
 from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task
 from swarmtui.objects.events import Event
+from swarmtui.objects.records import Task
+from swarmtui.objects.states import TaskState
 
 FOLLOWS_WITHIN_S = 60.0
 OF_KIND = {
@@ -55,6 +57,8 @@ def _explain(event: Event, facts: Facts) -> Explanation:
             "", answer, [rules.HOST, rules.MAJORITY], ("AFTER", "WHAT FOLLOWED"), _followed(event, facts)
         )
     if event.kind == "task" and event.object in facts.tasks:
+        if delay := _not_shown_yet(event, facts.tasks[event.object], facts):
+            return Explanation("", [said, delay], [rules.TASK_REPORTS])
         now = explain_task(facts.tasks[event.object], facts)
     elif event.kind == "service" and event.object in facts.services:
         now = explain_service(facts.services[event.object], facts)
@@ -63,6 +67,17 @@ def _explain(event: Event, facts: Facts) -> Explanation:
     else:
         return Explanation("", [said], [_rule(event)])
     return attrs.evolve(now, answer=[said, f"Now: {now.answer[0]}", *now.answer[1:]])
+
+
+def _not_shown_yet(event: Event, task: Task, facts: Facts) -> str:
+    """Says why the task's record is older than this event, or "" if it is not."""
+    shown = f"{facts.task_name(task)} is still shown as {task.status.state.word.lower()}"
+    if reported := TaskState.__members__.get(str(event.data.get("state")).upper()):  # by the task's node
+        if task.status.state < reported and not task.status.state.is_terminal:
+            return f"At this moment the report is not committed yet, so {shown}."
+    elif "name" in event.data and event.index > task.version:  # by the leader, after it applied the entry
+        return f"Entry {event.index} is committed, but had not reached this view at that moment, so {shown}."
+    return ""
 
 
 def _said(event: Event) -> str:

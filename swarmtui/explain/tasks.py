@@ -104,7 +104,7 @@ def _standing(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rule
         return f"{name} ended on {where} at {at} ({status.state.word.lower()}){error}.", rules.DESIRED_STATE
     if node is not None and status.state > TaskState.PENDING:
         why = why_not_moved(task, facts) if task.slot else "it belongs to its node"
-        stays = f" It has not moved: {why}." if why else ""
+        stays = f" It has not been replaced: {why}." if why else ""
         if node.status.state is not NodeState.READY or where not in facts.standings:
             text = (
                 f"{name} was last seen {status.state.word.lower()} on {where}, which the managers do not hear.{stays}"
