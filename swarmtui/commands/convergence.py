@@ -104,7 +104,7 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
         slot = _slot_progress(name, service, wanted_here, by_id)
         progress.append(slot)
         running += slot.mark is SlotMark.RUNNING
-        outdated += slot.mark is SlotMark.MOVING and any(_runs(task) for task in wanted_here)
+        outdated += slot.mark in (SlotMark.MOVING, SlotMark.WAITING) and any(map(_runs, wanted_here))
         if slot.mark is SlotMark.FAILED:
             stuck.append(slot.text)
             kept += any(map(_runs, wanted_here))
@@ -216,6 +216,6 @@ def ways_on(service: Service, own: Sequence[Task], standing: Convergence) -> str
     """What to do with an update that has paused."""
     back = f"go back with: swarmtui service rollback {service.name}, or " if service.previous_spec is not None else ""
     if standing.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
-        # An update that merely goes on would leave the failed tasks as they are.
+        # Resuming would leave the failed tasks as they are if no outdated task is left.
         return f"{where_to_look(service, own)}; {back}try again with: swarmtui service update --force {service.name}"
     return f"{back}go on with: swarmtui service update {service.name}"

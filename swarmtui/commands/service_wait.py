@@ -90,6 +90,8 @@ async def _wait_for_one(context: Context, service_id: str, quiet: bool, until_up
             await say_ports_in_trouble(context, {port.published_port for port in service.spec.endpoint_spec.ports})
             return
         movement.look(own, tables.stale, service.spec_version)
+        if reached and is_watched and not standing.wanted and now - movement.since >= STUCK_S:
+            raise CommandFailed(f"{service.name}: the update is waiting for an available node; see: swarmtui node ls")
         placeable_at = placeable_at if standing.stuck and standing.is_settled else now
         if not reached and (now - placeable_at >= STUCK_S or now - movement.since >= STILL_S):
             why = "; ".join(standing.stuck) or progress.text or "nothing moves any more"

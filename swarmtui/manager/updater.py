@@ -8,7 +8,7 @@ The plan is made anew from the store at every look, so a new leader continues wh
     a clean task that is not up yet, and none failed      under way: counts against `parallelism`
     only outdated tasks                                   next in turn: a new task beside them (start-first), or in
                                                           their place, held until they have stopped (stop-first)
-    only outdated tasks, and a clean one that used up     left alone until the spec changes
+    only outdated tasks, and a clean one that used up     left alone until the spec changes or the update is resumed
       its restarts
 
 As many slots as had no node before the update may stay without one and hold up nobody: more replicas may be wanted than fit.
@@ -111,8 +111,9 @@ class Updater:
                 continue
             clean = [task for task in _updatable(slot) if slots.is_clean(task)]
             outdated = [task for task in _updatable(slot) if not slots.is_clean(task)]
-            if not clean:
-                if not _is_exhausted(slots, slot):
+            is_retried = _is_retried(slots, slot, status)
+            if is_retried or not clean:
+                if is_retried or not _is_exhausted(slots, slot):
                     waiting.append(slot)
                 continue
             mixed = mixed or bool(outdated)
@@ -315,6 +316,15 @@ def _is_exhausted(slots: Slots, slot: Slot) -> bool:
         return False
     cause = cause_of(tried[-1], slots.node(tried[-1].node_id))
     return cause is not None and not may_restart(tried[-1], cause, slot.tasks, slots.service, slots.cluster)
+
+
+def _is_retried(slots: Slots, slot: Slot, status: UpdateStatus | None) -> bool:
+    """The update was resumed, and the new task that had failed here is not restarted: the slot has yet to run the version."""
+    last = slot.tasks[-1]
+    if status is None or status.state is not UpdateState.UPDATING or last.version > status.since:
+        return False
+    has_failed = bool(last.monitor_s) and outcome_of(last) is not Outcome.PASSED
+    return has_failed and slots.is_clean(last) and not any(map(slots.is_clean, slot.runnable))
 
 
 def _replace(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:

@@ -99,6 +99,12 @@ class SimulatedAgent:
         states = (TaskState.STARTING, TaskState.RUNNING)
         return [one.task for one in self.processes.values() if one.status.state in states]
 
+    def update_executions(self) -> None:
+        """Programs also run between the agent's looks at them."""
+        for process in self.processes.values() if self.node.core and self.node.life == self.life else ():
+            if process.execution is not None and not process.status.state.is_terminal:
+                process.execution.run_until(self.cluster.now)
+
     def stop_tasks(self) -> None:
         """As `down` does before the node ends."""
         for process in self.processes.values() if self.node.runs and self.node.life == self.life else ():

@@ -17,7 +17,8 @@ from swarmtui.sim.parameters import Parameters, draw_parameters, scheduled
 
 THEMED_FROM = 10**9
 ATTESTED_FROM = 2 * 10**9
-VARIED_FROM = 25 * 10**8  # half of all fresh seeds
+VARIED_FROM = 25 * 10**8  # three tenths of all fresh seeds
+UPDATES_FROM = 28 * 10**8  # a fifth of them: those with services are update runs
 LOST_MAJORITY_SHARE = 0.1  # of runs without services end in a new epoch
 
 
@@ -32,7 +33,7 @@ def parameters_of(seed: int) -> Parameters:
     themed = attrs.evolve(themed, timed_faults=rng.choice([0.1, 0.3, 0.6, 1.0]))
     if seed >= ATTESTED_FROM:
         themed = _attested(themed, random.Random(f"attested {seed}"))
-    themed = attrs.evolve(themed, varied=seed >= VARIED_FROM)
+    themed = attrs.evolve(themed, varied=VARIED_FROM <= seed < UPDATES_FROM, updates=seed >= UPDATES_FROM)
     end = random.Random(f"end {seed}")
     if themed.services or end.random() > LOST_MAJORITY_SHARE:
         return themed

@@ -100,6 +100,8 @@ class Scheduling(SchedulingState):
         self.jobs.applied(store)
         self.transitions.applied(store)
         if self.verdicts:
+            for agent in self.agents.values():
+                agent.update_executions()
             self.verdicts.applied(store)
         slots: Counter[SlotKey] = Counter()
         nodes = {node.id: node for node in store.all(Node)}
