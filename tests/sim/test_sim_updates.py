@@ -1,0 +1,61 @@
+"""Updates in the simulator: good and bad versions, every restart policy, and interruptions at random."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+import pytest
+
+from swarmtui.objects.states import UpdateState
+from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
+from swarmtui.sim.parameters import Parameters
+
+INTERRUPTED = Parameters(
+    duration_s=15.0,
+    services=2,
+    updates=True,
+    with_store=True,
+    kills_rate=0.2,
+    partitions_rate=0.05,
+    transfers_rate=0.1,
+    power_cuts_rate=0.05,
+    pauses_rate=0.05,
+)
+
+
+def run(seeds: range) -> Counter[str]:
+    counts: Counter[str] = Counter()
+    for seed in seeds:
+        cluster = SimulatedCluster(seed, INTERRUPTED)
+        cluster.run()
+        counts += cluster.counts
+    return counts
+
+
+def test_verdicts_are_true():
+    assert run(range(2))["updates updating"]
+
+
+@pytest.mark.parametrize(
+    "seeds", [pytest.param(range(2, 42), marks=pytest.mark.slow), pytest.param(range(42, 140), marks=pytest.mark.soak)]
+)
+def test_verdicts_of_every_kind_are_true(seeds):
+    counts = run(seeds)
+    assert counts["leaderships"] > len(seeds)
+    assert counts["downs"]
+    assert all(counts[f"updates {state}"] for state in UpdateState)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("place", "planted", "rule"),
+    [
+        ("slots.Slots._monitor_s", 0.5, "completed means"),
+        ("updater._failure", lambda *_: None, "completed means|a verdict|no old task"),
+        ("update_outcomes.ended_by_itself", lambda task: task.status.state.is_terminal, "fails no good update"),
+    ],
+)
+def test_a_planted_fault_is_noticed(monkeypatch, place, planted, rule):
+    monkeypatch.setattr(f"swarmtui.manager.{place}", planted)
+    with pytest.raises(SimulationFailure, match=rule):
+        run(range(40))
