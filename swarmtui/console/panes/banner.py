@@ -81,6 +81,8 @@ class BannerLine(LineWidget):
             parts[0] = re.sub(
                 r"(killed|stopped|paused|ended|cut off) → ", r"\1: cluster recovered → ", parts[0], count=1
             )
+        if parts[-1].endswith("may fail") and _rows(parts, width, LINES_MAX)[-1].endswith("…"):
+            parts.pop()  # the status line says it too
         lines = _lines(parts, banner.ink, "▸", width)
         return lines[: room - len(why)] + why
 
