@@ -237,8 +237,8 @@ class ClusterLink:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._leave_when_worse, source, nursery.cancel_scope)
                 await self._records_of(cluster, source)
+                await trio.sleep(RETRY_S)
                 nursery.cancel_scope.cancel()
-            await trio.sleep(RETRY_S)
 
     async def _records_of(self, cluster: Cluster, source: str) -> None:
         try:

@@ -6,8 +6,6 @@ from collections.abc import Mapping
 
 from swarmtui.wire.node_calls import Mark
 
-BEHIND_MAX = 50  # entries
-
 
 def best_source(marks: Mapping[str, Mark]) -> str:
     """The manager to read from, "" while there is none. `marks` are the latest of those that are heard."""
@@ -16,8 +14,9 @@ def best_source(marks: Mapping[str, Mark]) -> str:
 
 
 def is_worth_leaving(mine: Mark | None, best: Mark | None) -> bool:
-    """Whether to begin anew at the best one: mine is silent, far behind, or on the wrong side of a partition."""
+    """Whether to switch to the best one: mine is silent, behind, or on the wrong side of a partition.
+    One entry behind is enough, because a quiet cluster may write no more."""
     if mine is None or best is None:
         return mine is None
     is_on_the_wrong_side = best.holds_quorum and best.term > mine.term
-    return best.commit - mine.commit > BEHIND_MAX or is_on_the_wrong_side
+    return best.applied > mine.applied or is_on_the_wrong_side

@@ -68,4 +68,5 @@ def test_records_are_read_from_who_leads_with_a_quorum() -> None:
     assert best_source({}) == ""
     assert is_worth_leaving(marks["n1"], marks["n2"])  # it is on the wrong side
     assert not is_worth_leaving(marks["n3"], marks["n2"])
+    assert is_worth_leaving(mark("n3", 8, 79), marks["n2"])  # a follower that is cut off keeps its term
     assert is_worth_leaving(None, marks["n2"])
