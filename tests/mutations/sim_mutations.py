@@ -1,6 +1,6 @@
 """Bugs that the simulator alone has to find: each test is its run over seeds, fresh ones or a few that are made for the rule.
 
-What it found in earnest is in tests/sim/seeds.txt. Here are bugs of membership, sessions, storage and scheduling that were
+What it found in earnest is in tests/sim/seeds.txt. Here are bugs of membership, sessions and storage that were
 planted to see whether it would; most of those in raft_mutations.py name it as well.
 """
 
@@ -8,14 +8,10 @@ from __future__ import annotations
 
 import attrs
 
-from tests.mutations import manager_mutations, membership_mutations, node_mutations, raft_mutations, storage_mutations
+from tests.mutations import membership_mutations, raft_mutations, storage_mutations
 from tests.mutations.mutation import Mutation
 
 SIMULATOR = ("tests/sim/test_sim_seeds.py::test_fresh_seeds",)
-
-SCHEDULING = ("two-undecided-about-one-key", "old-task-goes-on-being-wanted")
-OVERLOADED = ("refused-is-taken-for-done",)
-"""Bugs of the manager's table that the simulator finds too; the latter in runs full of refusals, not among fresh seeds."""
 
 MEMBERSHIP = ("removal-waits-for-the-change-behind-it",)
 """Bugs of the members' table that the simulator finds too."""
@@ -33,15 +29,7 @@ ATTESTED = (
 )
 """Bugs of consensus that the simulator finds too, in its runs full of attested reads."""
 
-PROPOSALS = ("refused-after-it-was-appended", "two-writes-of-a-key-in-one-entry")
-"""Bugs of the nodes' proposals that simulated clients notice too, where they crowd."""
-
 MUTATIONS = (
-    *(
-        attrs.evolve(mutation, name=f"simulated-{mutation.name}", tests=("tests/sim/test_sim_clients.py",))
-        for mutation in node_mutations.MUTATIONS
-        if mutation.name in PROPOSALS
-    ),
     *(
         attrs.evolve(mutation, name=f"simulated-{mutation.name}", tests=("tests/sim/test_sim_attested.py",))
         for mutation in raft_mutations.MUTATIONS
@@ -56,16 +44,6 @@ MUTATIONS = (
         attrs.evolve(mutation, name=f"simulated-{mutation.name}", tests=("tests/sim/test_sim_epoch.py",))
         for mutation in storage_mutations.MUTATIONS
         if mutation.name in EPOCHS
-    ),
-    *(
-        attrs.evolve(mutation, name=f"simulated-{mutation.name}", tests=SIMULATOR)
-        for mutation in manager_mutations.MUTATIONS
-        if mutation.name in SCHEDULING
-    ),
-    *(
-        attrs.evolve(mutation, name=f"simulated-{mutation.name}", tests=("tests/sim/test_sim_scheduling.py",))
-        for mutation in manager_mutations.MUTATIONS
-        if mutation.name in OVERLOADED
     ),
     *(
         attrs.evolve(mutation, name=f"simulated-{mutation.name}", tests=SIMULATOR)

@@ -22,8 +22,7 @@ from swarmtui.raft.log import Restored
 from swarmtui.raft.messages import VoteRequest
 from swarmtui.raft.options import RaftOptions
 from swarmtui.storage.recovery import INDEXES_SKIPPED, TERMS_SKIPPED, NoSurvivor, begin_epoch, epoch_of, holding_of
-
-from .test_storage_crash import PowerCutError, cut_at
+from tests.storage.test_storage_crash import PowerCutError, cut_at
 
 if TYPE_CHECKING:
     from .conftest import Node

@@ -25,8 +25,7 @@ from swarmtui.raft.messages import SnapshotMark
 from swarmtui.storage.errors import DiskFailure, DiskRefuses
 from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.simulated import SimulatedDisk
-
-from .test_storage_snapshots import STATE, arriving
+from tests.storage.test_storage_snapshots import STATE, arriving
 
 if TYPE_CHECKING:
     from .conftest import Node

@@ -37,8 +37,7 @@ from swarmtui.storage.errors import DamagedLog, DirectoryInUse, DiskFailure, Dis
 from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.simulated import SimulatedDisk
 from swarmtui.storage.worker import DiskWorker
-
-from .test_storage_directory import BIRTH
+from tests.storage.test_storage_directory import BIRTH
 
 if TYPE_CHECKING:
     from .conftest import Node
