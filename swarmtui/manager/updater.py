@@ -123,7 +123,7 @@ class Updater:
                 settled = False
             elif surplus:
                 steps.append(Step(want_all(surplus, TaskState.SHUTDOWN)))
-            if not settled and _is_first_attempt(slots, slot):
+            if not settled and slot.runnable and _is_first_attempt(slots, slot):
                 busy += 1
                 stuck += _fits_nowhere(slot)
         if status is not None and status.state.is_paused:

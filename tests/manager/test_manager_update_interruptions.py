@@ -186,3 +186,14 @@ def test_old_tasks_count_as_serving_at_every_step_of_a_failing_start_first_updat
         cluster.now += 0.1
         while cluster.round():
             assert convergence_of(web(cluster), cluster.tasks(), cluster.store.all(Node)).serving == 3
+
+
+def test_a_task_lost_for_good_while_starting_does_not_hold_up_the_other_slots(cluster: MiniCluster) -> None:
+    cluster.add_node("n4")
+    running(cluster)
+    cluster.programs["web slow"] = Program(starts_s=2.0)
+    deploy(cluster, "slow", restart=NEVER, health=True, update=UpdateConfig(max_failure_ratio=0.5))
+    cluster.run(1.0)
+    cluster.kill(newest(cluster).node_id)
+    cluster.run(15.0)
+    assert (status_of(cluster).state, versions(cluster)) == (UpdateState.COMPLETED, ["slow"] * 2)
