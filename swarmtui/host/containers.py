@@ -14,9 +14,9 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.adopted_volumes import adopt_volumes, adopted_volumes
+from swarmtui.agent.adopted_volumes import adopted_volumes
 from swarmtui.agent.container_labels import CLUSTER, network_labels
-from swarmtui.agent.engine import CONNECT_LIMIT_S, Attachment, Engine, EngineAway, EngineRefused
+from swarmtui.agent.engine import Attachment, Engine, EngineAway, EngineRefused
 from swarmtui.agent.left_containers import node_engines
 from swarmtui.agent.process_names import BRIDGE_NAME, file_of
 from swarmtui.agent.volume_engines import VOLUME_ENGINES_NAME, volume_engines
@@ -115,18 +115,6 @@ def read_usage(stats: Mapping[str, Any]) -> Usage:
 
 
 # ------------------------------------------------------------------------------------------------------------- volumes
-
-
-async def hold_anonymous_volumes(directory: Path, cluster_id: str) -> None:
-    """Keeps a cluster that runs 0.5.0 from deleting them when it shuts down. An engine that does not answer deletes nothing.
-    Raises NotReached and OSError."""
-    for address in node_engines(directory):
-        async with engine_at(address) as engine:
-            with contextlib.suppress(EngineAway):
-                with trio.move_on_after(CONNECT_LIMIT_S) as ping:
-                    await engine.ping()
-                if not ping.cancelled_caught:
-                    await adopt_volumes(engine, directory, {CLUSTER: cluster_id}, hold=True)
 
 
 async def _own_volumes(engine: Engine, directory: Path, cluster_id: str) -> list[str]:

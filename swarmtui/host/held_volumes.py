@@ -1,0 +1,34 @@
+"""Keeps a cluster that runs 0.5.0 from deleting its anonymous volumes when it shuts down (see `agent.adopted_volumes`)."""
+
+from __future__ import annotations
+
+from contextlib import aclosing
+from pathlib import Path
+
+import trio
+
+from swarmtui.agent.container_labels import CLUSTER
+from swarmtui.agent.left_containers import node_engines
+from swarmtui.host.manifest_file import UnreadableCluster, read_manifest
+
+
+async def hold_anonymous_volumes(directory: Path) -> list[str]:
+    """Returns what went wrong instead of raising: a cluster must be stoppable on a full disk too."""
+    return [error for address in node_engines(directory) if (error := await _hold(address, directory))]
+
+
+async def _hold(address: str, directory: Path) -> str:
+    # These load an HTTP client, which a cluster without containers never needs.
+    from swarmtui.agent.adopted_volumes import adopt_volumes
+    from swarmtui.agent.engine import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused
+
+    try:
+        async with aclosing(Engine(address)) as engine:
+            with trio.fail_after(CONNECT_LIMIT_S):
+                await engine.ping()
+            await adopt_volumes(engine, directory, {CLUSTER: read_manifest(directory).id}, hold=True)
+    except (EngineAway, trio.TooSlowError):
+        pass  # the nodes cannot reach it either, and the next start adopts what they leave
+    except (EngineRefused, OSError, UnreadableCluster) as error:
+        return f"cannot keep anonymous volumes of containers that swarmtui 0.5.0 started: {error}"
+    return ""
