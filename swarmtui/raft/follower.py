@@ -194,7 +194,10 @@ class Follower:
         core, log = self.core, self.core.log
         at = max(log.commit, log.search(message.previous_index, message.previous_term))
         index, asked = message.previous_index, message.previous_term
-        why = Why("conflict", index=index, asked=asked, here=log.term_at(index) or 0, go_on_at=at)
+        if here := log.term_at(index):
+            why = Why("conflict", index=index, asked=asked, here=here, go_on_at=at)
+        else:
+            why = Why("conflict/missing", index=index, asked=asked, here=0, go_on_at=at)
         core.narrate("append refused", why, to=core.name(message.source))
         core.send(
             AppendReply(

@@ -95,6 +95,7 @@ REASONS: Mapping[str, str] = {
     # an Append or a snapshot is refused
     "entries-gone": "it acknowledged {acknowledged}, and its log agrees up to {kept}",
     "conflict": "entry {index} is of term {asked} there, of {here} here; the logs may agree at {go_on_at}",
+    "conflict/missing": "it has no entry {index}; the logs may agree at {go_on_at}",
     "old-term/leader": "term {asked} is over, mine is {mine}",
     "damaged-snapshot": "the whole does not agree with its checksum",
     # a message is dropped

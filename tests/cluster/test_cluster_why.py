@@ -41,6 +41,22 @@ def test_votes_holders_and_the_schedulers_numbers_reach_the_explanation(cluster:
     assert f"it voted for {new}" in explained(cluster, voter)
 
 
+@pytest.mark.slow
+def test_an_entry_of_an_earlier_term_is_explained_as_committed_indirectly(cluster: RealCluster):
+    cluster.up(FILE)
+    leader = cluster.leader()
+    others = sorted({"n1", "n2", "n3"} - {leader})
+    cluster.run("pace", "100")
+    cluster.run("partition", leader)
+    assert "not acknowledged yet" in cluster.run("offer", leader, "colour", "red").stdout
+    log = cluster.run("raft", "log", leader, "--format", "json").json
+    (index,) = [str(entry["index"]) for entry in log if "colour = red" in entry["text"]]
+    cluster.run("kill", "-y", leader, *others)
+    cluster.run("pace", "1")
+    cluster.run("heal", leader, others[0])  # only the longer log can win
+    wait_for("the commit", lambda: f"{leader} committed it indirectly" in explained(cluster, index))
+
+
 @pytest.mark.soak
 def test_after_a_partition_the_lost_write_is_named_and_every_event_has_an_answer(cluster: RealCluster):
     cluster.up(FILE)

@@ -71,6 +71,7 @@ def test_a_held_view_has_rows_up_to_the_highest_last_index(ui):
         await pilot.press("space")
         app.paint()
         await pilot.pause()
+        assert "waiting 0/" not in screen_text(app)
         assert [str(node.last + 5), "…"] in [row.split()[:2] for row in screen_text(app).splitlines()]
 
     ui(scene)

@@ -216,6 +216,8 @@ def entry_text(row: LogRow) -> str:
 
 def state_text(row: LogRow) -> str:
     """How many have the entry or, for a conflicting one, who does."""
+    if row.term is None and not row.committed:  # copies cannot be counted before they are read
+        return "waiting"
     return row.note or f"{'committed' if row.committed else 'waiting'} {row.holders}/{row.voters}"
 
 
