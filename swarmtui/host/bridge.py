@@ -11,44 +11,32 @@ from __future__ import annotations
 
 import contextlib
 import ipaddress
-import struct
 from collections.abc import Callable
 from pathlib import Path
 
 import trio
 
-from swarmtui import descriptors
+from swarmtui import descriptors, loopback
 from swarmtui.agent.process_names import BRIDGE_NAME, NAMES_NAME, file_of, read_bridge
 from swarmtui.host.feed import View
 from swarmtui.host.ports import ACCEPT_RETRY_S, both_ways
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import names_within, stack_of
 from swarmtui.objects.states import TaskState
+from swarmtui.platforms.listeners import linux_listeners
 from swarmtui.storage.files import replace_file
 
 CONNECTIONS_MAX = 1024  # and fewer where the system allows few open files; one more is closed at once
 SOON_S = 0.1  # between two looks while a bridge or a program is awaited
 LOOK_S = 1.0
-_LISTENING = "0A"
-_LOOPBACK = {  # as /proc/net writes them
-    "".join(f"{word:08X}" for (word,) in struct.iter_unpack("=I", ipaddress.ip_address(written).packed)): address
-    for written, address in (("127.0.0.1", "127.0.0.1"), ("::ffff:127.0.0.1", "127.0.0.1"), ("::1", "::1"))
-}
 
 
 def listeners() -> dict[int, str]:
     """The ports that are listened on, each with its loopback address or else "". Read from the kernel: a trial connection would show
     in the program's log."""
     found: dict[int, str] = {}
-    for table in ("/proc/net/tcp", "/proc/net/tcp6"):
-        with contextlib.suppress(OSError), open(table, encoding="ascii") as lines:
-            next(lines, "")
-            for line in lines:
-                _, local, _, state, _ = line.split(None, 4)
-                if state != _LISTENING:
-                    break  # listeners come first
-                address, _, port = local.partition(":")
-                found[int(port, 16)] = found.get(int(port, 16)) or _LOOPBACK.get(address, "")
+    for one in linux_listeners():
+        found[one.port] = found.get(one.port) or (one.address if one.address in loopback.ADDRESSES else "")
     return found
 
 

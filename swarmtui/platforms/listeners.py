@@ -2,7 +2,35 @@
 
 from __future__ import annotations
 
+import os
+import socket
+import struct
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import NamedTuple
+
 import psutil
+
+_LISTEN = "0A"  # the state, as /proc/net writes it
+
+
+class Listener(NamedTuple):
+    address: str
+    port: int
+    inode: int
+
+
+def linux_listeners() -> Iterator[Listener]:
+    """All listening sockets on Linux, none elsewhere. psutil also parses every connection, and a busy server leaves thousands."""
+    for table, family in (("/proc/net/tcp", socket.AF_INET), ("/proc/net/tcp6", socket.AF_INET6)):
+        with suppress(OSError), open(table, encoding="ascii") as lines:
+            next(lines, "")
+            for fields in map(str.split, lines):
+                if fields[3] != _LISTEN:
+                    break  # listeners come first
+                words, _, port = fields[1].partition(":")
+                packed = b"".join(struct.pack("=I", word) for (word,) in struct.iter_unpack(">I", bytes.fromhex(words)))
+                yield Listener(socket.inet_ntop(family, packed).removeprefix("::ffff:"), int(port, 16), int(fields[9]))
 
 
 def listener_of(port: int) -> psutil.Process | None:
@@ -20,8 +48,17 @@ def listener_of(port: int) -> psutil.Process | None:
 
 def bound_addresses(process: psutil.Process, port: int) -> set[str]:
     """The addresses at which this process listens on the port. Raises psutil.Error, OSError."""
+    sockets = {f"socket:[{one.inode}]": one.address for one in linux_listeners() if one.port == port}
+    if sockets and (own := {sockets[name] for name in _linux_open_files(process.pid) if name in sockets}):
+        return own
     listening = (one.laddr for one in process.net_connections("tcp") if one.status == psutil.CONN_LISTEN)
     return {address.ip for address in listening if address.port == port}
+
+
+def _linux_open_files(pid: int) -> Iterator[str]:
+    for descriptor in os.listdir(f"/proc/{pid}/fd"):
+        with suppress(FileNotFoundError):  # closed meanwhile
+            yield os.readlink(f"/proc/{pid}/fd/{descriptor}")
 
 
 def _listens(pid: int, port: int) -> bool:
