@@ -32,6 +32,8 @@ def pytest_configure(config: pytest.Config) -> None:
     os.environ["DOCKER_HOST"] = "unix:///nowhere/docker.sock"  # no test speaks to an engine that it has not started
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # else each of a thousand processes compiles the package anew
     sys.dont_write_bytecode = False
+    if sys.platform == "darwin":  # below its $TMPDIR, the path of a Unix socket would be too long
+        os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", "/tmp")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     _reserve_stack()
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # as in the background of a script; children would inherit it

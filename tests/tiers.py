@@ -1,7 +1,8 @@
-"""For tables of which some rows are enough for the default run."""
+"""Marks that decide which tests run where."""
 
 from __future__ import annotations
 
+import sys
 from typing import Any
 
 import pytest
@@ -10,3 +11,7 @@ import pytest
 def slow(*values: Any) -> list[Any]:
     """These values of a parameter, run by `-m slow`."""
     return [pytest.param(value, marks=pytest.mark.slow) for value in values]
+
+
+def linux_only(needs: str) -> pytest.MarkDecorator:
+    return pytest.mark.skipif(sys.platform != "linux", reason=f"needs Linux: {needs}")

@@ -27,6 +27,7 @@ from swarmtui.agent.launcher_trees import kill, send
 from swarmtui.agent.sweep import find_marked, kill_marked, kill_marked_blocking
 from swarmtui.platforms.processes import read_process
 from tests.agent.helpers import ROOT, Herd, is_gone, until, wait_until
+from tests.tiers import linux_only
 
 pytestmark = pytest.mark.cluster
 
@@ -52,6 +53,9 @@ async def spawn(link: LauncherLink, directory: Path, program: str, task: str = "
 def hidden(herd: Herd) -> str:
     """A shell program that starts sleepers in every hiding place: child, own session, double fork, no environment."""
     sleeper = herd.sleeper()
+    if sys.platform != "linux":  # no setsid command, and an orphan must keep its session or its environment
+        daemon = sleeper.replace("import time;", "import os, time; os.setsid();")
+        return f"{sleeper} & {daemon} & ({daemon} &) ; (env -i {sleeper} &) ; ( ({sleeper} &) &) ; "
     return f"{sleeper} & setsid {sleeper} & (setsid {sleeper} &) ; (env -i setsid {sleeper} &) ; (({sleeper} &) &) ; "
 
 
@@ -109,6 +113,7 @@ def run_inherited(directory: Path, program: str, **environment: str) -> None:
     subprocess.run(command, env={**os.environ, **environment}, check=True, timeout=30)
 
 
+@linux_only("/proc")
 def test_a_task_ignores_and_blocks_no_signal_whatever_its_node_inherited(tmp_path: Path) -> None:
     run_inherited(tmp_path, "exec grep -E '^Sig(Blk|Ign)' /proc/self/status")
     said = [json.loads(line)["text"].split() for line in (tmp_path / "output.jsonl").read_text().splitlines()]
@@ -134,6 +139,7 @@ async def test_what_a_task_leaves_behind_is_killed_before_its_end_is_told(tmp_pa
         assert herd.pids() == []
 
 
+@linux_only("the setsid command")
 async def test_a_daemon_is_told_from_a_program_that_just_ended(tmp_path: Path, herd: Herd) -> None:
     """It was ended with the process that had begun it, and nothing said so."""
     daemon = f"setsid {herd.sleeper()} </dev/null >/dev/null 2>&1 & "
@@ -249,7 +255,7 @@ async def test_what_cannot_be_started_is_refused_with_the_step(tmp_path: Path) -
     async with launcher() as link:
         for argv, cwd, step in [
             (["/no/such/program"], "/", "exec"),
-            (["/bin/true"], "/no/such/directory", "chdir"),
+            (["/usr/bin/true"], "/no/such/directory", "chdir"),
             (["/bin/echo", "a\0b"], "/", "exec"),
         ]:
             with pytest.raises(LauncherRefused) as refused:
@@ -279,7 +285,7 @@ def test_bad_requests_are_answered_and_do_no_harm() -> None:
         assert "error" in ask(raw(b"no json"))
         assert "error" in ask(raw(b"[1]"))
         assert "error" in ask(raw(b"[" * 100_000))
-        whole = {"n": 1, "do": "spawn", "task": "t", "argv": ["/bin/true"], "env": {}, "cwd": "/", "output": "/"}
+        whole = {"n": 1, "do": "spawn", "task": "t", "argv": ["/usr/bin/true"], "env": {}, "cwd": "/", "output": "/"}
         for request in [
             {"n": 1},
             {"n": 1, "do": ["spawn"]},
@@ -322,6 +328,7 @@ def test_a_killed_node_takes_processes_that_are_stopped_or_ignore_signals(herd: 
     wait_until(lambda: not herd.pids(), "all of them to be gone")
 
 
+@linux_only("a subreaper")
 def test_a_killed_node_takes_processes_that_hop_from_session_to_session(tmp_path: Path, victim) -> None:
     hoppers = Hoppers(tmp_path)
     node = victim("c", f"env -i {shlex.join(hoppers.argv(0, setsid=True))} & sleep 600")
@@ -331,6 +338,7 @@ def test_a_killed_node_takes_processes_that_hop_from_session_to_session(tmp_path
     assert hoppers.are_gone()
 
 
+@linux_only("a subreaper")
 def test_a_node_that_is_killed_while_it_and_its_launcher_are_stopped_takes_every_process_with_it(
     herd: Herd, victim
 ) -> None:
@@ -342,6 +350,7 @@ def test_a_node_that_is_killed_while_it_and_its_launcher_are_stopped_takes_every
     wait_until(lambda: not herd.pids(), "all of them to be gone")
 
 
+@linux_only("the setsid command")
 def test_when_launcher_and_node_are_killed_at_once_the_sweep_finds_the_rest(herd: Herd, victim) -> None:
     cluster = "cluster" + secrets.token_hex(4)
     sleeper = herd.sleeper()
@@ -408,6 +417,7 @@ def test_a_number_that_was_given_anew_is_sent_no_signal() -> None:
         assert stranger.wait(10) == -signal.SIGKILL
 
 
+@linux_only("a subreaper")
 async def test_a_killed_launcher_loses_its_tasks_is_swept_and_replaced(tmp_path: Path, herd: Herd) -> None:
     cluster = "cluster" + secrets.token_hex(4)
     lost: list[list[int]] = []
@@ -429,6 +439,7 @@ async def test_a_killed_launcher_loses_its_tasks_is_swept_and_replaced(tmp_path:
         assert link.pid != first
 
 
+@linux_only("a launcher without psutil")
 async def test_a_launcher_is_small(tmp_path: Path) -> None:
     async with launcher() as link:
         await (await spawn(link, tmp_path, "true")).ended()

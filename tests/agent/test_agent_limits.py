@@ -62,11 +62,11 @@ async def main():
         refused = ""
         while not refused:
             try:
-                await (await start("probe", "/bin/true")).ended()
+                await (await start("probe", "/usr/bin/true")).ended()
             except LauncherRefused as error:
                 refused = error.step, error.number
         how = await bomb.ended()
-        after = await (await start("after", "/bin/true")).ended()
+        after = await (await start("after", "/usr/bin/true")).ended()
         said = {"refused": refused, "reason": how.reason, "status": how.status, "after": after.status}
         print(json.dumps({**said, "running": sorted(link.running)}), flush=True)
         nursery.cancel_scope.cancel()
@@ -166,7 +166,7 @@ def test_a_refused_process_costs_no_descriptor(call: str, monkeypatch: pytest.Mo
     before = os.listdir("/dev/fd")
     for _ in range(3):
         with pytest.raises((launcher_spawn.SpawnFailed, OSError)) as refused:
-            launcher_spawn.spawn(["/bin/true"], {}, "/", 1, 2)
+            launcher_spawn.spawn(["/usr/bin/true"], {}, "/", 1, 2)
         if call == "fork":
             assert (refused.value.step, refused.value.number) == ("fork", errno.EAGAIN)
     assert os.listdir("/dev/fd") == before
@@ -230,7 +230,7 @@ async def main():
         await link.kill("sudo")
         with trio.fail_after(10):
             how = await child.ended()
-            after = await (await start("next", "/bin/true")).ended()
+            after = await (await start("next", "/usr/bin/true")).ended()
         print(json.dumps({"reason": how.reason, "pid": child.pid, "next": [after.status, after.reason]}), flush=True)
         nursery.cancel_scope.cancel()
 

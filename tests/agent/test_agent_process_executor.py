@@ -25,6 +25,7 @@ from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
 from swarmtui.objects.states import TaskState
 from tests.agent.fakes import NODE, FakeConnector, FakeSession, Stories, make_task
 from tests.agent.helpers import Herd, until
+from tests.tiers import linux_only
 
 pytestmark = pytest.mark.cluster
 
@@ -76,6 +77,7 @@ async def test_a_stop_signal_that_this_machine_does_not_know_rejects_the_task(tm
             await runner.prepare(attrs.evolve(task, spec=attrs.evolve(task.spec, container_spec=container)), {})
 
 
+@linux_only("the setsid command")
 async def test_stop_is_the_stop_signal_and_then_after_the_grace_a_kill(tmp_path: Path, herd: Herd) -> None:
     async with executor(tmp_path) as runner:
         polite = await runner.prepare(shell("trap 'exit 0' TERM; echo up; while :; do sleep 0.01; done"), {})
@@ -200,6 +202,7 @@ async def test_output_that_cannot_be_kept_is_told_once(tmp_path: Path) -> None:
         assert told == ["output of web.1 is lost on n1: Is a directory"]
 
 
+@linux_only("the setsid command")
 async def test_a_killed_launcher_fails_the_tasks_and_the_next_ones_start(tmp_path: Path, herd: Herd) -> None:
     async with node(tmp_path) as (_, link, session):
         await session.order(shell(f"setsid {herd.sleeper()} & exec sleep 600"))

@@ -18,6 +18,7 @@ from swarmtui.agent.launcher_limits import CpuBudget
 from swarmtui.agent.sweep import kill_marked
 from tests.agent.helpers import until
 from tests.agent.test_agent_launcher import launcher
+from tests.tiers import linux_only
 
 pytestmark = pytest.mark.cluster
 
@@ -69,6 +70,7 @@ async def test_too_much_memory_ends_the_whole_task(link: LauncherLink, tmp_path:
     assert made() == []
 
 
+@linux_only("proportional memory")
 async def test_memory_that_workers_share_counts_once(link: LauncherLink, tmp_path: Path) -> None:
     child = await start(link, tmp_path, "exec " + holding(30, "os.fork(); os.fork(); "), memory=64 * MB)
     await until(lambda: len(psutil.Process(child.pid).children(recursive=True)) == 3, "the workers")

@@ -15,6 +15,7 @@ import trio
 
 from swarmtui.commands.child import run_program
 from swarmtui.commands.errors import FailedWith
+from tests.tiers import linux_only
 
 ENVIRONMENT = {"PATH": os.environ["PATH"]}
 PATIENCE_S = 10.0
@@ -163,6 +164,7 @@ async def test_all_that_it_started_ends_when_we_are_killed(tmp_path: Path):
         await wait_gone(pid)
 
 
+@linux_only("the setsid command")
 async def test_all_that_it_started_ends_when_its_time_is_over_even_if_we_are_stopped(tmp_path: Path):
     """As after Ctrl-Z, while others already wait for the lock."""
     parent = parent_of(STEPS.format(tmp_path), left_s="lambda: 1.0")
@@ -177,6 +179,7 @@ async def test_all_that_it_started_ends_when_its_time_is_over_even_if_we_are_sto
     assert parent.wait(PATIENCE_S) == 128 + signal.SIGKILL
 
 
+@linux_only("the setsid command")
 async def test_a_daemon_that_it_started_outlives_it(tmp_path: Path):
     """As `pg_ctl start` in a script of a deployment."""
     assert await shell(f"setsid sh -c 'echo $$ > {tmp_path}/daemon; exec sleep 60' & sleep 0.2") == 0

@@ -25,6 +25,7 @@ from swarmtui.host.layout import Layout
 from swarmtui.host.leftovers import read_processes, write_processes
 from swarmtui.host.status import LOCK_NAME
 from tests.host.helpers import Machine, alive, until
+from tests.tiers import linux_only
 
 HOUR_S = 3600.0
 
@@ -45,6 +46,7 @@ def clock_set(monkeypatch: pytest.MonkeyPatch) -> None:
 # ------------------------------------------------------------------------------------------------------------ processes
 
 
+@linux_only("start times in ticks")
 def test_a_process_is_found_whatever_the_clock_says(clock_set: None) -> None:
     own = attrs.evolve(own_name(), start_time=0.0)
     found = own.find()
@@ -65,6 +67,7 @@ def served(tmp_path: Path) -> Iterator[tuple[Layout, psutil.Popen]]:
         process.kill()
 
 
+@linux_only("start times in ticks")
 def test_files_of_a_version_that_went_by_the_clock_are_understood(
     served: tuple[Layout, psutil.Popen], clock_set: None
 ) -> None:

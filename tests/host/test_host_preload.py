@@ -21,11 +21,13 @@ from swarmtui.host.preload import SELDOM
 from swarmtui.manager.timetable import planned
 from swarmtui.objects.records import JobStatus
 from swarmtui.objects.specs import ReplicatedJobMode
+from tests.tiers import linux_only
 
 SPAWN = {"n": 1, "do": "spawn", "task": "t", "argv": ["/bin/ls", "/proc/self/fd"], "env": {}, "cwd": "/"}
 
 
 @pytest.mark.parametrize("has_memfd", [True, False])
+@linux_only("/proc")
 def test_a_launcher_starts_from_memory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, has_memfd: bool) -> None:
     if not has_memfd:
         monkeypatch.delattr(os, "memfd_create")
@@ -68,6 +70,7 @@ SecretsKey().encrypt("id", b"value")
 """
 
 
+@linux_only("the fork server")
 def test_what_a_node_imports_late_is_in_memory_before_it_serves() -> None:
     package = launcher_program.PACKAGE_PARENT / "swarmtui"
     parts = ("agent", "manager", "node", "storage", "wire")
@@ -78,6 +81,7 @@ def test_what_a_node_imports_late_is_in_memory_before_it_serves() -> None:
 
 
 @pytest.mark.parametrize("fate", ["left", "replaced", "removed"])
+@linux_only("the fork server")
 def test_a_deferred_module_is_imported_as_it_was(tmp_path: Path, fate: str) -> None:
     package = tmp_path / "kept"
     package.mkdir()

@@ -18,6 +18,7 @@ from swarmtui.host.start import HostFailed, ensure_host, wait_gone
 from swarmtui.host.status import LOCK_NAME
 from swarmtui.wire.host_calls import CutLinks, PowerNode, SetLink, ShutDown
 from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, fresh_host_command, marked, until
+from tests.tiers import linux_only
 
 pytestmark = pytest.mark.cluster
 
@@ -172,6 +173,7 @@ async def test_sigterm_is_down(machine: Machine) -> None:
     assert "SIGTERM received" in machine.layout.host_log.read_text()
 
 
+@linux_only("/proc")
 async def test_a_host_forgets_which_signals_its_starter_ignored_or_blocked(machine: Machine) -> None:
     """`up &` in a script ignores SIGINT and SIGQUIT."""
     machine.forks_hosts = False
@@ -205,6 +207,7 @@ async def test_a_host_that_cannot_read_its_cluster_says_why(machine: Machine) ->
     assert "put a copy of it back" in said
 
 
+@linux_only("/proc")
 async def test_nobody_inherits_a_power_pipe(machine: Machine) -> None:
     machine.forks_hosts = False
     info = await machine.up()
@@ -266,6 +269,7 @@ async def test_links_survive_a_power_cut_and_power_does_not(machine: Machine) ->
 # ------------------------------------------------------------------------------------------------- copies and fresh nodes
 
 
+@linux_only("the fork server")
 async def test_copies_look_like_nodes_of_their_own(machine: Machine) -> None:
     await machine.up()
     for node in (await machine.report()).nodes:
@@ -276,6 +280,7 @@ async def test_copies_look_like_nodes_of_their_own(machine: Machine) -> None:
 
 
 @pytest.mark.slow
+@linux_only("the fork server")
 async def test_nodes_outlive_the_fork_server_and_the_next_are_fresh(machine: Machine) -> None:
     info = await machine.up()
     pids = {node.name: node.pid for node in (await machine.report()).nodes}

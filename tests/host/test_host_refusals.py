@@ -27,6 +27,7 @@ from swarmtui.objects.states import NodeRole
 from swarmtui.storage.errors import DISK_FAILED_STATUS
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import SetLinkFaults
+from tests.tiers import linux_only
 
 
 def texts(events: EventRing) -> list[str]:
@@ -61,6 +62,7 @@ async def test_work_that_goes_on_can_be_cancelled(autojump_clock: trio.testing.M
 # ----------------------------------------------------------------------------------------------------------- processes
 
 
+@linux_only("the fork server")
 async def test_a_refused_fork_is_said_and_loses_no_descriptor(
     tmp_path: Path, nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -71,13 +73,13 @@ async def test_a_refused_fork_is_said_and_loses_no_descriptor(
     ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     host, works = ForkServer(ours), fork_server._ForkServer(theirs, lambda arguments: 0, "node")
     nursery.start_soon(host.run)
-    before = len(os.listdir("/proc/self/fd"))
+    before = len(os.listdir("/dev/fd"))
     for _ in range(3):
         async with trio.open_nursery() as asking:
             asking.start_soon(refused, host, tmp_path)
             await trio.testing.wait_all_tasks_blocked()
             assert works._obey()
-    assert len(os.listdir("/proc/self/fd")) == before
+    assert len(os.listdir("/dev/fd")) == before
     nursery.cancel_scope.cancel()
 
 
@@ -86,6 +88,7 @@ async def refused(host: ForkServer, directory: Path) -> None:
         await host.spawn(directory, 2)
 
 
+@linux_only("the fork server")
 async def test_a_node_that_ends_at_once_is_not_reaped_before_it_is_waited_for(
     tmp_path: Path, nursery: trio.Nursery
 ) -> None:

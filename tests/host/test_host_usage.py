@@ -6,6 +6,7 @@ import subprocess
 import sys
 
 from swarmtui.host.usage import usage_of
+from tests.tiers import linux_only
 
 MIB = 1024 * 1024
 PROGRAM = """
@@ -23,6 +24,7 @@ sys.stdin.read()
 """
 
 
+@linux_only("proportional memory")
 def test_a_task_is_all_its_processes() -> None:
     """The 32 MiB that they share count once."""
     with subprocess.Popen(

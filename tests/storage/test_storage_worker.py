@@ -102,7 +102,7 @@ async def test_a_worker_leaves_nothing_open_and_may_outlive_the_loop_that_it_ser
         release.wait()
         ended.set()
 
-    before = set(os.listdir("/proc/self/fd"))
+    before = set(os.listdir("/dev/fd"))
     told: list[object] = []
     async with DiskWorker() as disk:
         disk.begin(told.append, hang)
@@ -110,7 +110,7 @@ async def test_a_worker_leaves_nothing_open_and_may_outlive_the_loop_that_it_ser
     release.set()
     await trio.to_thread.run_sync(disk._thread.join)
     with trio.fail_after(5):
-        while set(os.listdir("/proc/self/fd")) - before:
+        while set(os.listdir("/dev/fd")) - before:
             await trio.lowlevel.checkpoint()
     assert ended.is_set()
     assert told == []
