@@ -11,7 +11,8 @@ one function `run(context, arguments)`, which speaks to the cluster through the 
     targets        from the words `n1`, `web.2`, `leader` to nodes, tasks and services
     effects        what a command would do to the quorum and to last replicas: pure arithmetic; asking: asks the user first
     quorum_advice  what brings a quorum back, in each state
-    bring_up       `up`: up_plan finds the project, apply_file writes its services, healthy and convergence wait for them
+    bring_up       `up`: up_plan finds the project, apply_file writes its services, healthy and service_wait wait for them
+    headline       the state that `status` and the console show, from cluster_health and service_trouble
     up_apply       the half of `up` that needs a running host; run_dependencies: the `up` that `run` does first
 
 The commands themselves stand in one module a subject: `status`, `nodes`, `services`, `tasks`, `kv`, `faults` and so on. This package never

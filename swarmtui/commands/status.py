@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
-from swarmtui.commands.cluster_health import Health, Replicas, headline, quorum_of
+from swarmtui.commands.cluster_health import Health, quorum_of
 from swarmtui.commands.command import Arguments, Command, Context
+from swarmtui.commands.headline import Replicas, headline
 from swarmtui.commands.output import Document
 from swarmtui.commands.quorum_advice import way_back
 from swarmtui.commands.service_trouble import Trouble, troubles_in

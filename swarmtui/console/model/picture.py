@@ -7,7 +7,8 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.commands.cluster_health import Headline, Quorum, headline
+from swarmtui.commands.cluster_health import Quorum
+from swarmtui.commands.headline import Headline, headline
 from swarmtui.commands.service_trouble import worst_first
 from swarmtui.console.model.lanes import Changes
 from swarmtui.console.model.node_condition import NodeCondition

@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 import attrs
 
-from swarmtui.commands.cluster_health import Replicas
+from swarmtui.commands.headline import Replicas
 from swarmtui.commands.service_trouble import Trouble
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
