@@ -24,6 +24,8 @@ _begun: subprocess.Popen[bytes] | None = None
 def begin() -> None:
     """For the next host that this process needs, unless one seems to run for the current directory."""
     global _begun
+    if not IS_LINUX:  # a host is recognized by the directory in its command line, which it can rewrite only on Linux
+        return
     here = os.getcwd()
     while not os.path.exists(f"{here}/.swarmtui/host.json"):
         if here == (here := os.path.dirname(here)):

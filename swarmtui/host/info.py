@@ -82,6 +82,8 @@ def running_host(directory: Path) -> HostInfo | None:
 
 def directory_in_title(words: list[str]) -> Path | None:
     """What a host with this command line serves; None if it is no host's. A title is read split at its spaces."""
+    if words[-2:-1] == ["swarmtui.host"]:  # on macOS it keeps the command line that started it
+        return Path(words[-1])
     directory = " ".join(words).partition(" -m swarmtui.host ")[2].strip()
     return Path(directory) if directory else None
 
