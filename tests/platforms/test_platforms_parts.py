@@ -1,0 +1,90 @@
+"""The portable implementations, compared with the Linux ones and with the refusals that macOS is known for."""
+
+from __future__ import annotations
+
+import os
+import signal
+import socket
+import subprocess
+import sys
+from collections.abc import Iterator
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import psutil
+import pytest
+
+from swarmtui.agent import launcher_trees
+from swarmtui.commands import port_holders
+from swarmtui.platforms import portable, ports, procfs
+from swarmtui.platforms.process_table import Process, Table
+
+
+@pytest.fixture
+def server() -> Iterator[socket.socket]:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        yield listener
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+def test_psutil_and_procfs_agree() -> None:
+    with subprocess.Popen(["/bin/sleep", "60"], env={"AB": "no", "B": "é x=y"}, process_group=0) as child:
+        try:
+            child.send_signal(signal.SIGSTOP)
+            os.waitpid(child.pid, os.WUNTRACED)
+            for system in (procfs, portable):
+                row = system.read_process(child.pid)
+                assert (row.parent, row.group, row.session) == (os.getpid(), child.pid, os.getsid(0))
+                assert (row.threads, row.zombie) == (1, False)
+                assert row.start >= system.read_process(os.getpid()).start > 0
+                assert [system.variable_of(child.pid, name) for name in "AB"] == ["", "é x=y"]
+                assert system.is_same_user(child.pid)
+        finally:
+            child.kill()
+        os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT)
+        assert all(system.read_process(child.pid).zombie for system in (procfs, portable))
+    assert procfs.read_process(child.pid) is portable.read_process(child.pid) is None
+
+
+def test_a_process_is_listed_although_its_usage_is_denied(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(psutil.Process, "cpu_times", Mock(side_effect=psutil.AccessDenied))
+    assert portable.read_process(os.getpid()).parent == os.getppid()
+
+
+def test_without_a_subreaper_an_orphan_needs_the_tasks_session_or_mark(monkeypatch: pytest.MonkeyPatch) -> None:
+    rows = [  # pid, parent, session, mark
+        (50, 1, 50, ""),  # the launcher
+        (60, 50, 60, "c/n/t"),
+        (61, 1, 60, ""),
+        (62, 1, 62, "c/n/t"),
+        (63, 62, 62, ""),
+        (70, 1, 70, "other/n/t"),
+        (71, 70, 70, "other/n/t"),
+        (80, 1, 80, ""),
+    ]
+    table = Table({pid: Process(pid, parent, session, session, pid, False) for pid, parent, session, _ in rows})
+    monkeypatch.setattr(launcher_trees, "ADOPTS_ORPHANS", False)
+    monkeypatch.setattr(launcher_trees, "os", SimpleNamespace(getpid=lambda: 50))
+    monkeypatch.setattr(launcher_trees, "mark_of", {row[0]: row[3] for row in rows}.get)
+    found = launcher_trees.members(launcher_trees.Root(60, "c/n/t", 60), [], 50, table)
+    assert sorted(process.pid for process in found) == [60, 61, 62, 63]
+
+
+def test_macos_finds_a_listener_without_binding(server: socket.socket, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ports, "sys", SimpleNamespace(platform="darwin"))
+    address = server.getsockname()
+    with pytest.raises(OSError, match="in use"):
+        ports.check_before_bind(*address)
+    server.close()
+    ports.check_before_bind(*address)
+
+
+def test_a_ports_holder_is_named_without_root(server: socket.socket, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(psutil, "net_connections", Mock(side_effect=psutil.AccessDenied))
+    assert f"process {os.getpid()}," in port_holders.holder_of(server.getsockname()[1])
+
+
+def test_the_port_of_airplay_gets_a_hint(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(port_holders, "IS_MACOS", True)
+    monkeypatch.setattr(port_holders, "listener_of", lambda port: SimpleNamespace(name=lambda: "ControlCenter"))
+    assert "AirPlay Receiver" in port_holders.holder_of(5000)
