@@ -16,7 +16,7 @@ from swarmtui.commands.errors import CommandFailed, FailedWith, WrongUsage, exit
 from swarmtui.commands.for_each import for_each
 from swarmtui.commands.output import Line
 from swarmtui.commands.quorum_advice import only_way
-from swarmtui.commands.services import change_spec
+from swarmtui.commands.spec_change import change_spec
 from swarmtui.commands.stopped import start_ended, start_service, stop_service
 from swarmtui.commands.target_effects import restart_effect, stop_effect, switch_effect
 from swarmtui.commands.targets import (

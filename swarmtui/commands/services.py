@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 
 from swarmtui.commands.command import YES, Arguments, Command, Completes, Context, Parameter, Risk, flag, positional
 from swarmtui.commands.common import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, fail_for, look_up, show_tasks
@@ -17,6 +17,7 @@ from swarmtui.commands.secret_options import binding
 from swarmtui.commands.service_options import CREATE, UPDATE, created_spec, scaled_spec, updated_spec
 from swarmtui.commands.service_trouble import find_troubles
 from swarmtui.commands.service_wait import wait_for_services
+from swarmtui.commands.spec_change import change_spec
 from swarmtui.commands.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
 from swarmtui.commands.targets import Kind, find_service
 from swarmtui.commands.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
@@ -27,9 +28,7 @@ from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.notations import parse_replicas
 from swarmtui.objects.operations import Create, Remove, Transaction
 from swarmtui.objects.records import Cluster, Service
-from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.text_files import decode_text
-from swarmtui.objects.updates import respecified
 from swarmtui.objects.user_files import read_user_file
 
 DETACH = flag("-d --detach", "Return at once instead of waiting for the service to converge")
@@ -174,18 +173,6 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
         context.out.show(Line(word))
 
     await for_each(context, list(arguments.texts("services")), remove)
-
-
-async def change_spec(context: Context, word: str, change: Callable[[ServiceSpec], ServiceSpec]) -> Service:
-    """Reads a service, changes its spec and writes it. What somebody else changed meanwhile is kept, and where both have set
-    the same thing this is refused, as docker's `update out of sequence`."""
-    from swarmtui.client.changes import change_spec as write_change
-
-    service = find_service(word, (await fetch(context, "service")).services)
-    written = await write_change(context.cluster, service, change, respecified)
-    if written.spec == service.spec:
-        await fetch(context, "service", consistent=True)  # nothing to write: refused without a quorum all the same
-    return written
 
 
 def random_name() -> str:

@@ -139,7 +139,7 @@ async def _restart_for(context: Context, programs: Mapping[str, str]) -> None:
     """Those of `bring_shell`, but for what is being replaced anyway."""
     if not programs:
         return
-    from swarmtui.commands.services import change_spec
+    from swarmtui.commands.spec_change import change_spec
 
     tables = await fetch(context, "service", "task", consistent=True)
     by_service = tables.tasks_by_service()

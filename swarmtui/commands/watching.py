@@ -20,7 +20,7 @@ from swarmtui.commands.container_sync import places_of, remember, still_there, s
 from swarmtui.commands.errors import CommandFailed, exit_code_of
 from swarmtui.commands.file_changes import follow_changes
 from swarmtui.commands.output import Failure, Line, Note
-from swarmtui.commands.services import change_spec
+from swarmtui.commands.spec_change import change_spec
 from swarmtui.commands.up_plan import plan_up
 from swarmtui.commands.watched_directories import Enters
 from swarmtui.commands.watched_files import WatchedFiles

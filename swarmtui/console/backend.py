@@ -9,21 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol
 
-import attrs
-
+from swarmtui.console.answer import Answer
 from swarmtui.console.history.journals import Journal
 from swarmtui.console.model.observations import Observation
 
 Sink = Callable[[Observation], None]
-
-
-@attrs.frozen
-class Answer:
-    """How a command ended: its exit code as on the command line, what it printed, and its one line of error."""
-
-    exit_code: int
-    lines: tuple[str, ...] = ()
-    error: str = ""
 
 
 class Backend(Protocol):

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from swarmtui.console.answer import Answer
 from swarmtui.console.answers import sentences
-from swarmtui.console.backend import Answer
 from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage

@@ -17,7 +17,7 @@ from swarmtui.commands.machine import ThisMachine
 from swarmtui.commands.output import Item, Progress
 from swarmtui.commands.quorum_advice import with_way_back
 from swarmtui.commands.registry import REGISTRY
-from swarmtui.console.backend import Answer
+from swarmtui.console.answer import Answer
 
 ORDER_SECONDS = 60.0
 OUTPUT_WIDTH_MIN = 74  # columns

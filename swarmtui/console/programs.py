@@ -12,7 +12,7 @@ import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from swarmtui.console.backend import Answer
+from swarmtui.console.answer import Answer
 from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.host.lent_terminal import LentTerminal
 from swarmtui.platforms import IS_MACOS

@@ -11,7 +11,8 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.backend import Answer, Sink
+from swarmtui.console.answer import Answer
+from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import LogSeen, NodeLinked, NodeLost, OutputSeen
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import NodeRole, TaskState

@@ -6,7 +6,8 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.backend import Answer, Sink
+from swarmtui.console.answer import Answer
+from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, NodeLinked, RecordsSeen
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry

@@ -10,7 +10,7 @@ from rich.cells import cell_len
 from textual.events import Key
 
 from swarmtui.commands.effects import Effect, Ending, Voters
-from swarmtui.console.backend import Answer
+from swarmtui.console.answer import Answer
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_book import Cell, LogRow

@@ -9,8 +9,8 @@ from swarmtui.cli.grammar import parse
 from swarmtui.commands.command import Context
 from swarmtui.commands.up_behind_console import RestOfUp
 from swarmtui.console import programs
+from swarmtui.console.answer import Answer
 from swarmtui.console.answers import sentences
-from swarmtui.console.backend import Answer
 from swarmtui.console.keys import ALIASES, KEYS
 from swarmtui.console.layouts import Layout, first_layout
 from swarmtui.console.model.observations import OutputSeen, TaskUsage, UsageSeen

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from swarmtui.console.backend import Answer
+from swarmtui.console.answer import Answer
 from swarmtui.console.model.observations import OutputSeen
 from swarmtui.console.screen_files import screen_text
 from swarmtui.wire.task_calls import OutputLine, OutputLines

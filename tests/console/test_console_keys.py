@@ -7,7 +7,7 @@ import asyncio
 import pytest
 from textual import events
 
-from swarmtui.console.backend import Answer
+from swarmtui.console.answer import Answer
 from swarmtui.console.completion import Completer
 from swarmtui.console.keys import KEYS
 from swarmtui.console.modals.confirm import Confirm

@@ -7,7 +7,7 @@ from pathlib import Path
 from unittest.mock import AsyncMock
 
 from swarmtui.commands.errors import CommandFailed
-from swarmtui.console.backend import Answer
+from swarmtui.console.answer import Answer
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.screen_files import screen_text
 from swarmtui.lessons.catalogue import find_lesson

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.commands.effects import Effect
-from swarmtui.console.backend import Answer
+from swarmtui.console.answer import Answer
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.orders import Target, order_for, question_for

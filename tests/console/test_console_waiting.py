@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from swarmtui.console.backend import Answer
+from swarmtui.console.answer import Answer
 
 
 @pytest.mark.parametrize(
