@@ -23,10 +23,10 @@ from functools import cache
 from importlib import import_module
 from pathlib import Path
 
-from swarmtui.code_cache import cached_code
 from swarmtui.host import early
 from swarmtui.host.layout import Layout
 from swarmtui.program import command
+from swarmtui.util.code_cache import cached_code
 
 LAZY = ("cli.start", "commands.bring_up", "host.main", "host.start", "host.create", "host.forced_end", "wire.authority")
 FORKS_HOSTS = sys.platform == "linux"  # a host is known by its command line, which a copy must write over

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui import code_cache
-from swarmtui.code_cache import CodeCache
+from swarmtui.util import code_cache
+from swarmtui.util.code_cache import CodeCache
 
 PROGRAM = """
 import sys, attrs, cattrs
-from swarmtui.code_cache import cached_code
+from swarmtui.util.code_cache import cached_code
 compiled = []
 sys.addaudithook(lambda event, more: event == "compile" and " generated " in str(more[1]) and compiled.append(more))
 with cached_code(sys.argv[1]):

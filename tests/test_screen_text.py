@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from swarmtui.screen_text import for_terminal, one_line
+from swarmtui.util.screen_text import for_terminal, one_line
 
 RED, RESET = "\x1b[31m", "\x1b[0m"
 

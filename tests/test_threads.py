@@ -7,7 +7,7 @@ import threading
 import pytest
 import trio
 
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 
 
 def refuse(self: threading.Thread) -> None:

@@ -35,7 +35,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NodeDescription, Task, TaskStatus
 from swarmtui.objects.specs import Resources
 from swarmtui.objects.states import TaskState
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
 from swarmtui.wire.task_calls import OutputLines, TaskSurroundings
 

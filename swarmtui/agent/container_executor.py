@@ -29,7 +29,7 @@ from swarmtui.objects.health import Kind, laid_over
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import PublishMode
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 
 
 class ContainerExecutor:

@@ -7,13 +7,13 @@ from functools import partial
 
 import trio
 
-from swarmtui import loopback
 from swarmtui.agent.container_config import Made
 from swarmtui.agent.engine import Engine, EngineAway, EngineRefused
 from swarmtui.agent.port_probes import NotConnected, NothingListens
 from swarmtui.agent.probes import Probe, probe_from_outside
 from swarmtui.objects.health import Kind
 from swarmtui.objects.states import PublishMode
+from swarmtui.util import loopback
 
 SHELL = "/bin/sh"
 HANG_UP_S = 0.1  # within which an engine hangs up on who asks for a port that nobody listens on

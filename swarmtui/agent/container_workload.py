@@ -31,7 +31,7 @@ from swarmtui.agent.process_names import HostsFile
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.synced_files import outside_binds, pack, read_synced
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 
 T = TypeVar("T")
 

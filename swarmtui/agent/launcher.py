@@ -23,11 +23,11 @@ from swarmtui.agent.cgroups import Limits
 from swarmtui.agent.launcher_frames import BadFrame, Frame, FrameReader, pack, to_bytes, to_text
 from swarmtui.agent.launcher_program import launcher_program
 from swarmtui.agent.launcher_trees import kill
-from swarmtui.descriptors import as_given
 from swarmtui.platforms.parenthood import become_subreaper
 from swarmtui.platforms.process_table import below
 from swarmtui.platforms.processes import scan
-from swarmtui.threads import run_in_thread
+from swarmtui.util.descriptors import as_given
+from swarmtui.util.threads import run_in_thread
 
 REQUEST_LIMIT_S = 30.0  # the launcher answers in milliseconds; later, something is very wrong
 CLOSE_LIMIT_S = 5.0  # a launcher that was let go ends as soon as it has killed all its tasks

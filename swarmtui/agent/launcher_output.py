@@ -17,7 +17,7 @@ from itertools import islice
 from json.encoder import encode_basestring_ascii as quote  # the C one, where there is one
 
 from swarmtui.agent.launcher_error_line import error_line
-from swarmtui.screen_text import one_line
+from swarmtui.util.screen_text import one_line
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:

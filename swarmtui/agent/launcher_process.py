@@ -27,9 +27,9 @@ from swarmtui.agent.launcher_output import Recorder
 from swarmtui.agent.launcher_streams import Streams
 from swarmtui.agent.launcher_tasks import Running, Tasks
 from swarmtui.agent.task_labels import label_for
-from swarmtui.descriptors import nonblocking_pipe, raise_limit
 from swarmtui.platforms.parenthood import become_subreaper, signal_on_parent_exit
 from swarmtui.platforms.processes import read_process
+from swarmtui.util.descriptors import nonblocking_pipe, raise_limit
 
 TASKS_MAX = 2000
 THROTTLE_PAUSE_S = 0.05

@@ -16,9 +16,9 @@ import signal
 import termios
 from collections.abc import Callable
 
-from swarmtui import descriptors
 from swarmtui.agent import task_labels
 from swarmtui.platforms.parenthood import signal_on_parent_exit
+from swarmtui.util import descriptors
 
 SIGNALS_RESET = tuple(signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP})
 

@@ -14,7 +14,7 @@ from pathlib import Path
 import trio
 
 from swarmtui.storage.files import replace_file
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 
 STATE_BYTES_MAX = 4096
 

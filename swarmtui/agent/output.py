@@ -17,8 +17,8 @@ import msgspec
 import trio
 
 from swarmtui.agent.launcher_output import LINE_BYTES_MAX, OUTPUT_FILES_MAX, OUTPUT_NAME, PARTIAL
-from swarmtui.screen_text import one_line
-from swarmtui.threads import run_in_thread
+from swarmtui.util.screen_text import one_line
+from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 
 FOLLOW_PAUSE_S = 0.1

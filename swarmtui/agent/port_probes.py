@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 import trio
 
-from swarmtui import loopback
+from swarmtui.util import loopback
 
 STATUS_LINE_BYTES_MAX = 8 * 1024
 

@@ -10,9 +10,9 @@ import errno
 import socket
 import zlib
 
-from swarmtui import loopback
 from swarmtui.agent.executor import TaskRejected
 from swarmtui.platforms.ports import check_before_bind
+from swarmtui.util import loopback
 
 ATTEMPTS_MAX = 500
 

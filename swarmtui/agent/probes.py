@@ -12,7 +12,6 @@ from typing import Protocol
 
 import trio
 
-from swarmtui import loopback
 from swarmtui.agent.environment import Program
 from swarmtui.agent.launcher import Child, LauncherLost, LauncherRefused
 from swarmtui.agent.launcher_output import OUTPUT_NAME
@@ -22,7 +21,8 @@ from swarmtui.agent.sweep import MARK
 from swarmtui.agent.task_listeners import TaskListeners
 from swarmtui.objects.health import Kind
 from swarmtui.objects.specs import PortConfig
-from swarmtui.threads import run_in_thread
+from swarmtui.util import loopback
+from swarmtui.util.threads import run_in_thread
 
 KILL_LIMIT_S = 5.0
 OUTPUT_LINES = 10_000  # that are looked through for the word of readiness at the first look

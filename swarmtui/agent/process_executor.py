@@ -27,7 +27,7 @@ from swarmtui.objects.notations import check_signal
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 
 GRACE_S_MAX = 3600.0
 NO_PROCESS = "no process can be had: too many run already (see ulimit -u, pids.max, and TasksMax of systemd)"

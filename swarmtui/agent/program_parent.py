@@ -32,10 +32,10 @@ if __name__ == "__main__":  # run as a file: find the package, but let no file b
     sys.path.extend(filter(None, [sys.argv.pop(1)]))
 
 from swarmtui.agent import launcher_spawn, launcher_trees
-from swarmtui.descriptors import nonblocking_pipe
 from swarmtui.platforms.parenthood import ADOPTS_ORPHANS, become_subreaper, signal_on_parent_exit
 from swarmtui.platforms.process_table import Process, below
 from swarmtui.platforms.processes import scan
+from swarmtui.util.descriptors import nonblocking_pipe
 
 SIGNALS_HEARD = (signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP, signal.SIGTSTP)
 REST_GRACE_S = 1.5  # for what the program leaves behind, if it was asked to end

@@ -21,7 +21,7 @@ from swarmtui.agent.task_labels import is_of, label_of
 from swarmtui.platforms.process_table import Process as ProcessRow
 from swarmtui.platforms.process_table import Table, below
 from swarmtui.platforms.processes import is_same_user, read_process, scan
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 
 SWEEP_LIMIT_S = 5.0
 SWEEP_PAUSE_S = 0.005

@@ -11,11 +11,11 @@ from collections.abc import Iterable
 
 import psutil
 
-from swarmtui import loopback
 from swarmtui.agent.launcher_trees import Root
 from swarmtui.platforms.listeners import bound_addresses
 from swarmtui.platforms.process_table import below
 from swarmtui.platforms.processes import scan
+from swarmtui.util import loopback
 
 ENGINE_CLIENTS = frozenset({"docker", "docker-compose", "com.docker.cli", "podman", "podman-remote", "nerdctl"})
 """With `docker run -p` as a task's command, the engine listens on the task's behalf."""

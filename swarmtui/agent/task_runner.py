@@ -27,11 +27,11 @@ import trio
 from swarmtui.agent.executor import Executor, Exit, TaskAction, TaskFailed, TaskRejected, Tell, Workload
 from swarmtui.agent.health import Health, HealthState
 from swarmtui.agent.task_secrets import TaskSecrets
-from swarmtui.exception_groups import first_leaf
 from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, Pace, pace_of
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import RestartCondition, TaskState
+from swarmtui.util.exception_groups import first_leaf
 
 CONNECTION_DRAIN_S = 2.0  # for the host to take a replaced task out of its ports, and for open requests to finish
 TELL_WHY_S = 2.0  # between two reports of why a task is not healthy yet

@@ -18,7 +18,7 @@ from swarmtui.agent.task_directory import TaskDirectory
 from swarmtui.objects.dispatch import ValueGiven
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRET, task_files
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 
 ASK_AGAIN_S = 0.5
 MASK = "***"

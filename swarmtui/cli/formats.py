@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from swarmtui.commands.errors import WrongUsage
-from swarmtui.screen_text import one_line
+from swarmtui.util.screen_text import one_line
 
 if TYPE_CHECKING:
     from swarmtui.commands.output import Column, Listing, Row

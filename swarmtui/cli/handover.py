@@ -21,8 +21,15 @@ import sys
 import time
 from _socket import AF_UNIX, SCM_RIGHTS, SOCK_STREAM, SOL_SOCKET, socket
 
-from swarmtui.local_sockets import STARTING, fingerprint, interpreter_hash, is_own_user, runs_commands, socket_paths
 from swarmtui.platforms.linux_calls import open_path
+from swarmtui.util.local_sockets import (
+    STARTING,
+    fingerprint,
+    interpreter_hash,
+    is_own_user,
+    runs_commands,
+    socket_paths,
+)
 
 STARTING_S = 1.0  # for a warm process that is made for us: it has a quarter as much to import as we
 PATIENCE_S = 0.05  # with a warm process that is stopped or busy

@@ -30,7 +30,7 @@ def main(words: Sequence[str] | None = None, *, cache_code: bool = False) -> int
         return INTERRUPTED
     if parsed.help is not None or not cache_code:
         return obey(parsed)
-    from swarmtui.code_cache import cached_code
+    from swarmtui.util.code_cache import cached_code
 
     with cached_code():
         return obey(parsed)

@@ -44,7 +44,7 @@ def main() -> int:
     atexit.register(gc.freeze)
     if not is_up:
         return obey(cache_code=True)
-    from swarmtui.code_cache import cached_code
+    from swarmtui.util.code_cache import cached_code
 
     with cached_code():  # already to read its options takes classes of attrs
         return obey()

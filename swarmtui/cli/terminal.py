@@ -31,7 +31,7 @@ from swarmtui.commands.output import (
     Progress,
     SlotMark,
 )
-from swarmtui.screen_text import for_terminal, one_line
+from swarmtui.util.screen_text import for_terminal, one_line
 
 PROGRAM = "swarmtui"
 INSPECT_INDENT = 4  # docker's

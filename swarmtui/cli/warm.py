@@ -19,11 +19,11 @@ from swarmtui.cli.grammar import parse
 from swarmtui.cli.handover import GO
 from swarmtui.cli.warm_copy import become_command
 from swarmtui.commands.registry import REGISTRY
-from swarmtui.descriptors import nonblocking_pipe
 from swarmtui.host.layout import Layout
-from swarmtui.local_sockets import is_own_user
 from swarmtui.objects.codec import converter
 from swarmtui.objects.manifest import Manifest
+from swarmtui.util.descriptors import nonblocking_pipe
+from swarmtui.util.local_sockets import is_own_user
 from swarmtui.wire import codec
 from swarmtui.wire.certificates import NotCertified, preload_credentials
 

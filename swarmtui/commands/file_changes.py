@@ -18,7 +18,7 @@ from swarmtui.commands.concurrently import leading_error
 from swarmtui.commands.errors import CommandFailed
 from swarmtui.commands.watched_directories import Enters, WatchedDirectories, resolve_roots
 from swarmtui.platforms.file_events import watches_whole_trees
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 
 PAUSE_MS = 300  # without another change, and the service is restarted
 GROUP_MS_MAX = 5000  # of changes that never pause

@@ -252,7 +252,7 @@ class ThisMachine:
 
     async def usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
         from swarmtui.host.usage import usage_of
-        from swarmtui.threads import run_in_thread
+        from swarmtui.util.threads import run_in_thread
 
         return await run_in_thread(usage_of, pids)
 

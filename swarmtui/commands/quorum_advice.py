@@ -23,7 +23,7 @@ from swarmtui.commands.concurrently import leading_error
 from swarmtui.commands.errors import SomeFailed, TryLater, exit_code_of
 from swarmtui.commands.output import Failure
 from swarmtui.host.survey import Condition, Survey
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import NodePower, Power
 
 if TYPE_CHECKING:

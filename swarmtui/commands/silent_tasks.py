@@ -10,10 +10,10 @@ from collections.abc import Awaitable, Callable, Iterable
 import attrs
 import trio
 
-from swarmtui import loopback
 from swarmtui.objects.fixed_ports import is_own
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.util import loopback
 
 CONNECT_LIMIT_S = 1.0
 HANG_UP_S = 0.05

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.objects.specs import EndpointSpec
-from swarmtui.screen_text import one_line as one_line
+from swarmtui.util.screen_text import one_line as one_line
 
 ID_SHOWN = 12  # characters of an id in tables
 

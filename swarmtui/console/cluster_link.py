@@ -44,9 +44,9 @@ from swarmtui.console.output_streams import OutputStreams
 from swarmtui.console.record_source import best_source, is_worth_leaving
 from swarmtui.console.trio_host import TrioHost, TrioStopped
 from swarmtui.console.usage_meter import measure_usage
-from swarmtui.exception_groups import first_leaf
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
+from swarmtui.util.exception_groups import first_leaf
 from swarmtui.wire.node_calls import GetStatus, Mark, NodeReport, Observe, RecordsChanged, WatchRecords
 from swarmtui.wire.rpc import CallFailed
 

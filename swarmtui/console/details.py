@@ -11,7 +11,7 @@ from swarmtui.console.orders import Target
 from swarmtui.console.panes.columns import usage_values
 from swarmtui.console.panes.ink import one_line
 from swarmtui.console.panes.task_list import task_look
-from swarmtui.durations import clock_text, elapsed
+from swarmtui.util.durations import clock_text, elapsed
 
 LINE_WIDTH = 70  # characters; longer texts are broken
 

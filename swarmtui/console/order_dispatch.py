@@ -9,7 +9,7 @@ from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.orders import Order, Question, question_for
 from swarmtui.console.programs import run_behind, run_on_terminal, swarmtui_argv
-from swarmtui.durations import clock_text
+from swarmtui.util.durations import clock_text
 
 ON_TERMINAL = ("exec", "run", "attach")
 # These end seconds later, when a page would take the keys from whatever the user does by then.

@@ -17,7 +17,7 @@ from swarmtui.console.keys import KEYS, Key
 from swarmtui.objects.tables import nearest
 from swarmtui.objects.toml_text import line_of
 from swarmtui.objects.user_files import read_user_file
-from swarmtui.screen_text import one_line
+from swarmtui.util.screen_text import one_line
 
 FILE_NAME = "keys.toml"
 VARIABLES = ("NAME", "SERVICE", "NODE", "PID", "ADDRESS")

@@ -6,13 +6,13 @@ import itertools
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
-from swarmtui.durations import measured
 from swarmtui.explain import rules
 from swarmtui.explain.explanation import Explanation, in_order, listed
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import absence
 from swarmtui.objects.events import Event
 from swarmtui.objects.membership import majority
+from swarmtui.util.durations import measured
 
 BECAUSE: Mapping[str, str] = {
     "genesis": "it is the first manager of a new cluster",

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.durations import measured
 from swarmtui.explain import elections, rules
 from swarmtui.explain.entries import explain_truncation, given_up, is_truncation
 from swarmtui.explain.explanation import Explanation
@@ -16,6 +15,7 @@ from swarmtui.explain.tasks import explain_task
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
+from swarmtui.util.durations import measured
 
 FOLLOWS_WITHIN_S = 60.0
 OF_KIND = {

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Sequence
 import attrs
 
 from swarmtui.explain.rules import Rule
-from swarmtui.screen_text import one_line
+from swarmtui.util.screen_text import one_line
 
 ROWS_MAX = 100
 LAST_COLUMN_MIN = 24  # characters

@@ -7,10 +7,10 @@ from functools import cached_property
 
 import attrs
 
-from swarmtui.durations import clock_text
 from swarmtui.objects.events import Event
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Cluster, Node, Record, Service, Task
+from swarmtui.util.durations import clock_text
 
 
 @attrs.frozen

@@ -16,7 +16,6 @@ from pathlib import Path
 
 import trio
 
-from swarmtui import descriptors, loopback
 from swarmtui.agent.process_names import BRIDGE_NAME, NAMES_NAME, file_of, read_bridge
 from swarmtui.host.feed import View
 from swarmtui.host.ports import ACCEPT_RETRY_S, both_ways
@@ -25,6 +24,7 @@ from swarmtui.objects.stacks import names_within, stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.listeners import linux_listeners
 from swarmtui.storage.files import replace_file
+from swarmtui.util import descriptors, loopback
 
 CONNECTIONS_MAX = 1024  # and fewer where the system allows few open files; one more is closed at once
 SOON_S = 0.1  # between two looks while a bridge or a program is awaited

@@ -16,9 +16,9 @@ import traceback
 from pathlib import Path
 from typing import NoReturn
 
-from swarmtui.code_cache import cached_code
 from swarmtui.host.copies import close_files, forget_signals, set_title
-from swarmtui.local_sockets import STARTING, fingerprint, listen_at, remove
+from swarmtui.util.code_cache import cached_code
+from swarmtui.util.local_sockets import STARTING, fingerprint, listen_at, remove
 
 WARM_PROGRAM = "swarmtui.cli.warm"
 IDLE_S = 300.0

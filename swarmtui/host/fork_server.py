@@ -32,11 +32,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, NamedTuple, NoReturn
 
-from swarmtui.code_cache import cached_code
-from swarmtui.descriptors import nonblocking_pipe
 from swarmtui.host.command_socket import CommandSocket
 from swarmtui.host.copies import ENDING_SIGNALS, close_files, forget_signals, set_title, tidy_memory
-from swarmtui.local_sockets import fingerprint, remove_abandoned, runs_commands
+from swarmtui.util.code_cache import cached_code
+from swarmtui.util.descriptors import nonblocking_pipe
+from swarmtui.util.local_sockets import fingerprint, remove_abandoned, runs_commands
 
 MESSAGE_BYTES_MAX = 64 * 1024
 NODE_PROGRAM = "swarmtui.node.__main__"

@@ -17,13 +17,13 @@ import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from swarmtui.descriptors import raise_limit
 from swarmtui.host.copies import set_title
 from swarmtui.host.early import AWAITED, TITLE_ROOM, awaited_directory
 from swarmtui.host.fork_server import NODE_PROGRAM, WARM, prepare, start_fork_server
 from swarmtui.host.status import LOCK_NAME, LOCKED_STATUS, LOG_NAME
 from swarmtui.platforms import IS_LINUX
 from swarmtui.program import command as program_command
+from swarmtui.util.descriptors import raise_limit
 
 PRIVATE_FILE = 0o600
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}  # for itself, and not for what it starts

@@ -20,7 +20,6 @@ from collections.abc import Callable, Iterator
 import attrs
 import trio
 
-from swarmtui import descriptors, loopback
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
 from swarmtui.objects.fixed_ports import is_own
@@ -29,6 +28,7 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode, TaskState
 from swarmtui.platforms.ports import check_before_bind
+from swarmtui.util import descriptors, loopback
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.connection_slots import slots_for
 from swarmtui.wire.host_calls import PublishedPort

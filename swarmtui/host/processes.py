@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 import psutil
 import trio
 
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 
 LAUNCHER_ENDS_S = 1.0  # the launcher kills its tasks within this, once its node is gone
 LOOK_S = 0.01

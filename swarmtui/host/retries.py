@@ -10,8 +10,8 @@ from collections.abc import Awaitable, Callable
 
 import trio
 
-from swarmtui.exception_groups import first_leaf
 from swarmtui.host.events import EventRing
+from swarmtui.util.exception_groups import first_leaf
 
 PAUSE_S = 0.25  # before it is begun again; doubles up to
 PAUSE_MAX_S = 30.0

@@ -21,11 +21,11 @@ from typing import Any, Protocol
 import attrs
 import trio
 
-from swarmtui.descriptors import as_given
 from swarmtui.host.fork_server import MESSAGE_BYTES_MAX
 from swarmtui.host.identity import ProcessName
-from swarmtui.local_sockets import runs_commands, warm_socket_path
 from swarmtui.platforms.linux_calls import open_process
+from swarmtui.util.descriptors import as_given
+from swarmtui.util.local_sockets import runs_commands, warm_socket_path
 
 FORK_LIMIT_S = 15.0  # the fork server may still be importing on a slow machine
 LOOK_S = 0.05  # at a process whose end no signal tells

@@ -36,7 +36,7 @@ from swarmtui.host.retries import carry_on, reason_of
 from swarmtui.host.spawning import Spawn
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.storage.errors import DISK_FAILED_STATUS
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import NodePower, Power
 from swarmtui.wire.node_calls import SetLinkFaults, StopNode
 

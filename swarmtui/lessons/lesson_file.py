@@ -15,7 +15,7 @@ from swarmtui.objects.cluster_file import ERRORS_MAX, ClusterFile, parse_cluster
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.tables import InvalidClusterFile, Problems, Table, as_pairs, as_scalar_text, as_text, nearest
 from swarmtui.objects.toml_text import line_of, read_toml
-from swarmtui.screen_text import one_line
+from swarmtui.util.screen_text import one_line
 
 T = TypeVar("T")
 CheckCommand = Callable[[Sequence[str]], None]

@@ -14,7 +14,7 @@ import traceback
 from pathlib import Path
 
 from swarmtui.agent.launcher import start_launcher
-from swarmtui.descriptors import raise_limit
+from swarmtui.util.descriptors import raise_limit
 
 EXIT_FAILED = 1
 
@@ -31,9 +31,9 @@ def main(arguments: list[str]) -> int:
         return EXIT_FAILED
     raise_limit()  # after it: tasks begin with what the user gave
 
-    from swarmtui.exception_groups import first_leaf
     from swarmtui.node.run import CannotStart, run
     from swarmtui.storage.errors import DISK_FAILED_STATUS, UNUSABLE_STATUS, DiskFailure
+    from swarmtui.util.exception_groups import first_leaf
 
     logging.basicConfig(format="%(asctime)s %(levelname)s %(name)s %(message)s", level=logging.INFO, stream=sys.stderr)
     gc.freeze()

@@ -20,7 +20,7 @@ from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.directory import NodeDirectory
 from swarmtui.storage.worker import DiskWorker
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 
 TakeUp = Callable[[ManagerSide], Callable[[], None]]
 """Joins a new manager's side with the rest of the node; returns what to call when something that a mark shows has moved."""

@@ -14,7 +14,6 @@ from swarmtui.agent.environment import Surroundings
 from swarmtui.agent.launcher import LauncherLink
 from swarmtui.agent.order_fence import DamagedState
 from swarmtui.agent.task_executor import TaskExecutor
-from swarmtui.exception_groups import first_leaf
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.events import Events
 from swarmtui.node.journal import NodeJournal
@@ -26,6 +25,7 @@ from swarmtui.storage.directory_age import OlderDirectory
 from swarmtui.storage.errors import Damaged, DirectoryInUse, DirectoryMissing, ForeignDirectory, NewerFormat
 from swarmtui.storage.journal import Journal
 from swarmtui.store import MalformedSnapshot
+from swarmtui.util.exception_groups import first_leaf
 from swarmtui.wire.certificates import NotCertified
 from swarmtui.wire.codec import prepare
 

@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Callable
 
 from swarmtui.node.consensus import Consensus
 from swarmtui.store import Frozen
-from swarmtui.threads import run_in_thread
+from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.node_calls import StatePiece
 from swarmtui.wire.rpc import CallRejected
 from swarmtui.wire.rules import NO_QUORUM

@@ -23,8 +23,9 @@ from swarmtui.raft.errors import InvariantViolation, require
 from swarmtui.raft.inputs import ChunkOutcome, ChunkWritten, Input
 from swarmtui.raft.log import Log, Restored
 from swarmtui.raft.messages import SnapshotMark
+from swarmtui.sim import simulated_files as simulated
 from swarmtui.sim.disk import DropLog, Operation, Ruin, SaveSnapshot, SimulatedDisk, checksum
-from swarmtui.storage import recovery, simulated
+from swarmtui.storage import recovery
 from swarmtui.storage.directory_age import Seen, begin_start, note_seen, noted_beside
 from swarmtui.storage.errors import DiskFailure, DiskRefuses, StorageError
 from swarmtui.storage.log import RaftStorage

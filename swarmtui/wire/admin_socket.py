@@ -20,8 +20,8 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.local_sockets import admin_socket_path, is_own_user, is_private, listen_at, remove
 from swarmtui.platforms import IS_LINUX
+from swarmtui.util.local_sockets import admin_socket_path, is_own_user, is_private, listen_at, remove
 from swarmtui.wire.certificates import Credentials, Identity, digest_of
 from swarmtui.wire.roles import PeerRole
 from swarmtui.wire.stream import SocketStream

@@ -17,7 +17,7 @@ from collections.abc import Callable
 import attrs
 import trio
 
-from swarmtui import descriptors
+from swarmtui.util import descriptors
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.connection import Connection

@@ -19,8 +19,8 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui import descriptors
 from swarmtui.platforms.ports import check_before_bind
+from swarmtui.util import descriptors
 from swarmtui.wire import admin_socket
 from swarmtui.wire.admission import Refusal
 from swarmtui.wire.certificates import Credentials, Identity

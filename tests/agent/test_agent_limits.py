@@ -25,7 +25,7 @@ import trio
 from swarmtui.agent import launcher as launcher_module
 from swarmtui.agent import launcher_spawn, launcher_trees
 from swarmtui.agent.launcher_shortage import LOOK_AGAIN_S, SUSPECT_THREADS_MIN, Shortage, is_culprit
-from swarmtui.descriptors import WANTED
+from swarmtui.util.descriptors import WANTED
 from tests.agent.helpers import ROOT
 from tests.agent.test_agent_launcher import launcher, spawn
 from tests.tiers import slow

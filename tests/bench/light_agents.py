@@ -14,7 +14,6 @@ import trio
 import swarmtui
 from swarmtui.agent.agent import Agent
 from swarmtui.agent.executor import Exit
-from swarmtui.descriptors import raise_limit
 from swarmtui.host.certificates import read_authority
 from swarmtui.host.create import write_node
 from swarmtui.host.layout import Layout, NodeLayout
@@ -27,6 +26,7 @@ from swarmtui.objects.manifest import NodeEntry, node_record
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.directory import open_node_directory
+from swarmtui.util.descriptors import raise_limit
 from tests.ports import free_port
 
 

@@ -19,11 +19,11 @@ from pathlib import Path
 import psutil
 import pytest
 
-from swarmtui import local_sockets
 from swarmtui.cli.start import LASTING
 from swarmtui.commands.command import Needs
 from swarmtui.commands.registry import REGISTRY
-from swarmtui.local_sockets import fingerprint
+from swarmtui.util import local_sockets
+from swarmtui.util.local_sockets import fingerprint
 from tests.cli.warm_process import NOBODY
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="commands are ordinary processes elsewhere")
@@ -287,7 +287,8 @@ def test_a_changed_file_makes_another_fingerprint(tmp_path: Path, monkeypatch: p
     inner.mkdir()
     file = inner / "a.py"
     file.write_text("1")
-    monkeypatch.setattr(local_sockets, "__file__", str(tmp_path / "local_sockets.py"))
+    assert Path(local_sockets.PACKAGE).samefile(ROOT / "swarmtui")
+    monkeypatch.setattr(local_sockets, "PACKAGE", str(tmp_path))
     seen = [fingerprint()]
     assert fingerprint() == seen[0]
     for change in (

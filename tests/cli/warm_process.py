@@ -66,7 +66,7 @@ def main(role: str, words: list[str]) -> int:
         from pathlib import Path
 
         from swarmtui.cli import warm, warm_copy
-        from swarmtui.local_sockets import fingerprint, listen_at, warm_socket_path
+        from swarmtui.util.local_sockets import fingerprint, listen_at, warm_socket_path
 
         warm_copy.obey = obey_for_tests
         warm.prepare(Path(os.devnull))

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.descriptors import raise_limit
+from swarmtui.util.descriptors import raise_limit
 from swarmtui.wire.certificates import load_credentials
 from swarmtui.wire.connection import Connection
 from swarmtui.wire.dial import TooManyConnections, dial

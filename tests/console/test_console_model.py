@@ -18,9 +18,9 @@ from swarmtui.console.model.services import brief
 from swarmtui.console.orders import Order
 from swarmtui.console.panes.status_line import service_spans
 from swarmtui.console.risk import judge
-from swarmtui.durations import elapsed, measured
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
+from swarmtui.util.durations import elapsed, measured
 
 
 def test_the_model_knows_neither_textual_nor_trio_nor_a_clock() -> None:

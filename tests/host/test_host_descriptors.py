@@ -7,7 +7,7 @@ import sys
 
 PROGRAM = """
 import os, resource, subprocess, sys
-from swarmtui import descriptors
+from swarmtui.util import descriptors
 ask = [sys.executable, "-c", "import os, resource; print(os.getpid(), *resource.getrlimit(resource.RLIMIT_NOFILE), os.environ.get('spring.datasource.url'), os.environ.get('with-dash'))"]
 descriptors.raise_limit()
 descriptors.raise_limit()

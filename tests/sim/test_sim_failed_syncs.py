@@ -11,7 +11,7 @@ import pytest
 
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.parameters import Parameters
-from swarmtui.storage.simulated import SimulatedFile
+from swarmtui.sim.simulated_files import SimulatedFile
 
 FAILING = Parameters(
     nodes=3,

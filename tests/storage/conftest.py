@@ -10,8 +10,8 @@ import pytest
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import Entry, EntryKind
+from swarmtui.sim.simulated_files import SimulatedDisk
 from swarmtui.storage.log import RaftStorage
-from swarmtui.storage.simulated import SimulatedDisk
 
 DIRECTORY = Path("/node/raft")
 SEGMENT_BYTES = 4096

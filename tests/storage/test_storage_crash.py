@@ -18,10 +18,10 @@ import pytest
 from swarmtui.raft.effects import HardState
 from swarmtui.raft.entries import Entry
 from swarmtui.raft.messages import SnapshotMark
+from swarmtui.sim.simulated_files import SimulatedDisk
 from swarmtui.storage import log
 from swarmtui.storage.errors import DamagedLog, DamagedSnapshot, NewerFormat
 from swarmtui.storage.frames import HEAD_BYTES
-from swarmtui.storage.simulated import SimulatedDisk
 
 if TYPE_CHECKING:
     from .conftest import Node

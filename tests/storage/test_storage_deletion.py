@@ -14,11 +14,11 @@ import psutil
 import pytest
 
 from swarmtui.raft.effects import HardState
+from swarmtui.sim.simulated_files import SimulatedDisk
 from swarmtui.storage import deletion as discarded_module
 from swarmtui.storage.deletion import Discarded
 from swarmtui.storage.errors import DiskFailure
 from swarmtui.storage.files import REAL
-from swarmtui.storage.simulated import SimulatedDisk
 
 if TYPE_CHECKING:
     from .conftest import Node

@@ -22,9 +22,9 @@ import pytest
 from swarmtui.raft.effects import HardState
 from swarmtui.raft.inputs import ChunkOutcome
 from swarmtui.raft.messages import SnapshotMark
+from swarmtui.sim.simulated_files import SimulatedDisk
 from swarmtui.storage.errors import DiskFailure, DiskRefuses
 from swarmtui.storage.log import RaftStorage
-from swarmtui.storage.simulated import SimulatedDisk
 from tests.storage.test_storage_snapshots import STATE, arriving
 
 if TYPE_CHECKING:

@@ -31,11 +31,11 @@ from swarmtui.raft.effects import Compact, HardState, Send, Write
 from swarmtui.raft.inputs import CampaignAsked, Input, Proposed, Received, Tick, Written
 from swarmtui.raft.log import Restored
 from swarmtui.raft.options import RaftOptions
+from swarmtui.sim.simulated_files import SimulatedDisk
 from swarmtui.storage.directory import BIRTH_FILE, open_node_directory
 from swarmtui.storage.directory_age import OlderDirectory, Seen, begin_start, beside, note_seen
 from swarmtui.storage.errors import DamagedLog, DirectoryInUse, DiskFailure, DiskRefuses, ForeignDirectory
 from swarmtui.storage.log import RaftStorage
-from swarmtui.storage.simulated import SimulatedDisk
 from swarmtui.storage.worker import DiskWorker
 from tests.storage.test_storage_directory import BIRTH
 

@@ -13,7 +13,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.local_sockets import listen_at, remove_abandoned
+from swarmtui.util.local_sockets import listen_at, remove_abandoned
 from swarmtui.wire import admin_socket
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.dial import dial

@@ -10,8 +10,8 @@ from swarmtui.console.history.timeline import MARKER, Timeline
 from swarmtui.console.history.typed_time import seconds_to
 from swarmtui.console.model.fold import Model
 from swarmtui.console.view import HeldView, TimeView
-from swarmtui.durations import clock_text
 from swarmtui.objects.events import Event
+from swarmtui.util.durations import clock_text
 
 REMEMBERED_S = 3600.0
 MARKER_LETTERS_MAX = 200

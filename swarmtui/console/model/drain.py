@@ -10,9 +10,9 @@ from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
-from swarmtui.durations import measured
 from swarmtui.explain.explanation import listed
 from swarmtui.objects.states import Availability
+from swarmtui.util.durations import measured
 
 TARGETS_NAMED = 4
 

@@ -8,7 +8,7 @@ from typing import TypeVar
 
 from swarmtui.console.model.services import brief
 from swarmtui.objects.events import Event
-from swarmtui.screen_text import one_line
+from swarmtui.util.screen_text import one_line
 
 EVENTS_MAX = 5000
 RATE_SECONDS = 5.0

@@ -17,7 +17,7 @@ from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner, Leadership
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
-from swarmtui.durations import measured
+from swarmtui.util.durations import measured
 
 SHOWN_FOR_S = 180.0
 SAME_STEP_S = 0.4  # faults closer together than this are one incident

@@ -8,7 +8,7 @@ from collections import deque
 
 import attrs
 
-from swarmtui.screen_text import for_terminal, one_line
+from swarmtui.util.screen_text import for_terminal, one_line
 from swarmtui.wire.task_calls import OutputLines
 
 OUTPUT_LINES_MAX = 3000

@@ -11,7 +11,7 @@ from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
-from swarmtui.durations import measured
+from swarmtui.util.durations import measured
 
 
 @attrs.define

@@ -10,7 +10,7 @@ from swarmtui.console.model.picture import Connection
 from swarmtui.console.panes.ink import Line, Pen, one_line, shorten
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
-from swarmtui.durations import clock_text
+from swarmtui.util.durations import clock_text
 
 LINES_MAX = 2
 BEFORE_UNIT = re.compile(r"(?<=\d) (?=m?s\b)")

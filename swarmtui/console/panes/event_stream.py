@@ -8,8 +8,8 @@ from swarmtui.console.model.event_book import matching, seen_text
 from swarmtui.console.panes.ink import Line, Pen
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
-from swarmtui.durations import clock_text
 from swarmtui.objects.events import Event
+from swarmtui.util.durations import clock_text
 
 KIND_INKS = {
     "election": "leader",

@@ -12,8 +12,8 @@ from collections.abc import Iterable
 
 from rich.cells import cell_len, set_cell_size
 
-from swarmtui import screen_text
 from swarmtui.console.model.service_book import SERVICE_INKS
+from swarmtui.util import screen_text
 
 Span = tuple[str, str]
 Line = tuple[Span, ...]

@@ -15,8 +15,8 @@ from swarmtui.console.model.services import TaskRow
 from swarmtui.console.panes.ink import Line, Pen, Span, fit, rule_stroke, service_ink, shorten, term_ink
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
-from swarmtui.durations import elapsed
 from swarmtui.objects.states import Availability
+from swarmtui.util.durations import elapsed
 
 BAR_ENTRIES_MIN = 24  # the bar shows at least this many of the newest entries
 TIMER_CELLS = 5

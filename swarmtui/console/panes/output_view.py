@@ -17,7 +17,7 @@ from swarmtui.console.panes.list_pane import MARGIN, matches
 from swarmtui.console.panes.output_colours import coloured
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
-from swarmtui.durations import clock_text
+from swarmtui.util.durations import clock_text
 
 LABEL_WIDTH_MAX = 20
 PREFIX_WIDTH = len(" 12:01:07  !")  # beside the label

@@ -11,7 +11,7 @@ from swarmtui.console.panes.ink import Line, Pen, one_line, service_ink
 from swarmtui.console.panes.list_pane import ListPane, matches
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
-from swarmtui.durations import elapsed
+from swarmtui.util.durations import elapsed
 
 STATE_WIDTH_MIN = 24
 STATE_LOOKS = {

@@ -16,7 +16,7 @@ from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.service_list import look_of
 from swarmtui.console.panes.time_bar import past_span
 from swarmtui.console.view import View
-from swarmtui.durations import clock_text, elapsed
+from swarmtui.util.durations import clock_text, elapsed
 
 CONNECTION_INKS = {
     Connection.CONNECTING: "quiet-fill",

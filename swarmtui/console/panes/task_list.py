@@ -11,8 +11,8 @@ from swarmtui.console.panes.ink import Line, Pen, Span, fit_name, one_line, serv
 from swarmtui.console.panes.list_pane import ListPane, matches
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
-from swarmtui.durations import elapsed
 from swarmtui.objects.states import TaskState
+from swarmtui.util.durations import elapsed
 
 WHY_WIDTH_MIN = 18
 ENDED_WELL = (TaskState.COMPLETE, TaskState.SHUTDOWN)

@@ -8,7 +8,7 @@ from swarmtui.console.model.event_book import seen_text
 from swarmtui.console.panes.ink import Line, Pen, Span, one_line, to_ascii
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import TimeView, View
-from swarmtui.durations import clock_text
+from swarmtui.util.durations import clock_text
 
 LANDMARKS: dict[str, Span] = {"election": ("◆", "leader"), "fault": ("✗", "bad"), "marker": ("▪", "strong")}
 """By the kind of event; in one cell the last of them shows."""

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from typing import Any
 
+PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))  # `swarmtui.paths` would import pathlib
 NAMESPACES = ("mnt", "net", "pid", "user")
 LOADED = ("PYTHONPATH", "LD_PRELOAD")  # name other modules and libraries
 PRIVATE_DIRECTORY = 0o700
@@ -122,7 +123,7 @@ def interpreter_hash() -> str:
     root = os.stat("/")
     return _hash(
         [
-            os.path.dirname(os.path.abspath(__file__)),
+            PACKAGE,
             *(sys.prefix, sys.version, sys.getfilesystemencoding()),
             *(os.environ.get(name, "") for name in LOADED),
             f"{os.geteuid()} {os.getegid()} {sorted(os.getgroups())} {root.st_dev} {root.st_ino}",
@@ -133,7 +134,7 @@ def interpreter_hash() -> str:
 
 def fingerprint() -> str:
     """Of the files of this package, by size and time, and of which other packages are installed."""
-    return _hash([*_installed(), *_files(os.path.dirname(os.path.abspath(__file__)))])
+    return _hash([*_installed(), *_files(PACKAGE)])
 
 
 def _hash(parts: Iterable[str]) -> str:
