@@ -21,7 +21,6 @@ from swarmtui.agent.secret_files import SECRETS_NAME, hand_to, with_real_paths
 from swarmtui.agent.stored_paths import locate
 from swarmtui.agent.sweep import MARK, mark_for
 from swarmtui.agent.volumes import Volumes
-from swarmtui.objects.env_file import EnvFile, read_env_file
 from swarmtui.objects.health import Kind, check_of
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
@@ -30,8 +29,9 @@ from swarmtui.objects.shell_variables import is_own_program, with_saved, withhel
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.stacks import names_within, stack_of
 from swarmtui.objects.templates import check_template, fill_template
-from swarmtui.objects.text_files import decode_text
-from swarmtui.objects.user_files import read_user_file
+from swarmtui.parsing.env_file import EnvFile, read_env_file
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
 from swarmtui.program import command as program_command
 
 ENV_FILE_NAME = ".env"

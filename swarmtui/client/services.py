@@ -11,7 +11,6 @@ from swarmtui.client.changes import change_service, change_spec, resume, roll_ba
 from swarmtui.client.errors import Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.secrets import binder
-from swarmtui.objects.command_text import read_program
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.notations import with_image_label
 from swarmtui.objects.operations import Create, Remove, Transaction, Update
@@ -26,6 +25,7 @@ from swarmtui.objects.specs import (
     TaskSpec,
 )
 from swarmtui.objects.updates import respecified
+from swarmtui.parsing.command_text import read_program
 
 
 class Services:

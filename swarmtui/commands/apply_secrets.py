@@ -20,7 +20,7 @@ from swarmtui.objects.secret_references import BYTES_MAX, SECRET, TaskFile, refe
 from swarmtui.objects.secret_sources import ValueSource, secret_variables, used_by
 from swarmtui.objects.shell_variables import withhold
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.user_files import read_user_file
+from swarmtui.parsing.user_files import read_user_file
 
 if TYPE_CHECKING:
     from swarmtui.client.secrets import Values

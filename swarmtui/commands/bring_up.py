@@ -45,7 +45,7 @@ from swarmtui.host.left_out import leave_out
 from swarmtui.objects.dependencies import names_of
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.tables import nearest
+from swarmtui.parsing.tables import nearest
 
 GOES_ON = "the cluster goes on, look with: swarmtui status"  # after Ctrl-C
 MAY_START = "the cluster may be starting, look with: swarmtui status"

@@ -20,13 +20,13 @@ from swarmtui.commands.errors import CommandFailed, WrongUsage
 from swarmtui.commands.machine import CLUSTER_FILE
 from swarmtui.objects.cluster_file import PROFILES, ClusterFile, InvalidClusterFile, parse_project
 from swarmtui.objects.compose import Surroundings
-from swarmtui.objects.env_file import read_env_file
 from swarmtui.objects.project import FileText, is_yaml
 from swarmtui.objects.project_services import ALL_PROFILES
 from swarmtui.objects.selection import chosen
-from swarmtui.objects.tables import nearest
-from swarmtui.objects.text_files import decode_text
-from swarmtui.objects.user_files import read_user_file
+from swarmtui.parsing.env_file import read_env_file
+from swarmtui.parsing.tables import nearest
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
 
 PROJECT_FILES = (
     CLUSTER_FILE,

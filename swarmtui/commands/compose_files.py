@@ -10,9 +10,9 @@ from pathlib import Path
 from swarmtui.commands.cluster_files import named_files, trusted_file
 from swarmtui.commands.errors import CommandFailed
 from swarmtui.commands.machine import CLUSTER_FILE
-from swarmtui.objects.env_file import read_env_file
-from swarmtui.objects.text_files import decode_text
-from swarmtui.objects.user_files import read_user_file
+from swarmtui.parsing.env_file import read_env_file
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
 
 VARIABLE, SEPARATOR = "COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR"
 

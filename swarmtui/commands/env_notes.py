@@ -11,11 +11,11 @@ from pathlib import Path
 
 import psutil
 
-from swarmtui.objects.env_file import read_env_file
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.text_files import decode_text
-from swarmtui.objects.user_files import read_user_file
+from swarmtui.parsing.env_file import read_env_file
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
 
 NAMES_SHOWN_MAX = 5
 _ALWAYS_OTHERS = ("PATH", "PYTHONUNBUFFERED", "PORT")  # tasks are given more than `.env` says of these

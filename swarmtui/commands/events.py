@@ -13,7 +13,7 @@ from swarmtui.commands.output import Document
 from swarmtui.commands.time_span import SINCE, UNTIL, asked_span
 from swarmtui.commands.words import one_line
 from swarmtui.objects.events import EVENT_KINDS, Event
-from swarmtui.objects.tables import nearest
+from swarmtui.parsing.tables import nearest
 
 FILTERS: dict[str, Match[Event]] = {
     "kind": lambda event, value: event.kind == value,

@@ -34,7 +34,7 @@ from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import with_tasks_anew
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.tables import nearest
+from swarmtui.parsing.tables import nearest
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import DELAY_MS_MAX
 from swarmtui.wire.task_calls import SignalTask

@@ -8,7 +8,7 @@ from typing import TypeVar
 from swarmtui.commands.errors import WrongUsage
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import NodeRole
-from swarmtui.objects.tables import nearest
+from swarmtui.parsing.tables import nearest
 
 VALUES: Mapping[str, tuple[str, ...]] = {
     "role": tuple(NodeRole),

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from swarmtui.objects.shell_variables import programs_changed
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.tables import listed
+from swarmtui.parsing.tables import listed
 
 VENV_NAMES = (".venv", "venv")
 

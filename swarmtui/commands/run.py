@@ -137,7 +137,7 @@ def _service(name: str, described: dict[str, ServiceSpec], there: dict[str, Serv
         return stands if is_same else wanted
     found = wanted or stands
     if found is None:
-        from swarmtui.objects.tables import nearest
+        from swarmtui.parsing.tables import nearest
 
         raise CommandFailed(f"there is no service {name!r}; {nearest(name, sorted({*described, *there}))}")
     return found

@@ -11,7 +11,7 @@ from swarmtui.commands.errors import CommandFailed, WrongUsage
 from swarmtui.objects.secret_references import CONFIG, KINDS, SECRET, reference_faults
 from swarmtui.objects.secret_sources import REFERENCE_KEYS, read_reference
 from swarmtui.objects.specs import ContainerSpec, FileReference, ServiceSpec
-from swarmtui.objects.tables import Problems, Table
+from swarmtui.parsing.tables import Problems, Table
 
 
 def parse_reference(text: str) -> FileReference:

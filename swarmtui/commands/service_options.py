@@ -19,7 +19,6 @@ from swarmtui.commands.mode_options import JOB, MODE, created_mode, with_job_opt
 from swarmtui.commands.secret_options import CREATE_FILES, UPDATE_FILES, with_files
 from swarmtui.commands.update_options import POLICIES, with_policies
 from swarmtui.objects.compose import Surroundings
-from swarmtui.objects.env_file import read_env_file
 from swarmtui.objects.fixed_ports import why_one_task
 from swarmtui.objects.modes import with_setting
 from swarmtui.objects.notations import (
@@ -43,9 +42,10 @@ from swarmtui.objects.specs import (
     replicas_of,
 )
 from swarmtui.objects.states import RestartCondition
-from swarmtui.objects.tables import as_choice
 from swarmtui.objects.templates import as_template, check_template
-from swarmtui.objects.text_files import foreign_byte
+from swarmtui.parsing.env_file import read_env_file
+from swarmtui.parsing.tables import as_choice
+from swarmtui.parsing.text_files import foreign_byte
 
 Spec = ServiceSpec
 

@@ -28,8 +28,8 @@ from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.notations import parse_replicas
 from swarmtui.objects.operations import Create, Remove, Transaction
 from swarmtui.objects.records import Cluster, Service
-from swarmtui.objects.text_files import decode_text
-from swarmtui.objects.user_files import read_user_file
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
 
 DETACH = flag("-d --detach", "Return at once instead of waiting for the service to converge")
 GOES_ON = "the operation continues in the background, look with: swarmtui service ls"

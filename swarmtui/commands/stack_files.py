@@ -33,8 +33,8 @@ from swarmtui.objects.project_paths import from_directory
 from swarmtui.objects.secret_sources import in_namespace
 from swarmtui.objects.stacks import STACK_LABEL, in_stack, prefix_of
 from swarmtui.objects.swarm_file import as_yaml, swarm_file
-from swarmtui.objects.text_files import decode_text
-from swarmtui.objects.yaml_text import YAML_BYTES_MAX
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.yaml import YAML_BYTES_MAX
 
 PIPED_NAME = "(standard input).yaml"
 

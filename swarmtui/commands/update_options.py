@@ -9,7 +9,7 @@ from swarmtui.objects.notations import parse_replicas
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import ServiceSpec, UpdateConfig
 from swarmtui.objects.states import FailureAction, UpdateOrder
-from swarmtui.objects.tables import as_choice
+from swarmtui.parsing.tables import as_choice
 
 
 def parse_ratio(text: str) -> float:

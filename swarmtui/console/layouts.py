@@ -7,7 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.user_files import read_user_file
+from swarmtui.parsing.user_files import read_user_file
 
 RAFT, SERVICES, TASKS, OUTPUT, EVENTS = PANES = (1, 2, 3, 4, 5)
 WIDE = 150  # columns from which the log stands beside the other panes

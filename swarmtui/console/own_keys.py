@@ -14,9 +14,9 @@ from textual.binding import Binding
 from textual.keys import Keys
 
 from swarmtui.console.keys import KEYS, Key
-from swarmtui.objects.tables import nearest
-from swarmtui.objects.toml_text import line_of
-from swarmtui.objects.user_files import read_user_file
+from swarmtui.parsing.tables import nearest
+from swarmtui.parsing.toml import line_of
+from swarmtui.parsing.user_files import read_user_file
 from swarmtui.util.screen_text import one_line
 
 FILE_NAME = "keys.toml"

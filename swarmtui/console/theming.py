@@ -16,10 +16,10 @@ import platformdirs
 from textual.color import Color, ColorParseError
 from textual.theme import Theme
 
-from swarmtui.objects.tables import InvalidClusterFile
-from swarmtui.objects.text_files import decode_text, foreign_byte
-from swarmtui.objects.toml_text import line_of, read_toml
-from swarmtui.objects.user_files import read_user_file
+from swarmtui.parsing.tables import InvalidClusterFile
+from swarmtui.parsing.text_files import decode_text, foreign_byte
+from swarmtui.parsing.toml import line_of, read_toml
+from swarmtui.parsing.user_files import read_user_file
 
 DEFAULT_THEME = "dark"
 REQUIRED_COLOURS = ("primary", "foreground", "background", "surface", "panel", "warning", "error", "success", "accent")

@@ -10,9 +10,9 @@ from swarmtui.commands.errors import CommandFailed
 from swarmtui.lessons.lesson import Lesson
 from swarmtui.lessons.lesson_file import CheckCommand, parse_lesson
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.tables import InvalidClusterFile, nearest
-from swarmtui.objects.text_files import decode_text
-from swarmtui.objects.user_files import read_user_file
+from swarmtui.parsing.tables import InvalidClusterFile, nearest
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
 
 
 def packaged() -> dict[str, Path]:

@@ -13,8 +13,8 @@ from swarmtui.lessons.figures import KEYS, PLACEHOLDER, Condition, figure_names
 from swarmtui.lessons.lesson import PANES, WITHIN_S, Lesson, Prediction, Step
 from swarmtui.objects.cluster_file import ERRORS_MAX, ClusterFile, parse_cluster_file
 from swarmtui.objects.quantities import parse_duration_s
-from swarmtui.objects.tables import InvalidClusterFile, Problems, Table, as_pairs, as_scalar_text, as_text, nearest
-from swarmtui.objects.toml_text import line_of, read_toml
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_pairs, as_scalar_text, as_text, nearest
+from swarmtui.parsing.toml import line_of, read_toml
 from swarmtui.util.screen_text import one_line
 
 T = TypeVar("T")

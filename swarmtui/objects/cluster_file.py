@@ -34,7 +34,8 @@ from swarmtui.objects.quantities import format_duration_ns, parse_duration_s, pa
 from swarmtui.objects.secret_sources import ValueSource, read_sources
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
-from swarmtui.objects.tables import (
+from swarmtui.parsing.located import Source, Written
+from swarmtui.parsing.tables import (
     InvalidClusterFile,
     Problems,
     Table,
@@ -43,7 +44,6 @@ from swarmtui.objects.tables import (
     nearest,
     shown,
 )
-from swarmtui.objects.written import Source, Written
 
 __all__ = ["PROFILES", "ClusterFile", "InvalidClusterFile", "NodeDefinition", "bare_cluster_file", "parse_cluster_file"]
 

@@ -9,7 +9,7 @@ import attrs
 
 from swarmtui.objects.notations import check_address, check_name
 from swarmtui.objects.states import Availability, NodeRole
-from swarmtui.objects.tables import InvalidClusterFile, Table, as_integer, shown
+from swarmtui.parsing.tables import InvalidClusterFile, Table, as_integer, shown
 
 MANAGERS_MAX = 15
 NODES_MAX = 100

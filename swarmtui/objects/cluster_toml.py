@@ -9,7 +9,7 @@ import tomli_w
 
 from swarmtui.objects.cluster_file import ClusterFile
 from swarmtui.objects.compose_keys import SERVICE_KEYS
-from swarmtui.objects.tables import WrittenFloat
+from swarmtui.parsing.tables import WrittenFloat
 
 
 def tables_of(file: ClusterFile) -> dict[str, Any]:

@@ -11,7 +11,6 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.command_text import read_argv, read_program
 from swarmtui.objects.compose_keys import DEPLOY_KEYS, MEANINGLESS, NOT_HERE, SERVICE_KEYS, UPDATE_KEYS
 from swarmtui.objects.containers import (
     NO_ENTRYPOINT,
@@ -21,7 +20,6 @@ from swarmtui.objects.containers import (
     read_words,
 )
 from swarmtui.objects.dependencies import read_dependencies
-from swarmtui.objects.env_file import read_env_file
 from swarmtui.objects.fixed_ports import why_one_task
 from swarmtui.objects.health import has_own_port, needs_own_port, read_health
 from swarmtui.objects.jobs import check_job
@@ -53,7 +51,10 @@ from swarmtui.objects.specs import (
     UpdateConfig,
 )
 from swarmtui.objects.states import FailureAction, MountType, RestartCondition, Runtime, UpdateOrder
-from swarmtui.objects.tables import (
+from swarmtui.objects.templates import as_template, check_template
+from swarmtui.parsing.command_text import read_argv, read_program
+from swarmtui.parsing.env_file import read_env_file
+from swarmtui.parsing.tables import (
     InvalidClusterFile,
     Problems,
     Table,
@@ -63,8 +64,7 @@ from swarmtui.objects.tables import (
     as_text,
     shown,
 )
-from swarmtui.objects.templates import as_template, check_template
-from swarmtui.objects.text_files import foreign_byte
+from swarmtui.parsing.text_files import foreign_byte
 
 ATTEMPTS_MAX = 2**31 - 1
 

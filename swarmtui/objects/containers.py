@@ -12,11 +12,11 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.command_text import split_words
 from swarmtui.objects.notations import check_name
 from swarmtui.objects.specs import PORT_MAX, Mount, PortConfig
 from swarmtui.objects.states import MountType, PublishMode
-from swarmtui.objects.tables import InvalidClusterFile, Problems, Table, as_scalar_text, as_text, shown
+from swarmtui.parsing.command_text import split_words
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_scalar_text, as_text, shown
 
 ALIASES_LABEL, HOSTNAME_LABEL = (
     "swarmtui.aliases",

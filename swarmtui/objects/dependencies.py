@@ -24,7 +24,7 @@ from swarmtui.objects.notations import with_image_label
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
 from swarmtui.objects.specs import Dependency, ReplicatedMode, ServiceSpec
 from swarmtui.objects.states import DependencyCondition, NodeState, RestartCondition, TaskState
-from swarmtui.objects.tables import InvalidClusterFile, Problems, Table, as_choice, as_text, nearest, shown
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_choice, as_text, nearest, shown
 
 Condition = DependencyCondition
 

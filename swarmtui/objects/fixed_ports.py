@@ -11,7 +11,7 @@ from collections.abc import Mapping
 
 from swarmtui.objects.specs import PortConfig, ReplicatedJobMode, ReplicatedMode, ServiceSpec
 from swarmtui.objects.states import PublishMode, UpdateOrder
-from swarmtui.objects.tables import Problems
+from swarmtui.parsing.tables import Problems
 
 
 def _way_out(port: PortConfig) -> str:

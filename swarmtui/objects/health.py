@@ -20,8 +20,8 @@ import attrs
 from swarmtui.objects.quantities import SECOND_NS, parse_duration_ns
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PORT_MAX, ContainerSpec, HealthConfig, PortConfig
-from swarmtui.objects.tables import Table, as_entries, as_integer, as_text, shown
 from swarmtui.objects.templates import check_template
+from swarmtui.parsing.tables import Table, as_entries, as_integer, as_text, shown
 
 HEALTHY_AFTER_S = 1.0
 """A task without a health check counts as healthy once it has run for so long."""

@@ -8,7 +8,7 @@ import attrs
 
 from swarmtui.objects.schedules import check_schedule, check_timezone
 from swarmtui.objects.specs import REPLICAS_MAX, ReplicatedMode, ServiceMode
-from swarmtui.objects.tables import Table, shown
+from swarmtui.parsing.tables import Table, shown
 
 MODES: dict[str, type[ServiceMode]] = {mode.WORD: mode for mode in get_args(ServiceMode)}
 

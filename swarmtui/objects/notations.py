@@ -24,7 +24,7 @@ from swarmtui.objects.specs import (
     TaskSpec,
     fields_for_digest,
 )
-from swarmtui.objects.tables import as_integer, nearest
+from swarmtui.parsing.tables import as_integer, nearest
 
 DIGEST_LENGTH = 7  # characters of the IMAGE column's digest
 

@@ -10,9 +10,9 @@ import posixpath
 import re
 
 from swarmtui.objects.notations import parse_port_number
-from swarmtui.objects.tables import InvalidClusterFile
 from swarmtui.objects.templates import as_plain_text
-from swarmtui.objects.written import Source, Written, written
+from swarmtui.parsing.located import Source, Written, written
+from swarmtui.parsing.tables import InvalidClusterFile
 
 PORT_FIRST = 5000
 PORT_STEP = 100

@@ -15,15 +15,15 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.env_file import read_env_file
-from swarmtui.objects.interpolation import InvalidInterpolation, interpolate
-from swarmtui.objects.merging import merged
 from swarmtui.objects.procfile import is_procfile, read_procfile
-from swarmtui.objects.tables import InvalidClusterFile, Problems, nearest, shown
-from swarmtui.objects.text_files import foreign_byte
-from swarmtui.objects.toml_text import read_written_toml
-from swarmtui.objects.written import Source, Written, written
-from swarmtui.objects.yaml_text import read_yaml
+from swarmtui.parsing.env_file import read_env_file
+from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
+from swarmtui.parsing.located import Source, Written, written
+from swarmtui.parsing.merging import merged
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, nearest, shown
+from swarmtui.parsing.text_files import foreign_byte
+from swarmtui.parsing.toml import read_written_toml
+from swarmtui.parsing.yaml import read_yaml
 
 FILES_MAX = 100  # of one project, with those that it includes and extends
 EXTENDS_MAX = 100  # services in one chain of `extends`

@@ -6,10 +6,10 @@ import posixpath
 from typing import Any
 
 from swarmtui.objects.containers import ALIASES_LABEL, HOSTNAME_LABEL, VOLUME_KEYS, is_path
-from swarmtui.objects.merging import as_table
 from swarmtui.objects.project_paths import bound_device
 from swarmtui.objects.states import MountType
-from swarmtui.objects.written import Written
+from swarmtui.parsing.located import Written
+from swarmtui.parsing.merging import as_table
 
 
 def project_mounts(service: Written, root: Written) -> Written | None:

@@ -7,7 +7,7 @@ from typing import Any
 
 from swarmtui.objects.quantities import parse_memory_bytes, parse_nano_cpus
 from swarmtui.objects.specs import ResourceRequirements, Resources
-from swarmtui.objects.tables import Table, as_integer
+from swarmtui.parsing.tables import Table, as_integer
 
 PIDS_MAX = 4 * 1024 * 1024  # Linux has no more
 

@@ -21,7 +21,7 @@ from swarmtui.objects.secret_references import (
     with_references,
 )
 from swarmtui.objects.specs import FileReference, ServiceSpec
-from swarmtui.objects.tables import Table, as_integer, as_scalar_text, nearest
+from swarmtui.parsing.tables import Table, as_integer, as_scalar_text, nearest
 
 REFERENCE_KEYS = ("source", "target", "uid", "gid", "mode")
 _NOT_HERE = dict.fromkeys(("driver", "driver_opts", "template_driver"), "write file or environment")

@@ -24,8 +24,8 @@ from swarmtui.objects.project_services import OWN_KEY, is_active
 from swarmtui.objects.states import Runtime
 from swarmtui.objects.swarm_schema import DECLARED, LATER_KEYS, LATER_VERSION, SERVICE, SHORT_FORMS, VERSION, Shape
 from swarmtui.objects.swarm_service import Translation, swarm_service
-from swarmtui.objects.tables import InvalidClusterFile, Problems, shown
-from swarmtui.objects.written import Source, Written
+from swarmtui.parsing.located import Source, Written
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, shown
 
 _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*", re.IGNORECASE)
 

@@ -13,13 +13,13 @@ import attrs
 from swarmtui.objects.compose import Surroundings, read_env_files, read_restart
 from swarmtui.objects.compose_keys import MEANINGLESS, NOT_HERE, SERVICE_KEYS
 from swarmtui.objects.containers import is_path
-from swarmtui.objects.merging import as_table, merged
 from swarmtui.objects.project import ProjectReader
 from swarmtui.objects.project_containers import items_of, port_words
 from swarmtui.objects.project_services import OWN_KEY, with_variables
-from swarmtui.objects.tables import Problems, Table, as_scalar_text
 from swarmtui.objects.templates import as_template
-from swarmtui.objects.written import Written, written
+from swarmtui.parsing.located import Written, written
+from swarmtui.parsing.merging import as_table, merged
+from swarmtui.parsing.tables import Problems, Table, as_scalar_text
 
 _RESOURCES = {
     "mem_limit": ("limits", "memory"),

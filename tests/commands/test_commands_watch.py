@@ -21,8 +21,8 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 from swarmtui.objects.synced_files import outside_binds, pack, read_synced, write_synced
-from swarmtui.objects.tables import InvalidClusterFile
 from swarmtui.objects.watching import WatchRule, watch_rules
+from swarmtui.parsing.tables import InvalidClusterFile
 from tests.commands.fakes import FakeCluster
 
 FILE = """

@@ -156,7 +156,7 @@ def test_a_pipe_among_a_users_themes_is_said_and_left_out(tmp_path: Path, monkey
     (tmp_path / "swarmtui" / "themes").mkdir(parents=True)
     os.mkfifo(tmp_path / "swarmtui" / "themes" / "mine.toml")
     monkeypatch.setattr("swarmtui.console.theming.platformdirs.user_config_path", lambda name: tmp_path / name)
-    monkeypatch.setattr("swarmtui.objects.user_files.WRITER_LIMIT_S", 0.0)
+    monkeypatch.setattr("swarmtui.parsing.user_files.WRITER_LIMIT_S", 0.0)
     assert load_themes().problems == ("theme mine cannot be read: it is a pipe that nobody writes to",)
 
 

@@ -13,8 +13,8 @@ from swarmtui.objects.cluster_file import parse_cluster_file
 from swarmtui.objects.operations import Create, Put, Require, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.tables import InvalidClusterFile
 from swarmtui.objects.transactions import encode_transactions
+from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.raft.configuration import (
     Configuration,
     InvalidConfiguration,

@@ -10,10 +10,10 @@ from contextlib import suppress
 
 from swarmtui.objects.cluster_file import InvalidClusterFile, parse_project
 from swarmtui.objects.cluster_toml import as_toml
-from swarmtui.objects.env_file import CHARACTERS_MAX, FAULTS_MAX, read_env_file
 from swarmtui.objects.project import FileText
-from swarmtui.objects.text_files import decode_text, foreign_byte
-from swarmtui.objects.toml_text import line_of
+from swarmtui.parsing.env_file import CHARACTERS_MAX, FAULTS_MAX, read_env_file
+from swarmtui.parsing.text_files import decode_text, foreign_byte
+from swarmtui.parsing.toml import line_of
 
 TEXT = "# Grüße\r\nname = 'x'\r\n"
 SHELL = {"HOME": "/home/x", "LONG": "x" * 1000}

@@ -12,7 +12,7 @@ from swarmtui.cli.lesson import check_command
 from swarmtui.lessons.catalogue import find_lesson, packaged
 from swarmtui.lessons.figures import Condition, filled
 from swarmtui.lessons.lesson_file import parse_lesson
-from swarmtui.objects.tables import InvalidClusterFile
+from swarmtui.parsing.tables import InvalidClusterFile
 
 BEGINNING = """title = "Mine"
 goal = "See it."

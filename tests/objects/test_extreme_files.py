@@ -16,7 +16,7 @@ from swarmtui.lessons.catalogue import packaged
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.objects.codec import encode
 from swarmtui.objects.swarm_file import swarm_file
-from swarmtui.objects.tables import InvalidClusterFile
+from swarmtui.parsing.tables import InvalidClusterFile
 from tests.objects.project_files import env, project, refusal
 
 DIGITS = "1" + "0" * 5000

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects.env_file import CHARACTERS_MAX, FAULTS_MAX, read_env_file
-from swarmtui.objects.interpolation import VALUE_CHARACTERS_MAX
+from swarmtui.parsing.env_file import CHARACTERS_MAX, FAULTS_MAX, read_env_file
+from swarmtui.parsing.interpolation import VALUE_CHARACTERS_MAX
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import pytest
 from swarmtui.objects.compose import Surroundings
 from swarmtui.objects.project import FileText
 from swarmtui.objects.swarm_file import SwarmFile, as_yaml, swarm_file
-from swarmtui.objects.tables import InvalidClusterFile
+from swarmtui.parsing.tables import InvalidClusterFile
 
 AROUND = Surroundings({"N": "3", "TOKEN": "hunter2"}, lambda name: "A='a b'\nTOKEN=hunter2\n")
 

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects.text_files import decode_text, foreign_byte
+from swarmtui.parsing.text_files import decode_text, foreign_byte
 
 TEXT = 'name = "Grüße"\n# two\n'
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.toml_text import line_of
+from swarmtui.parsing.toml import line_of
 
 TEXT = """
 [services.web.deploy]

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.objects import user_files
-from swarmtui.objects.user_files import read_user_file
+from swarmtui.parsing import user_files
+from swarmtui.parsing.user_files import read_user_file
 
 
 @pytest.fixture

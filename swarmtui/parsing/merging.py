@@ -7,7 +7,7 @@ puts its own in the place of the old one.
 
 from __future__ import annotations
 
-from swarmtui.objects.written import Merge, Written, written
+from swarmtui.parsing.located import Merge, Written, written
 
 REPLACED = ("command", "entrypoint", "test", "profiles")
 PAIRS = ("environment", "labels", "annotations", "args", "extra_hosts", "sysctls")

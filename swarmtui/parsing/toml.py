@@ -9,8 +9,8 @@ import re
 import tomllib
 from typing import Any
 
-from swarmtui.objects.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat, WrittenInteger
-from swarmtui.objects.written import Source, Written, written
+from swarmtui.parsing.located import Source, Written, written
+from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat, WrittenInteger
 
 FILE_BYTES_MAX = 1024 * 1024
 KEY_DOTS_MAX = 50  # of one key; reading a dotted key takes a step of recursion, and time, for each

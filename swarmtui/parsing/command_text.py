@@ -10,7 +10,7 @@ import re
 import shlex
 from typing import Any
 
-from swarmtui.objects.tables import as_scalar_text, shown
+from swarmtui.parsing.tables import as_scalar_text, shown
 
 TASK_PORT = "{{.Task.Port}}"
 """What `$PORT` in a command becomes where the service has a port."""

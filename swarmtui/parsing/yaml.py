@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarmtui.objects.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat
-from swarmtui.objects.text_files import foreign_byte
-from swarmtui.objects.written import Merge, Source, Written
+from swarmtui.parsing.located import Merge, Source, Written
+from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat
+from swarmtui.parsing.text_files import foreign_byte
 
 YAML_BYTES_MAX = 256 * 1024  # some thousand services; the library reads about 100 KiB a second
 VALUES_MAX = 100_000  # with what aliases repeat: a few that name one another would fill the memory

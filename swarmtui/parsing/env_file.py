@@ -18,7 +18,7 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.objects.interpolation import interpolate
+from swarmtui.parsing.interpolation import interpolate
 
 FAULTS_MAX = 20  # named of one file; one that is no env file at all has as many as lines
 SHOWN_MAX = 30  # characters of a name
