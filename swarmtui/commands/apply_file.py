@@ -19,7 +19,6 @@ from swarmtui.commands.errors import exit_code_of
 from swarmtui.commands.output import Failure, Line, Note
 from swarmtui.commands.timing import ANEW
 from swarmtui.commands.views import Tables, fetch
-from swarmtui.objects.cluster_file import ClusterFile, NodeDefinition
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -32,6 +31,7 @@ from swarmtui.objects.specs import ReplicatedMode, ServiceSpec, fields_for_diges
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import Availability, NodeRole, TaskState
 from swarmtui.objects.updates import respecified, resumed
+from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
 
 FILE_LABEL = "swarmtui.file"  # the digest of the service as the file had it
 COUNT_LABEL = (

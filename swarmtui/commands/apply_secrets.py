@@ -17,10 +17,10 @@ from swarmtui.commands.command import Context
 from swarmtui.commands.errors import CommandFailed, exit_code_of
 from swarmtui.commands.output import Line, Note
 from swarmtui.objects.secret_references import BYTES_MAX, SECRET, TaskFile, references_of, task_files
-from swarmtui.objects.secret_sources import ValueSource, secret_variables, used_by
 from swarmtui.objects.shell_variables import withhold
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.user_files import read_user_file
+from swarmtui.project.compose.secrets import ValueSource, secret_variables, used_by
 
 if TYPE_CHECKING:
     from swarmtui.client.secrets import Values

@@ -16,7 +16,7 @@ import attrs
 
 from swarmtui.commands.dockerignore import DockerIgnore
 from swarmtui.host.layout import DIRECTORY_NAME
-from swarmtui.objects.builds import Build
+from swarmtui.project.compose.build import Build
 
 DOCKERFILES = ("Dockerfile", "dockerfile", "Containerfile")
 IGNORE_FILE = ".dockerignore"

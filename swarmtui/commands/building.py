@@ -22,10 +22,10 @@ from swarmtui.commands.docker_command import ask_docker, docker_of, image_id, ru
 from swarmtui.commands.errors import CommandFailed
 from swarmtui.commands.output import Line, Note
 from swarmtui.host.layout import DIRECTORY_NAME
-from swarmtui.objects.builds import Build
-from swarmtui.objects.cluster_file import ClusterFile
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.specs import ServiceSpec
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.build import Build
 
 IMAGE_LABEL = "swarmtui.image"  # the image's id
 BUILDKIT_VARIABLE = "DOCKER_BUILDKIT"

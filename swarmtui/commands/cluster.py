@@ -8,8 +8,8 @@ from swarmtui.commands.follow_ups import OpenConsole
 from swarmtui.commands.output import Column, Line, Listing, Note, Row
 from swarmtui.commands.shutdown import shut_down
 from swarmtui.objects.notations import parse_count
-from swarmtui.objects.profiles import PROFILES
 from swarmtui.objects.quantities import parse_duration_s
+from swarmtui.project.timing_profiles import PROFILES
 
 CLUSTER_COLUMNS = (
     Column("NAME", "Name"),

@@ -18,15 +18,15 @@ import attrs
 
 from swarmtui.commands.errors import CommandFailed, WrongUsage
 from swarmtui.commands.machine import CLUSTER_FILE
-from swarmtui.objects.cluster_file import PROFILES, ClusterFile, InvalidClusterFile, parse_project
-from swarmtui.objects.compose import Surroundings
-from swarmtui.objects.project import FileText, is_yaml
-from swarmtui.objects.project_services import ALL_PROFILES
-from swarmtui.objects.selection import chosen
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.tables import nearest
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
+from swarmtui.project.cluster_file import PROFILES, ClusterFile, InvalidClusterFile, parse_project
+from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.loader import FileText, is_yaml
+from swarmtui.project.normalize.services import ALL_PROFILES
+from swarmtui.project.selection import chosen
 
 PROJECT_FILES = (
     CLUSTER_FILE,

@@ -17,7 +17,7 @@ from swarmtui.commands.targets import find_service, node_names
 from swarmtui.commands.views import fetch, fetch_view
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.synced_files import Places, outside_binds, pack, read_synced, write_synced
-from swarmtui.objects.watching import WatchRule
+from swarmtui.project.compose.watch import WatchRule
 from swarmtui.wire.task_calls import EnterTask
 
 

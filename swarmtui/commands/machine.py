@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from swarmtui.host.restore import Backup
     from swarmtui.host.survey import Survey
     from swarmtui.host.usage import Usage
-    from swarmtui.objects.cluster_file import ClusterFile
     from swarmtui.objects.manifest import Manifest
     from swarmtui.objects.specs import ServiceSpec
+    from swarmtui.project.cluster_file import ClusterFile
 
 __all__ = ["CLUSTER_DIRECTORY", "CLUSTER_FILE", "ThisMachine"]
 

@@ -15,9 +15,9 @@ if TYPE_CHECKING:
     from swarmtui.host.restore import Backup
     from swarmtui.host.survey import Survey
     from swarmtui.host.usage import Usage
-    from swarmtui.objects.cluster_file import ClusterFile
     from swarmtui.objects.manifest import Manifest
     from swarmtui.objects.specs import ServiceSpec
+    from swarmtui.project.cluster_file import ClusterFile
 
 
 class Machine(Protocol):

@@ -7,10 +7,10 @@ import attrs
 from swarmtui.commands.command import Arguments, Parameter, option
 from swarmtui.commands.errors import WrongUsage
 from swarmtui.objects.jobs import check_job
-from swarmtui.objects.modes import MODES, check_mode, new_mode, with_setting
 from swarmtui.objects.notations import parse_replicas
 from swarmtui.objects.schedules import check_schedule, check_timezone
 from swarmtui.objects.specs import JobMode, ReplicatedMode, ServiceMode, ServiceSpec, replicas_of
+from swarmtui.project.compose.modes import MODES, check_mode, new_mode, with_setting
 
 MODE = option(
     "--mode",

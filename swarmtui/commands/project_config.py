@@ -11,7 +11,7 @@ from swarmtui.commands.command import Arguments, Context
 from swarmtui.commands.errors import CommandFailed
 from swarmtui.commands.output import Document, Line, Note
 from swarmtui.commands.up_plan import NO_PROJECT, plan_up
-from swarmtui.objects.cluster_toml import as_toml, tables_of
+from swarmtui.project.export.cluster_toml import as_toml, tables_of
 
 STANDARD_OUTPUT = 1
 

@@ -30,8 +30,8 @@ from swarmtui.commands.stopped import say_stopped
 from swarmtui.commands.views import Tables, fetch
 from swarmtui.host.layout import Layout
 from swarmtui.objects.dependencies import known_from, unmet, waits_for
-from swarmtui.objects.selection import chosen
 from swarmtui.objects.specs import Dependency, ServiceSpec
+from swarmtui.project.selection import chosen
 
 
 @attrs.frozen

@@ -9,9 +9,9 @@ import attrs
 from swarmtui.commands.command import Arguments, Completes, Context, Parameter, option
 from swarmtui.commands.errors import CommandFailed, WrongUsage
 from swarmtui.objects.secret_references import CONFIG, KINDS, SECRET, reference_faults
-from swarmtui.objects.secret_sources import REFERENCE_KEYS, read_reference
 from swarmtui.objects.specs import ContainerSpec, FileReference, ServiceSpec
 from swarmtui.parsing.tables import Problems, Table
+from swarmtui.project.compose.secrets import REFERENCE_KEYS, read_reference
 
 
 def parse_reference(text: str) -> FileReference:

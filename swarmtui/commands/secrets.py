@@ -24,7 +24,7 @@ from swarmtui.commands.words import ago
 from swarmtui.objects.engine import to_engine
 from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.secret_references import BYTES_MAX, KINDS, SECRET, check_value_name, newest, references_of
-from swarmtui.objects.secret_sources import ValueSource
+from swarmtui.project.compose.secrets import ValueSource
 
 FILE = positional("file", "The file that holds the value; - reads standard input", completes=Completes.FILE)
 FILTERS: Mapping[str, Match[Secret | Config]] = {

@@ -18,9 +18,7 @@ from swarmtui.commands.health_options import HEALTH, with_health
 from swarmtui.commands.mode_options import JOB, MODE, created_mode, with_job_options
 from swarmtui.commands.secret_options import CREATE_FILES, UPDATE_FILES, with_files
 from swarmtui.commands.update_options import POLICIES, with_policies
-from swarmtui.objects.compose import Surroundings
 from swarmtui.objects.fixed_ports import why_one_task
-from swarmtui.objects.modes import with_setting
 from swarmtui.objects.notations import (
     check_constraint,
     check_service_name,
@@ -33,7 +31,6 @@ from swarmtui.objects.notations import (
     with_image_label,
 )
 from swarmtui.objects.quantities import parse_duration_ns, parse_memory_bytes, parse_nano_cpus
-from swarmtui.objects.resources import parse_pids
 from swarmtui.objects.specs import (
     ContainerSpec,
     PortConfig,
@@ -46,6 +43,9 @@ from swarmtui.objects.templates import as_template, check_template
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.tables import as_choice
 from swarmtui.parsing.text_files import foreign_byte
+from swarmtui.project.compose.modes import with_setting
+from swarmtui.project.compose.resources import parse_pids
+from swarmtui.project.compose.service import Surroundings
 
 Spec = ServiceSpec
 

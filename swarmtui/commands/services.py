@@ -22,7 +22,6 @@ from swarmtui.commands.target_effects import removal_effect, rollback_effect, sc
 from swarmtui.commands.targets import Kind, find_service
 from swarmtui.commands.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 from swarmtui.commands.views import Tables, fetch, show_tables
-from swarmtui.objects.compose import Surroundings
 from swarmtui.objects.engine import to_engine, with_defaults
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.notations import parse_replicas
@@ -30,6 +29,7 @@ from swarmtui.objects.operations import Create, Remove, Transaction
 from swarmtui.objects.records import Cluster, Service
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
+from swarmtui.project.compose.service import Surroundings
 
 DETACH = flag("-d --detach", "Return at once instead of waiting for the service to converge")
 GOES_ON = "the operation continues in the background, look with: swarmtui service ls"

@@ -27,14 +27,14 @@ from swarmtui.commands.stopped import start_or_say
 from swarmtui.commands.up_plan import NO_PROJECT, name_of
 from swarmtui.commands.views import fetch
 from swarmtui.commands.volume_check import check_declared_volumes
-from swarmtui.objects.cluster_file import ClusterFile, InvalidClusterFile
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.project_paths import from_directory
-from swarmtui.objects.secret_sources import in_namespace
 from swarmtui.objects.stacks import STACK_LABEL, in_stack, prefix_of
-from swarmtui.objects.swarm_file import as_yaml, swarm_file
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.yaml import YAML_BYTES_MAX
+from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile
+from swarmtui.project.compose.secrets import in_namespace
+from swarmtui.project.export.stack_file import as_yaml, swarm_file
 
 PIPED_NAME = "(standard input).yaml"
 

@@ -22,7 +22,7 @@ from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.matching import revived
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, started, stopped
-from swarmtui.objects.selection import chosen
+from swarmtui.project.selection import chosen
 
 POLL_S = 0.1
 STOP_MARGIN_S = 5.0  # beyond the grace period of the tasks

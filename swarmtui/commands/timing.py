@@ -5,9 +5,9 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.commands.errors import CommandFailed
-from swarmtui.objects.cluster_file import ClusterFile
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.profiles import PROFILES
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.timing_profiles import PROFILES
 
 ANEW = "settings are fixed when a cluster is created; to recreate it, which deletes its data: swarmtui down --volumes && swarmtui up"
 

@@ -14,10 +14,10 @@ from swarmtui.commands.errors import exit_code_of
 from swarmtui.commands.up_plan import plan_up
 from swarmtui.commands.words import counted
 from swarmtui.host.info import is_same
-from swarmtui.objects.cluster_file import ClusterFile
 from swarmtui.objects.records import Config, KeyValue, Secret, Service
-from swarmtui.objects.secret_sources import ValueSource
 from swarmtui.objects.spec_merging import differences
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.wire.node_calls import Consistency
 
 READ_LIMIT_S = 5.0

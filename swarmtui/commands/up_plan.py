@@ -33,8 +33,8 @@ from swarmtui.commands.command import Arguments, Context
 from swarmtui.commands.compose_files import compose_files
 from swarmtui.commands.errors import CommandFailed, WrongUsage
 from swarmtui.commands.machine import CLUSTER_DIRECTORY, CLUSTER_FILE
-from swarmtui.objects.cluster_file import ClusterFile, InvalidClusterFile, bare_cluster_file, parse_cluster_file
 from swarmtui.objects.specs import NAME_LENGTH_MAX
+from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, bare_cluster_file, parse_cluster_file
 
 if TYPE_CHECKING:
     from swarmtui.host.restore import Backup

@@ -18,8 +18,8 @@ from swarmtui.commands.build_context import IGNORE_FILE, BuildContext
 from swarmtui.commands.dockerignore import DockerIgnore
 from swarmtui.commands.gitignore import GitIgnore, Pattern, kinds_of, parse_patterns
 from swarmtui.host.layout import DIRECTORY_NAME
-from swarmtui.objects.builds import Build
-from swarmtui.objects.watching import WatchRule
+from swarmtui.project.compose.build import Build
+from swarmtui.project.compose.watch import WatchRule
 
 _USUAL_FILTER = DefaultFilter()
 

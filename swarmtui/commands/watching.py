@@ -24,10 +24,10 @@ from swarmtui.commands.spec_change import change_spec
 from swarmtui.commands.up_plan import plan_up
 from swarmtui.commands.watched_directories import Enters
 from swarmtui.commands.watched_files import WatchedFiles
-from swarmtui.objects.builds import Build
-from swarmtui.objects.cluster_file import ClusterFile
 from swarmtui.objects.specs import with_tasks_anew
-from swarmtui.objects.watching import WatchRule, watch_rules
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.build import Build
+from swarmtui.project.compose.watch import WatchRule, watch_rules
 
 NAMES_SHOWN_MAX = 3
 LOOP_MIN = 5  # restarts for one file, each soon after the one before, and the service may write it itself

@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from swarmtui.wire.authority import Authority
 
 if TYPE_CHECKING:  # a host reads no cluster file, and is to start soon
-    from swarmtui.objects.cluster_file import ClusterFile
+    from swarmtui.project.cluster_file import ClusterFile
 
 FIRST_SEGMENT_BYTES = 256 * 1024  # each start reads the newest segment whole, and a small project seldom fills this
 NODE_PORTS = range(10_000, 20_000)  # below the tasks' ports and below what systems give to outgoing connections

@@ -29,10 +29,10 @@ from swarmtui.host.manifest_file import UnreadableCluster, holds_manifest, read_
 from swarmtui.host.recovery import replayed, survey
 from swarmtui.host.secrets_keys import find_key
 from swarmtui.manager.genesis import cluster_record
-from swarmtui.objects.cluster_file import ClusterFile, NodeDefinition
 from swarmtui.objects.manifest import Manifest, NodeEntry, node_record
 from swarmtui.objects.records import Cluster, Node, Record, Secret, Service, Task, stamped
 from swarmtui.objects.states import TaskState
+from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
 from swarmtui.storage.backup import BackupRefused, Head, check_backup, read_state
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.log import GENESIS_TERM, RaftStorage

@@ -8,10 +8,10 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import attrs
 
-from swarmtui.objects.cluster_file import ClusterFile
 from swarmtui.objects.records import AnyRecord, KeyValue, Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.versions import version_of
+from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import NodeReport
 

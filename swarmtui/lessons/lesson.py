@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.lessons.figures import Condition
-from swarmtui.objects.cluster_file import ClusterFile
+from swarmtui.project.cluster_file import ClusterFile
 
 PANES = ("raft", "services", "tasks", "output", "events")  # as the console numbers them from 1
 WITHIN_S = 30.0

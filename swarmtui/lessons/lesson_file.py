@@ -11,10 +11,10 @@ import tomli_w
 
 from swarmtui.lessons.figures import KEYS, PLACEHOLDER, Condition, figure_names
 from swarmtui.lessons.lesson import PANES, WITHIN_S, Lesson, Prediction, Step
-from swarmtui.objects.cluster_file import ERRORS_MAX, ClusterFile, parse_cluster_file
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_pairs, as_scalar_text, as_text, nearest
 from swarmtui.parsing.toml import line_of, read_toml
+from swarmtui.project.cluster_file import ERRORS_MAX, ClusterFile, parse_cluster_file
 from swarmtui.util.screen_text import one_line
 
 T = TypeVar("T")

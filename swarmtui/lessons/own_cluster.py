@@ -28,8 +28,8 @@ from swarmtui.commands.shutdown import shut_down
 from swarmtui.lessons.figures import Condition
 from swarmtui.lessons.lesson import Lesson, Step
 from swarmtui.lessons.player import Player
-from swarmtui.objects.cluster_file import ClusterFile
 from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.project.cluster_file import ClusterFile
 
 
 class _Quiet:

@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from swarmtui.commands.build_context import BuildContext
-from swarmtui.objects.builds import Build
+from swarmtui.project.compose.build import Build
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_cluster_containers import begun, box, compose, engine, project
 from tests.commands.test_commands_building import IGNORED, make_files

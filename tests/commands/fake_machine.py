@@ -11,8 +11,8 @@ import attrs
 
 from swarmtui.client.discovery import FoundCluster
 from swarmtui.commands.errors import CommandFailed
-from swarmtui.objects.cluster_file import ClusterFile
 from swarmtui.objects.manifest import Manifest
+from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.version import __version__
 from swarmtui.wire.host_calls import HostReport
 from tests.commands.fake_answers import FakeNoQuorum

@@ -6,11 +6,11 @@ import attrs
 import pytest
 
 from swarmtui.commands.apply_file import COUNT_LABEL, FILE_LABEL, changes_of, differing_nodes, labelled
-from swarmtui.objects.cluster_file import parse_cluster_file
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
 from swarmtui.objects.states import Availability, NodeRole
+from swarmtui.project.cluster_file import parse_cluster_file
 
 UPDATE = "in the file: swarmtui node update"
 

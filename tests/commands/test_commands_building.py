@@ -7,7 +7,7 @@ import pytest
 
 from swarmtui.commands.build_context import BuildContext
 from swarmtui.commands.docker_command import docker_of
-from swarmtui.objects.builds import Build
+from swarmtui.project.compose.build import Build
 
 FILES = {"a.log", "b.py", "src/a.log", "src/b.py", "src/deep/c.py"}
 IGNORED = {

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from swarmtui.commands.host_names import hosts_line
-from swarmtui.objects.cluster_file import parse_cluster_file
+from swarmtui.project.cluster_file import parse_cluster_file
 
 FILE = """
 [services.web]

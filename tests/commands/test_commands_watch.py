@@ -16,13 +16,13 @@ from swarmtui.commands.gitignore import GitIgnore
 from swarmtui.commands.output import Line
 from swarmtui.commands.watched_files import WatchedFiles
 from swarmtui.commands.watching import Loops
-from swarmtui.objects.builds import Build
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 from swarmtui.objects.synced_files import outside_binds, pack, read_synced, write_synced
-from swarmtui.objects.watching import WatchRule, watch_rules
 from swarmtui.parsing.tables import InvalidClusterFile
+from swarmtui.project.compose.build import Build
+from swarmtui.project.compose.watch import WatchRule, watch_rules
 from tests.commands.fakes import FakeCluster
 
 FILE = """

@@ -16,7 +16,7 @@ import trio
 from swarmtui.commands import file_changes
 from swarmtui.commands.watched_directories import WatchedDirectories
 from swarmtui.commands.watched_files import WatchedFiles
-from swarmtui.objects.watching import WatchRule
+from swarmtui.project.compose.watch import WatchRule
 from tests.agent.helpers import until
 
 

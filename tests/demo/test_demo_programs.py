@@ -20,9 +20,9 @@ import trio.testing
 
 from swarmtui.client.errors import Conflict, NoQuorum
 from swarmtui.demo import default_cluster_file, flaky, ticker
-from swarmtui.objects.cluster_file import parse_cluster_file
 from swarmtui.objects.records import KeyValue
 from swarmtui.objects.specs import GlobalMode, ReplicatedMode
+from swarmtui.project.cluster_file import parse_cluster_file
 from tests.ports import free_port
 
 ROOT = Path(__file__).parents[2]

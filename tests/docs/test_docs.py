@@ -10,9 +10,12 @@ import pytest
 
 from swarmtui.commands import index
 from swarmtui.commands.registry import GROUPS, REGISTRY
-from swarmtui.objects import cluster_file, cluster_nodes, compose_keys, health, watching
-from swarmtui.objects.cluster_file import parse_cluster_file, parse_project
-from swarmtui.objects.project import FileText
+from swarmtui.objects import health
+from swarmtui.project import cluster_file, cluster_nodes
+from swarmtui.project.cluster_file import parse_cluster_file, parse_project
+from swarmtui.project.compose import keys as compose_keys
+from swarmtui.project.compose import watch as watching
+from swarmtui.project.loader import FileText
 from tests.docs.commands_page import PAGE, page
 
 ROOT = Path(__file__).parents[2]

@@ -9,12 +9,12 @@ from pathlib import Path
 
 from swarmtui.agent import launcher_frames
 from swarmtui.objects import codec
-from swarmtui.objects.cluster_file import parse_cluster_file
 from swarmtui.objects.operations import Create, Put, Require, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.parsing.tables import InvalidClusterFile
+from swarmtui.project.cluster_file import parse_cluster_file
 from swarmtui.raft.configuration import (
     Configuration,
     InvalidConfiguration,

@@ -8,12 +8,12 @@ import re
 import tomllib
 from contextlib import suppress
 
-from swarmtui.objects.cluster_file import InvalidClusterFile, parse_project
-from swarmtui.objects.cluster_toml import as_toml
-from swarmtui.objects.project import FileText
 from swarmtui.parsing.env_file import CHARACTERS_MAX, FAULTS_MAX, read_env_file
 from swarmtui.parsing.text_files import decode_text, foreign_byte
 from swarmtui.parsing.toml import line_of
+from swarmtui.project.cluster_file import InvalidClusterFile, parse_project
+from swarmtui.project.export.cluster_toml import as_toml
+from swarmtui.project.loader import FileText
 
 TEXT = "# Grüße\r\nname = 'x'\r\n"
 SHELL = {"HOME": "/home/x", "LONG": "x" * 1000}

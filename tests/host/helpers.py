@@ -18,9 +18,9 @@ from swarmtui.host.early import TITLE_ROOM
 from swarmtui.host.info import HostInfo, running_host
 from swarmtui.host.layout import Layout
 from swarmtui.host.start import ensure_host
-from swarmtui.objects.cluster_file import ClusterFile, bare_cluster_file
 from swarmtui.objects.manifest import Manifest
 from swarmtui.program import command as program_command
+from swarmtui.project.cluster_file import ClusterFile, bare_cluster_file
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import load_credentials
 from swarmtui.wire.dial import dial

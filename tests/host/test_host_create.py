@@ -23,10 +23,10 @@ from swarmtui.host.create import (
 from swarmtui.host.layout import Layout
 from swarmtui.host.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.host.node_directories import adopt_own, forget_node, make_node
-from swarmtui.objects.cluster_file import parse_cluster_file
 from swarmtui.objects.codec import decode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.states import NodeRole
+from swarmtui.project.cluster_file import parse_cluster_file
 from swarmtui.storage.errors import DiskFailure
 from swarmtui.wire.authority import CERTIFICATE_VALIDITY_DAYS
 from swarmtui.wire.calls import PeerRole

@@ -6,8 +6,8 @@ from collections.abc import Collection, Mapping
 
 import pytest
 
-from swarmtui.objects.cluster_file import ClusterFile, InvalidClusterFile, parse_project
-from swarmtui.objects.project import FileText
+from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, parse_project
+from swarmtui.project.loader import FileText
 
 
 def project(

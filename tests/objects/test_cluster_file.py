@@ -6,14 +6,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects.cluster_file import (
+from swarmtui.objects.states import Availability, NodeRole
+from swarmtui.project.cluster_file import (
     PROFILES,
     ClusterFile,
     InvalidClusterFile,
     bare_cluster_file,
     parse_cluster_file,
 )
-from swarmtui.objects.states import Availability, NodeRole
 
 
 def parse(text: str, **how) -> ClusterFile:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.cluster_file import InvalidClusterFile, parse_cluster_file
 from swarmtui.objects.specs import (
     GlobalMode,
     Placement,
@@ -16,6 +15,7 @@ from swarmtui.objects.specs import (
     UpdateConfig,
 )
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
+from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file
 
 FILES = {"a.env": "# comment\nA=1\nexport B='two words'\nPORT=99\nC=\"x\\ny\" \nD=4 # note\n", "bad.env": "A B\n"}
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.objects.cluster_file import ClusterFile, parse_cluster_file
-from swarmtui.objects.cluster_toml import as_toml
+from swarmtui.project.cluster_file import ClusterFile, parse_cluster_file
+from swarmtui.project.export.cluster_toml import as_toml
 from tests.objects.project_files import project
 
 PROJECTS = {

@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from swarmtui.objects.cluster_file import InvalidClusterFile, parse_cluster_file
 from swarmtui.objects.specs import PortConfig, ServiceSpec
+from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file
 
 
 def services(text: str, **environment: str) -> dict[str, ServiceSpec]:

@@ -15,8 +15,8 @@ from swarmtui.console.theming import BrokenTheme, parse_theme
 from swarmtui.lessons.catalogue import packaged
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.objects.codec import encode
-from swarmtui.objects.swarm_file import swarm_file
 from swarmtui.parsing.tables import InvalidClusterFile
+from swarmtui.project.export.stack_file import swarm_file
 from tests.objects.project_files import env, project, refusal
 
 DIGITS = "1" + "0" * 5000

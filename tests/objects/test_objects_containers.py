@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.cluster_file import InvalidClusterFile, parse_cluster_file
-from swarmtui.objects.cluster_toml import as_toml
 from swarmtui.objects.health import laid_over
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, Mount, PortConfig, TaskSpec
 from swarmtui.objects.states import MountType, PublishMode, Runtime
+from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file
+from swarmtui.project.export.cluster_toml import as_toml
 from tests.objects.project_files import project, refusal
 
 DB = """

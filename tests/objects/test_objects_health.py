@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.cluster_file import InvalidClusterFile, parse_cluster_file
 from swarmtui.objects.specs import Dependency, HealthConfig, ServiceSpec
 from swarmtui.objects.states import DependencyCondition, RestartCondition
+from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file
 
 STARTED, HEALTHY, COMPLETED = DependencyCondition
 DB = '[services.db]\ncommand = "postgres"\n'

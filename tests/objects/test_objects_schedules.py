@@ -6,11 +6,11 @@ from datetime import datetime
 
 import pytest
 
-from swarmtui.objects.cluster_file import InvalidClusterFile, parse_cluster_file, parse_project
-from swarmtui.objects.cluster_toml import as_toml
-from swarmtui.objects.project import FileText
 from swarmtui.objects.schedules import next_time
 from swarmtui.objects.specs import GlobalJobMode, ReplicatedJobMode
+from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file, parse_project
+from swarmtui.project.export.cluster_toml import as_toml
+from swarmtui.project.loader import FileText
 
 
 def at(text: str) -> float:

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.objects.cluster_file import parse_cluster_file
-from swarmtui.objects.cluster_toml import as_toml
 from swarmtui.objects.secret_references import task_files
-from swarmtui.objects.secret_sources import in_namespace
+from swarmtui.project.cluster_file import parse_cluster_file
+from swarmtui.project.compose.secrets import in_namespace
+from swarmtui.project.export.cluster_toml import as_toml
 from tests.objects.project_files import env, project, refusal
 
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.compose import Surroundings
-from swarmtui.objects.project import FileText
-from swarmtui.objects.swarm_file import SwarmFile, as_yaml, swarm_file
 from swarmtui.parsing.tables import InvalidClusterFile
+from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.export.stack_file import SwarmFile, as_yaml, swarm_file
+from swarmtui.project.loader import FileText
 
 AROUND = Surroundings({"N": "3", "TOKEN": "hunter2"}, lambda name: "A='a b'\nTOKEN=hunter2\n")
 

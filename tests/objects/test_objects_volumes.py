@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.objects.cluster_file import InvalidClusterFile, parse_cluster_file
-from swarmtui.objects.cluster_toml import as_toml
 from swarmtui.objects.project_paths import after_move, relative_if_inside
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
+from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file
+from swarmtui.project.export.cluster_toml import as_toml
 from tests.objects.project_files import project
 
 SERVICE = "services: {db: {image: db, volumes: ['data:/data:ro']}}\nvolumes:\n  data: "

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.cluster_file import ClusterFile, InvalidClusterFile, parse_project
-from swarmtui.objects.project import FileText
 from swarmtui.objects.states import RestartCondition
+from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, parse_project
+from swarmtui.project.loader import FileText
 from tests.objects.project_files import project
 
 

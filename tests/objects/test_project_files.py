@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
-from swarmtui.objects.cluster_file import parse_cluster_file
 from swarmtui.objects.states import RestartCondition
+from swarmtui.project.cluster_file import parse_cluster_file
 from tests.objects.project_files import args, env, project, refusal
 
 

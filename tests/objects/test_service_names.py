@@ -5,13 +5,13 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.host_names import hosts_line
-from swarmtui.objects.cluster_toml import as_toml
-from swarmtui.objects.compose import Surroundings
 from swarmtui.objects.operations import Create, Transaction
-from swarmtui.objects.project import FileText
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import in_stack
-from swarmtui.objects.swarm_file import swarm_file
+from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.export.cluster_toml import as_toml
+from swarmtui.project.export.stack_file import swarm_file
+from swarmtui.project.loader import FileText
 from swarmtui.store.validation import check
 from tests.objects.project_files import project, refusal
 

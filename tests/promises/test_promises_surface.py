@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.cluster_file import parse_cluster_file
+from swarmtui.project.cluster_file import parse_cluster_file
 from tests.promises.surface import SURFACE, released, today
 
 

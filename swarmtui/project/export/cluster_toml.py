@@ -7,9 +7,9 @@ from typing import Any
 
 import tomli_w
 
-from swarmtui.objects.cluster_file import ClusterFile
-from swarmtui.objects.compose_keys import SERVICE_KEYS
 from swarmtui.parsing.tables import WrittenFloat
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.keys import SERVICE_KEYS
 
 
 def tables_of(file: ClusterFile) -> dict[str, Any]:

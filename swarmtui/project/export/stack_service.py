@@ -10,16 +10,16 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.compose import Surroundings, read_env_files, read_restart
-from swarmtui.objects.compose_keys import MEANINGLESS, NOT_HERE, SERVICE_KEYS
 from swarmtui.objects.containers import is_path
-from swarmtui.objects.project import ProjectReader
-from swarmtui.objects.project_containers import items_of, port_words
-from swarmtui.objects.project_services import OWN_KEY, with_variables
 from swarmtui.objects.templates import as_template
 from swarmtui.parsing.located import Written, written
 from swarmtui.parsing.merging import as_table, merged
 from swarmtui.parsing.tables import Problems, Table, as_scalar_text
+from swarmtui.project.compose.keys import MEANINGLESS, NOT_HERE, SERVICE_KEYS
+from swarmtui.project.compose.service import Surroundings, read_env_files, read_restart
+from swarmtui.project.loader import ProjectReader
+from swarmtui.project.normalize.containers import items_of, port_words
+from swarmtui.project.normalize.services import OWN_KEY, with_variables
 
 _RESOURCES = {
     "mem_limit": ("limits", "memory"),

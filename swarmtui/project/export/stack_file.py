@@ -13,19 +13,27 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.builds import default_image
-from swarmtui.objects.cluster_file import all_of
-from swarmtui.objects.cluster_toml import escaped
-from swarmtui.objects.compose import Surroundings
 from swarmtui.objects.containers import is_path
-from swarmtui.objects.project import FileText, ProjectReader, is_cluster_file
-from swarmtui.objects.project_containers import items_of
-from swarmtui.objects.project_services import OWN_KEY, is_active
 from swarmtui.objects.states import Runtime
-from swarmtui.objects.swarm_schema import DECLARED, LATER_KEYS, LATER_VERSION, SERVICE, SHORT_FORMS, VERSION, Shape
-from swarmtui.objects.swarm_service import Translation, swarm_service
 from swarmtui.parsing.located import Source, Written
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, shown
+from swarmtui.project.cluster_file import all_of
+from swarmtui.project.compose.build import default_image
+from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.export.cluster_toml import escaped
+from swarmtui.project.export.stack_schema import (
+    DECLARED,
+    LATER_KEYS,
+    LATER_VERSION,
+    SERVICE,
+    SHORT_FORMS,
+    VERSION,
+    Shape,
+)
+from swarmtui.project.export.stack_service import Translation, swarm_service
+from swarmtui.project.loader import FileText, ProjectReader, is_cluster_file
+from swarmtui.project.normalize.containers import items_of
+from swarmtui.project.normalize.services import OWN_KEY, is_active
 
 _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*", re.IGNORECASE)
 

@@ -13,14 +13,14 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.builds import Build, default_image, read_build
-from swarmtui.objects.procfile import is_procfile
-from swarmtui.objects.project import ProjectReader, is_cluster_file
-from swarmtui.objects.project_containers import ignored_by_process, port_words, project_mounts, with_other_names
 from swarmtui.objects.states import Runtime
 from swarmtui.parsing.command_text import TASK_PORT
 from swarmtui.parsing.located import Written
 from swarmtui.parsing.merging import as_table, merged
+from swarmtui.project.compose.build import Build, default_image, read_build
+from swarmtui.project.loader import ProjectReader, is_cluster_file
+from swarmtui.project.normalize.containers import ignored_by_process, port_words, project_mounts, with_other_names
+from swarmtui.project.procfile import is_procfile
 
 OWN_KEY = "x-swarmtui"
 ALL_PROFILES = "*"

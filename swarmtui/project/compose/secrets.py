@@ -9,7 +9,6 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import attrs
 
-from swarmtui.objects.cluster_nodes import named_tables
 from swarmtui.objects.secret_references import (
     CONFIG,
     KINDS,
@@ -22,6 +21,7 @@ from swarmtui.objects.secret_references import (
 )
 from swarmtui.objects.specs import FileReference, ServiceSpec
 from swarmtui.parsing.tables import Table, as_integer, as_scalar_text, nearest
+from swarmtui.project.cluster_nodes import named_tables
 
 REFERENCE_KEYS = ("source", "target", "uid", "gid", "mode")
 _NOT_HERE = dict.fromkeys(("driver", "driver_opts", "template_driver"), "write file or environment")

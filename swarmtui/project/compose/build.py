@@ -9,10 +9,10 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.project import ProjectReader
 from swarmtui.parsing.located import Written
 from swarmtui.parsing.merging import as_table
 from swarmtui.parsing.tables import as_scalar_text, shown
+from swarmtui.project.loader import ProjectReader
 
 _KEYS = ("context", "dockerfile", "dockerfile_inline", "target", "args")
 

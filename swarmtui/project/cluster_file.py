@@ -20,18 +20,11 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.builds import Build
-from swarmtui.objects.cluster_nodes import NodeDefinition, named_tables, read_nodes
-from swarmtui.objects.compose import ReadFile, Surroundings, read_service
 from swarmtui.objects.dependencies import refuse_vain_waiting, with_jobs
 from swarmtui.objects.fixed_ports import refuse_shared_ports, sharing_notes, start_first_notes
 from swarmtui.objects.manifest import RaftSettings
 from swarmtui.objects.notations import check_name, parse_port_range
-from swarmtui.objects.profiles import PROFILES, Profile
-from swarmtui.objects.project import FileText, ProjectReader, is_cluster_file
-from swarmtui.objects.project_services import ProjectServices, project_services, with_source_paths
 from swarmtui.objects.quantities import format_duration_ns, parse_duration_s, parse_size_bytes
-from swarmtui.objects.secret_sources import ValueSource, read_sources
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
 from swarmtui.parsing.located import Source, Written
@@ -44,6 +37,13 @@ from swarmtui.parsing.tables import (
     nearest,
     shown,
 )
+from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
+from swarmtui.project.compose.build import Build
+from swarmtui.project.compose.secrets import ValueSource, read_sources
+from swarmtui.project.compose.service import ReadFile, Surroundings, read_service
+from swarmtui.project.loader import FileText, ProjectReader, is_cluster_file
+from swarmtui.project.normalize.services import ProjectServices, project_services, with_source_paths
+from swarmtui.project.timing_profiles import PROFILES, Profile
 
 __all__ = ["PROFILES", "ClusterFile", "InvalidClusterFile", "NodeDefinition", "bare_cluster_file", "parse_cluster_file"]
 

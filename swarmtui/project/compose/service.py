@@ -11,7 +11,6 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.compose_keys import DEPLOY_KEYS, MEANINGLESS, NOT_HERE, SERVICE_KEYS, UPDATE_KEYS
 from swarmtui.objects.containers import (
     NO_ENTRYPOINT,
     parse_container_port,
@@ -23,7 +22,6 @@ from swarmtui.objects.dependencies import read_dependencies
 from swarmtui.objects.fixed_ports import why_one_task
 from swarmtui.objects.health import has_own_port, needs_own_port, read_health
 from swarmtui.objects.jobs import check_job
-from swarmtui.objects.modes import read_mode
 from swarmtui.objects.notations import (
     check_constraint,
     check_service_name,
@@ -35,9 +33,7 @@ from swarmtui.objects.notations import (
     without_own_variables,
 )
 from swarmtui.objects.quantities import parse_duration_ns
-from swarmtui.objects.resources import read_resources
 from swarmtui.objects.secret_references import CONFIG, SECRET, reference_faults
-from swarmtui.objects.secret_sources import ValueSource, read_references, secret_variables
 from swarmtui.objects.specs import (
     PORT_MAX,
     REPLICAS_MAX,
@@ -65,6 +61,10 @@ from swarmtui.parsing.tables import (
     shown,
 )
 from swarmtui.parsing.text_files import foreign_byte
+from swarmtui.project.compose.keys import DEPLOY_KEYS, MEANINGLESS, NOT_HERE, SERVICE_KEYS, UPDATE_KEYS
+from swarmtui.project.compose.modes import read_mode
+from swarmtui.project.compose.resources import read_resources
+from swarmtui.project.compose.secrets import ValueSource, read_references, secret_variables
 
 ATTEMPTS_MAX = 2**31 - 1
 

@@ -15,7 +15,6 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.procfile import is_procfile, read_procfile
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
 from swarmtui.parsing.located import Source, Written, written
@@ -24,6 +23,7 @@ from swarmtui.parsing.tables import InvalidClusterFile, Problems, nearest, shown
 from swarmtui.parsing.text_files import foreign_byte
 from swarmtui.parsing.toml import read_written_toml
 from swarmtui.parsing.yaml import read_yaml
+from swarmtui.project.procfile import is_procfile, read_procfile
 
 FILES_MAX = 100  # of one project, with those that it includes and extends
 EXTENDS_MAX = 100  # services in one chain of `extends`

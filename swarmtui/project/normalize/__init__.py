@@ -1,0 +1,1 @@
+"""Rewrites merged Compose services into the form that cluster.toml uses."""
