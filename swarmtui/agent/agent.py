@@ -19,7 +19,6 @@ from swarmtui.agent.cgroups import enforcement
 from swarmtui.agent.executor import Executor, TaskAction, TaskFailed
 from swarmtui.agent.launcher import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.leader_session import LeaderSession
-from swarmtui.agent.left_containers import remove_left_containers
 from swarmtui.agent.order_fence import DamagedState, OrderFence
 from swarmtui.agent.output import read_output
 from swarmtui.agent.reports import Reports
@@ -29,6 +28,7 @@ from swarmtui.agent.sweep import kill_marked
 from swarmtui.agent.task_directory import TaskDirectory, load_statuses
 from swarmtui.agent.task_runner import MESSAGES, TaskRunner
 from swarmtui.agent.task_secrets import TaskSecrets
+from swarmtui.engine.leftovers import remove_left_containers
 from swarmtui.objects.dispatch import Assignment
 from swarmtui.objects.events import Narrate
 from swarmtui.objects.manifest import NodeEntry

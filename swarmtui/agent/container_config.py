@@ -11,12 +11,12 @@ from typing import Any
 
 import attrs
 
-from swarmtui.agent.container_labels import CLUSTER, NODE, RUN, SERVICE, TASK, own_name
 from swarmtui.agent.container_volumes import engine_mount
 from swarmtui.agent.environment import Surroundings, fill_for_task
 from swarmtui.agent.executor import TaskRejected
-from swarmtui.agent.process_names import HostsFile
 from swarmtui.agent.secret_files import SECRETS_NAME, container_mounts
+from swarmtui.engine.hosts_file import HostsFile
+from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, own_name
 from swarmtui.objects.containers import ALIASES_LABEL, HOSTNAME_LABEL
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_DIRECTORY, SECRETS_VARIABLE

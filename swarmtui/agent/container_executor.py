@@ -14,17 +14,17 @@ from typing import Any
 import trio
 
 from swarmtui.agent.container_config import Made, add_secrets, make_config
-from swarmtui.agent.container_labels import container_name
 from swarmtui.agent.container_volumes import add_slot_volumes
 from swarmtui.agent.container_workload import ContainerWorkload, Launcher, patiently
-from swarmtui.agent.engine import Engine, EngineRefused
 from swarmtui.agent.environment import Surroundings
 from swarmtui.agent.executor import TaskRejected, Tell
-from swarmtui.agent.image_pull import PullProgress
 from swarmtui.agent.ports import Ports
-from swarmtui.agent.registry_login import login_for
 from swarmtui.agent.task_directory import TaskDirectory
-from swarmtui.objects.engine_address import NoEngine, find_engine
+from swarmtui.engine.address import NoEngine, find_engine
+from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.image_pull import PullProgress
+from swarmtui.engine.labels import container_name
+from swarmtui.engine.registry_login import login_for
 from swarmtui.objects.health import Kind, laid_over
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig

@@ -8,9 +8,9 @@ from functools import partial
 import trio
 
 from swarmtui.agent.container_config import Made
-from swarmtui.agent.engine import Engine, EngineAway, EngineRefused
 from swarmtui.agent.port_probes import NotConnected, NothingListens
 from swarmtui.agent.probes import Probe, probe_from_outside
+from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.objects.health import Kind
 from swarmtui.objects.states import PublishMode
 from swarmtui.util import loopback

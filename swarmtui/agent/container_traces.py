@@ -17,17 +17,17 @@ from typing import Any, Protocol
 import trio
 
 from swarmtui.agent.container_config import Made
-from swarmtui.agent.container_labels import CLUSTER, NODE, RUN, network_labels, own_name
-from swarmtui.agent.engine import Engine
 from swarmtui.agent.environment import Surroundings
-from swarmtui.agent.left_containers import ENGINE_NAME, read_note
-from swarmtui.agent.process_names import BRIDGE_NAME, HostsFile, file_of, local_bridge, until_forwarded
-from swarmtui.agent.volume_engines import note_volume_engine
+from swarmtui.engine.api import Engine
+from swarmtui.engine.hosts_file import BRIDGE_NAME, HostsFile, file_of, local_bridge, until_forwarded
+from swarmtui.engine.labels import CLUSTER, NODE, RUN, network_labels, own_name
+from swarmtui.engine.leftovers import ENGINE_NAME, read_note
+from swarmtui.engine.volume_engines import note_volume_engine
 from swarmtui.objects.stacks import prefix_of
 from swarmtui.program import command
 from swarmtui.storage.files import replace_file
 
-REMOVAL = "swarmtui.agent.container_removal"
+REMOVAL = "swarmtui.engine.removal"
 LOCK_PAUSE_S = 0.01
 
 

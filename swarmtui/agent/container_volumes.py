@@ -13,13 +13,13 @@ from typing import Any
 
 import trio
 
-from swarmtui.agent.adopted_volumes import claim_volume
-from swarmtui.agent.container_labels import CLUSTER, NODE, own_name, slot_name, slot_volume_key
-from swarmtui.agent.engine import Engine, EngineRefused
-from swarmtui.agent.engine_answers import Json
 from swarmtui.agent.environment import Surroundings
 from swarmtui.agent.executor import TaskRejected
 from swarmtui.agent.stored_paths import locate
+from swarmtui.engine.adopted_volumes import claim_volume
+from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.labels import CLUSTER, NODE, own_name, slot_name, slot_volume_key
+from swarmtui.engine.responses import Json
 from swarmtui.objects.project_paths import bound_device, rewrite_mount
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import Mount

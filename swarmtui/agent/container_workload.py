@@ -19,15 +19,15 @@ import trio
 
 from swarmtui.agent.cgroups import out_of_memory
 from swarmtui.agent.container_config import Made, on_network
-from swarmtui.agent.container_labels import RUN, TASK
 from swarmtui.agent.container_probe import make_container_probe
 from swarmtui.agent.container_traces import join_network, note_engine, provide_removal
 from swarmtui.agent.container_volumes import check_volumes, wait_for_handover
-from swarmtui.agent.engine import Engine, EngineAway, EngineRefused, Output
 from swarmtui.agent.environment import Surroundings
 from swarmtui.agent.executor import Exit, TaskAction, TaskFailed, Tell
 from swarmtui.agent.launcher import Child, LauncherLost, LauncherRefused
-from swarmtui.agent.process_names import HostsFile
+from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
+from swarmtui.engine.hosts_file import HostsFile
+from swarmtui.engine.labels import RUN, TASK
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.synced_files import outside_binds, pack, read_synced

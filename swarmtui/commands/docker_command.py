@@ -10,7 +10,7 @@ from typing import Any
 import trio
 
 from swarmtui.commands.errors import CommandFailed
-from swarmtui.objects.engine_address import PODMAN_SOCKET, NoEngine, find_engine
+from swarmtui.engine.address import PODMAN_SOCKET, NoEngine, find_engine
 
 
 def docker_at(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:

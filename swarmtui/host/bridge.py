@@ -4,7 +4,7 @@
 
 Only the `ports` of services that are processes, and only for callers on that network; a stack has its own. A port is opened after somebody listens on
 its loopback twin, never before: a program that listens on 0.0.0.0 needs no forwarder, and could not start beside one.
-`agent/process_names` tells where the bridge is, and gives containers the names.
+`engine/hosts_file` tells where the bridge is, and gives containers the names.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.agent.process_names import BRIDGE_NAME, NAMES_NAME, file_of, read_bridge
+from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, file_of, read_bridge
 from swarmtui.host.feed import View
 from swarmtui.host.ports import ACCEPT_RETRY_S, both_ways
 from swarmtui.objects.records import Service

@@ -14,12 +14,12 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.adopted_volumes import adopted_volumes
-from swarmtui.agent.container_labels import CLUSTER, network_labels
-from swarmtui.agent.engine import Attachment, Engine, EngineAway, EngineRefused
-from swarmtui.agent.left_containers import node_engines
-from swarmtui.agent.process_names import BRIDGE_NAME, file_of
-from swarmtui.agent.volume_engines import VOLUME_ENGINES_NAME, volume_engines
+from swarmtui.engine.adopted_volumes import adopted_volumes
+from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
+from swarmtui.engine.hosts_file import BRIDGE_NAME, file_of
+from swarmtui.engine.labels import CLUSTER, network_labels
+from swarmtui.engine.leftovers import node_engines
+from swarmtui.engine.volume_engines import VOLUME_ENGINES_NAME, volume_engines
 from swarmtui.host.attached import NotReached, relay_terminal
 from swarmtui.host.usage import Usage
 

@@ -9,9 +9,9 @@ import trio
 
 from swarmtui.agent.container_volumes import can_recreate, engine_mount, has_other_driver, missing_volume_text
 from swarmtui.agent.environment import Surroundings
+from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.host.attached import NotReached
 from swarmtui.host.containers import engine_at
-from swarmtui.objects.engine_address import NoEngine, find_engine
 from swarmtui.objects.specs import Mount
 
 CHECK_LIMIT_S = 10.0

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.agent.left_containers import remove_all_containers
+from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.host import processes
 from swarmtui.host.files import PRIVATE_FILE
 from swarmtui.host.info import HostInfo, is_held, running_host

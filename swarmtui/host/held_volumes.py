@@ -1,4 +1,4 @@
-"""Keeps a cluster that runs 0.5.0 from deleting its anonymous volumes when it shuts down (see `agent.adopted_volumes`)."""
+"""Keeps a cluster that runs 0.5.0 from deleting its anonymous volumes when it shuts down (see `engine.adopted_volumes`)."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.agent.container_labels import CLUSTER
-from swarmtui.agent.left_containers import node_engines
+from swarmtui.engine.labels import CLUSTER
+from swarmtui.engine.leftovers import node_engines
 from swarmtui.host.manifest_file import UnreadableCluster, read_manifest
 
 
@@ -19,8 +19,8 @@ async def hold_anonymous_volumes(directory: Path) -> list[str]:
 
 async def _hold(address: str, directory: Path) -> str:
     # These load an HTTP client, which a cluster without containers never needs.
-    from swarmtui.agent.adopted_volumes import adopt_volumes
-    from swarmtui.agent.engine import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused
+    from swarmtui.engine.adopted_volumes import adopt_volumes
+    from swarmtui.engine.api import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused
 
     try:
         async with aclosing(Engine(address)) as engine:

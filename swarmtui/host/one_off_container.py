@@ -18,19 +18,19 @@ import trio
 
 from swarmtui.agent.container_config import Made, add_secrets, make_config, on_network
 from swarmtui.agent.container_executor import have_image
-from swarmtui.agent.container_labels import CLUSTER, NODE, TASK
-from swarmtui.agent.container_removal import remove_containers
 from swarmtui.agent.container_traces import join_network, note_engine, removal_command
 from swarmtui.agent.container_volumes import check_volumes, is_own_volume
 from swarmtui.agent.container_workload import REMOVE_LIMIT_S
 from swarmtui.agent.executor import TaskRejected, Tell
 from swarmtui.agent.ports import is_free
 from swarmtui.agent.secret_files import SECRETS_NAME, write_files
+from swarmtui.engine.address import NoEngine, find_engine
+from swarmtui.engine.labels import CLUSTER, NODE, TASK
+from swarmtui.engine.removal import remove_containers
 from swarmtui.host.attached import NotReached
 from swarmtui.host.containers import engine_at
 from swarmtui.host.info import running_host
 from swarmtui.host.one_off import NO_VOLUMES_YET, CannotRun, Project
-from swarmtui.objects.engine_address import NoEngine, find_engine
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ServiceSpec

@@ -22,13 +22,14 @@ SOON = ("encodings.idna", "swarmtui.storage.log", "swarmtui.storage.snapshots")
 SELDOM = {
     "swarmtui.agent.container_executor": (
         "swarmtui.agent",
+        "swarmtui.engine",
         "swarmtui.objects",
         "swarmtui.program",
         "httpcore",
         "h11",
         "certifi",
     ),
-    "swarmtui.agent.container_removal": (),
+    "swarmtui.engine.removal": (),
     "swarmtui.wire.authority": ("swarmtui.wire.authority",),
     "cryptography.hazmat.backends.openssl.backend": ("cryptography", "_cffi_backend"),
     "cronsim": ("cronsim",),

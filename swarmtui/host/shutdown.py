@@ -10,8 +10,8 @@ from functools import partial
 import attrs
 import trio
 
-from swarmtui.agent.left_containers import remove_all_containers
 from swarmtui.agent.sweep import kill_marked
+from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.host.ending_order import end_dependents
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import Feed

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.agent.engine import Engine, EngineAway
 from swarmtui.agent.executor import silent
+from swarmtui.engine.api import Engine, EngineAway
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 from tests.agent.test_agent_containers import container, engine, executor  # noqa: F401  (a fixture)

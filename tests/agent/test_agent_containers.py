@@ -17,9 +17,9 @@ from swarmtui.agent.container_executor import ContainerExecutor
 from swarmtui.agent.environment import Surroundings
 from swarmtui.agent.executor import Exit, TaskAction, TaskFailed, TaskRejected, silent
 from swarmtui.agent.launcher import start_launcher
-from swarmtui.agent.left_containers import remove_all_containers
 from swarmtui.agent.output import OutputReader
 from swarmtui.agent.ports import Ports
+from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import (

@@ -10,7 +10,7 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.agent.process_names import BRIDGE_NAME, NAMES_NAME, HostsFile, local_bridge
+from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile, local_bridge
 from swarmtui.host.bridge import BridgePorts, process_ports
 from swarmtui.host.containers import read_usage
 from swarmtui.host.feed import View

@@ -16,7 +16,7 @@ import pytest
 from swarmtui.agent import launcher_program
 from swarmtui.agent.launcher_frames import FrameReader, pack
 from swarmtui.agent.launcher_program import launcher_program as program
-from swarmtui.agent.left_containers import ENGINE_NAME, remove_all_containers
+from swarmtui.engine.leftovers import ENGINE_NAME, remove_all_containers
 from swarmtui.host.preload import SELDOM
 from swarmtui.manager.timetable import planned
 from swarmtui.objects.records import JobStatus
@@ -108,7 +108,7 @@ def test_a_leader_that_cannot_load_a_module_plans_a_job_later(monkeypatch, modul
 
 
 async def test_containers_are_removed_later_if_a_module_cannot_be_loaded(tmp_path: Path, monkeypatch) -> None:
-    monkeypatch.setitem(sys.modules, "swarmtui.agent.container_removal", None)
+    monkeypatch.setitem(sys.modules, "swarmtui.engine.removal", None)
     (tmp_path / ENGINE_NAME).write_text(f"unix://{tmp_path}/engine.sock")
     told: list[str] = []
     await remove_all_containers([tmp_path], "cluster", told.append)

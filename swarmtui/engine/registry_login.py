@@ -11,7 +11,7 @@ import subprocess
 from collections.abc import Mapping
 from typing import Any
 
-from swarmtui.objects.engine_address import read_docker_config
+from swarmtui.engine.address import read_docker_config
 
 DOCKER_HUB = "https://index.docker.io/v1/"
 HUB_NAMES = ("docker.io", "index.docker.io")

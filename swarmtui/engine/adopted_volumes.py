@@ -11,10 +11,10 @@ import re
 from collections.abc import Mapping
 from pathlib import Path
 
-from swarmtui.agent.container_labels import CLUSTER, NODE, SERVICE, slot_volume_key
-from swarmtui.agent.engine import Engine, EngineRefused
-from swarmtui.agent.engine_answers import Json
-from swarmtui.agent.volume_engines import note_volume_engine
+from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, slot_volume_key
+from swarmtui.engine.responses import Json
+from swarmtui.engine.volume_engines import note_volume_engine
 from swarmtui.storage.files import replace_file
 
 DIRECTORY_NAME = "adopted-volumes"

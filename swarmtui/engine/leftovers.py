@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from contextlib import aclosing
 from pathlib import Path
 
-from swarmtui.agent.container_labels import CLUSTER, NODE
+from swarmtui.engine.labels import CLUSTER, NODE
 
 ENGINE_NAME = "engine"  # in the node's directory: the address
 
@@ -38,9 +38,9 @@ async def _remove(
     """False if some may be left: the next one tries again."""
     left = f"containers may be left at {address}, which is tried again at the next start"
     try:
-        from swarmtui.agent.adopted_volumes import adopt_volumes
-        from swarmtui.agent.container_removal import remove_containers  # HTTP, for those alone who had containers
-        from swarmtui.agent.engine import Engine, EngineAway, EngineRefused
+        from swarmtui.engine.adopted_volumes import adopt_volumes
+        from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+        from swarmtui.engine.removal import remove_containers  # HTTP, for those alone who had containers
     except (ImportError, OSError) as error:
         tell(f"{left}: {error}")
         return False

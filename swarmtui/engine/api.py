@@ -18,7 +18,7 @@ from urllib.parse import quote, urlencode, urlsplit
 import httpcore
 import trio
 
-from swarmtui.agent.engine_answers import (
+from swarmtui.engine.responses import (
     AWAY,
     LINE_BYTES_MAX,
     Attachment,

@@ -1,0 +1,57 @@
+"""Removes the containers with certain labels. A program too: what the launcher starts when its node has died.
+
+python -m swarmtui.engine.removal ENGINE LABEL=VALUE…
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
+
+import trio
+
+from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+from swarmtui.engine.labels import CLUSTER, TASK
+
+
+async def remove_containers(address: str, labels: Mapping[str, str], *, with_networks: bool = False) -> int:
+    """All at once, with SIGKILL where they run. Says how many. Raises EngineAway or EngineRefused, when the others are gone."""
+    if not labels.get(CLUSTER):
+        raise ValueError("of which cluster?")
+    engine, troubles = Engine(address), list[Exception]()
+
+    async def remove(how: Callable[[str], Awaitable[None]], id: str) -> None:
+        try:
+            await how(id)
+        except (EngineAway, EngineRefused) as error:
+            troubles.append(error)
+
+    try:
+        # Only `run` selects its container by task, and its anonymous volumes belong to no slot.
+        remove_container = partial(engine.remove, with_volumes=TASK in labels)
+        found = await engine.containers(labels)
+        async with trio.open_nursery() as nursery:
+            for id in found:
+                nursery.start_soon(remove, remove_container, id)
+        for id in await engine.networks(labels) if with_networks else ():
+            await remove(engine.remove_network, id)
+    finally:
+        await engine.aclose()
+    if troubles:
+        raise troubles[0]
+    return len(found)
+
+
+def main() -> int:
+    address, *words = sys.argv[1:]
+    try:
+        trio.run(remove_containers, address, dict(word.split("=", 1) for word in words))
+    except (EngineAway, EngineRefused) as error:
+        print(f"containers were left at {address}: {error}", file=sys.stderr)
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
