@@ -15,17 +15,17 @@ import attrs
 import psutil
 import trio
 
-from swarmtui.agent.cgroups import enforcement
-from swarmtui.agent.executor import Executor, TaskAction, TaskFailed
-from swarmtui.agent.launcher import LauncherLink, LauncherLost, LauncherRefused
+from swarmtui.agent.launcher.cgroups import enforcement
+from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.leader_session import LeaderSession
 from swarmtui.agent.order_fence import DamagedState, OrderFence
-from swarmtui.agent.output import read_output
 from swarmtui.agent.reports import Reports
-from swarmtui.agent.secret_files import remove_secrets
 from swarmtui.agent.session import SessionConnector, SessionLost
-from swarmtui.agent.sweep import kill_marked
-from swarmtui.agent.task_directory import TaskDirectory, load_statuses
+from swarmtui.agent.task.directory import TaskDirectory, load_statuses
+from swarmtui.agent.task.executor import Executor, TaskAction, TaskFailed
+from swarmtui.agent.task.output import read_output
+from swarmtui.agent.task.secret_files import remove_secrets
+from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.agent.task_runner import MESSAGES, TaskRunner
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.engine.leftovers import remove_left_containers

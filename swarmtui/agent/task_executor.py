@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from swarmtui.agent.environment import Surroundings
-from swarmtui.agent.executor import Executor, Tell, Workload
-from swarmtui.agent.launcher import LauncherLink
-from swarmtui.agent.ports import Ports
-from swarmtui.agent.process_executor import ProcessExecutor
+from swarmtui.agent.launcher.client import LauncherLink
+from swarmtui.agent.processes.executor import ProcessExecutor
+from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.executor import Executor, Tell, Workload
+from swarmtui.agent.task.ports import Ports
 from swarmtui.objects.records import Task
 
 
@@ -30,7 +30,7 @@ class TaskExecutor:
 
     def _for_containers(self) -> Executor:
         if self._containers is None:
-            from swarmtui.agent.container_executor import ContainerExecutor  # see `host.preload`
+            from swarmtui.agent.containers.executor import ContainerExecutor  # see `host.preload`
 
             self._containers = ContainerExecutor(self._around, self._launcher, self._ports)
         return self._containers

@@ -24,8 +24,8 @@ from collections.abc import Awaitable, Callable, Mapping
 import attrs
 import trio
 
-from swarmtui.agent.executor import Executor, Exit, TaskAction, TaskFailed, TaskRejected, Tell, Workload
 from swarmtui.agent.health import Health, HealthState
+from swarmtui.agent.task.executor import Executor, Exit, TaskAction, TaskFailed, TaskRejected, Tell, Workload
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, Pace, pace_of
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.agent.executor import TaskRejected
-from swarmtui.agent.secret_files import SECRETS_NAME, write_files
-from swarmtui.agent.task_directory import TaskDirectory
+from swarmtui.agent.task.directory import TaskDirectory
+from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.objects.dispatch import ValueGiven
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRET, task_files

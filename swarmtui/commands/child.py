@@ -1,6 +1,6 @@
 """A program that runs in our place for a while: it has our standard streams, and its exit code becomes ours.
 
-Between us and the program stands its supervisor (`agent.program_parent`): it ends all that the program has started when we say
+Between us and the program stands its supervisor (`agent.launcher.program_parent`): it ends all that the program has started when we say
 so, when the time is over that we have given it, and when we are gone, even by SIGKILL. Whatever is stopped, it is not.
 
 In a terminal they all stay in our process group, so that Ctrl-C and Ctrl-Z mean the program; elsewhere it has a group of its
@@ -30,7 +30,7 @@ STANDARD_INPUT = 0
 NOT_FOUND, NOT_EXECUTABLE = 127, 126  # as shells say it
 SIGNALED = 128  # and the number of the signal
 HANDED_ON = (signal.SIGTERM, signal.SIGHUP, signal.SIGINT)
-PROGRAM_PARENT = PACKAGE_PARENT / "swarmtui" / "agent" / "program_parent.py"
+PROGRAM_PARENT = PACKAGE_PARENT / "swarmtui" / "agent" / "launcher" / "program_parent.py"
 TELL_S = 0.25  # between two words to the supervisor about the time that is left
 LOOK_S = 0.2
 ANSWER_BYTES = 256

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 
 import trio
 
+from swarmtui.agent.processes.usage import Usage
 from swarmtui.commands.command import Context
 from swarmtui.commands.docker_command import docker_at
 from swarmtui.commands.errors import CommandFailed, FailedWith, exit_code_of
@@ -16,7 +17,6 @@ from swarmtui.host import containers
 from swarmtui.host.attached import NotReached
 from swarmtui.host.one_off import CannotRun, Project
 from swarmtui.host.one_off_container import Request, one_off_container
-from swarmtui.host.usage import Usage
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ServiceSpec

@@ -17,13 +17,13 @@ from swarmtui.host.layout import CLUSTER_FILE_NAME as CLUSTER_FILE
 from swarmtui.host.layout import DIRECTORY_NAME as CLUSTER_DIRECTORY
 
 if TYPE_CHECKING:
+    from swarmtui.agent.processes.usage import Usage
     from swarmtui.client.discovery import FoundCluster
     from swarmtui.commands.ports import ClusterPort
     from swarmtui.host.one_off import Program, Project
     from swarmtui.host.recovery import Epoch
     from swarmtui.host.restore import Backup
     from swarmtui.host.survey import Survey
-    from swarmtui.host.usage import Usage
     from swarmtui.objects.manifest import Manifest
     from swarmtui.objects.specs import ServiceSpec
     from swarmtui.project.cluster_file import ClusterFile
@@ -251,13 +251,13 @@ class ThisMachine:
         await process_ended(pid)
 
     async def usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
-        from swarmtui.host.usage import usage_of
+        from swarmtui.agent.processes.usage import usage_of
         from swarmtui.util.threads import run_in_thread
 
         return await run_in_thread(usage_of, pids)
 
     def memory_bytes(self) -> int:
-        from swarmtui.host.usage import memory_bytes_of_machine
+        from swarmtui.agent.processes.usage import memory_bytes_of_machine
 
         return memory_bytes_of_machine()
 

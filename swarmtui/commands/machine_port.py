@@ -8,13 +8,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
+    from swarmtui.agent.processes.usage import Usage
     from swarmtui.client.discovery import FoundCluster
     from swarmtui.commands.ports import ClusterPort
     from swarmtui.host.one_off import Program, Project
     from swarmtui.host.recovery import Epoch
     from swarmtui.host.restore import Backup
     from swarmtui.host.survey import Survey
-    from swarmtui.host.usage import Usage
     from swarmtui.objects.manifest import Manifest
     from swarmtui.objects.specs import ServiceSpec
     from swarmtui.project.cluster_file import ClusterFile

@@ -19,10 +19,10 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
 if TYPE_CHECKING:
+    from swarmtui.agent.processes.usage import Usage
     from swarmtui.commands.effects import View
     from swarmtui.commands.machine_port import Machine
     from swarmtui.commands.ports import ClusterPort
-    from swarmtui.host.usage import Usage
 
 BETWEEN_S = 1.0  # two looks, which make one figure of the processor
 COLUMNS = (

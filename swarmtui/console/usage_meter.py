@@ -15,9 +15,9 @@ from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import TaskState
 
 if TYPE_CHECKING:
+    from swarmtui.agent.processes.usage import Usage
     from swarmtui.commands.machine_port import Machine
     from swarmtui.commands.ports import ClusterPort
-    from swarmtui.host.usage import Usage
 
 FIRST_PAUSE_S, PAUSE_S, PAUSE_MAX_S = 0.5, 2.0, 15.0
 PAUSE_FACTOR = 30  # times as long as a look took: with thousands of processes it looks less often

@@ -1,6 +1,6 @@
 """`attach` relays input and output: this terminal at one end, the task's launcher at the other.
 
-See `agent.launcher_attach` for what passes between them.
+See `agent.launcher.attach` for what passes between them.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from typing import Any, Protocol
 import attrs
 import trio
 
-from swarmtui.agent.launcher_frames import BadFrame, FrameReader, pack
+from swarmtui.agent.launcher.frames import BadFrame, FrameReader, pack
 
 READ_BYTES = 64 * 1024
 STANDARD_INPUT, STANDARD_OUTPUT = 0, 1

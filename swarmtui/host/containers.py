@@ -14,6 +14,7 @@ from typing import Any
 import attrs
 import trio
 
+from swarmtui.agent.processes.usage import Usage
 from swarmtui.engine.adopted_volumes import adopted_volumes
 from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import BRIDGE_NAME, file_of
@@ -21,7 +22,6 @@ from swarmtui.engine.labels import CLUSTER, network_labels
 from swarmtui.engine.leftovers import node_engines
 from swarmtui.engine.volume_engines import VOLUME_ENGINES_NAME, volume_engines
 from swarmtui.host.attached import NotReached, relay_terminal
-from swarmtui.host.usage import Usage
 
 USAGE_LIMIT_S = 5.0
 SIZES_LIMIT_S = 10.0  # an engine measures all that it has, not our volumes alone

@@ -27,7 +27,7 @@ from pathlib import Path
 from time import time as wall_time
 from typing import TYPE_CHECKING
 
-from swarmtui.agent.ports import is_free
+from swarmtui.agent.task.ports import is_free
 from swarmtui.host.certificates import CLIENT_ROLES, peerage_of, read_authority
 from swarmtui.host.directory_identity import is_ours_alone
 from swarmtui.host.files import PRIVATE_DIRECTORY, sync_directories, write_new

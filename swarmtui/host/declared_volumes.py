@@ -7,8 +7,8 @@ from collections.abc import Iterable
 
 import trio
 
-from swarmtui.agent.container_volumes import can_recreate, engine_mount, has_other_driver, missing_volume_text
-from swarmtui.agent.environment import Surroundings
+from swarmtui.agent.containers.volumes import can_recreate, engine_mount, has_other_driver, missing_volume_text
+from swarmtui.agent.task.environment import Surroundings
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.host.attached import NotReached
 from swarmtui.host.containers import engine_at

@@ -20,7 +20,7 @@ from time import time as wall_time
 import attrs
 import trio
 
-from swarmtui.agent.sweep import find_marked
+from swarmtui.agent.task.sweep import find_marked
 from swarmtui.host.answers import Answers
 from swarmtui.host.bridge import BridgePorts
 from swarmtui.host.certificates import Renewals, credentials_of

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Mapping
 
 import attrs
 
-from swarmtui.agent.sweep import kill_marked
+from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.host import processes
 from swarmtui.host.identity import ProcessName
 from swarmtui.host.layout import Layout

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 
 import trio
 
-from swarmtui.agent.sweep import kill_marked
+from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.host.events import YOU, EventRing
 from swarmtui.host.feed import Feed
 from swarmtui.host.layout import Layout

@@ -15,15 +15,15 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.agent.environment import Program, Surroundings, make_program
-from swarmtui.agent.executor import TaskRejected
-from swarmtui.agent.other_user import account_of, may_be_others, run_as
-from swarmtui.agent.ports import Ports, is_free
-from swarmtui.agent.secret_files import SECRETS_NAME, write_files
-from swarmtui.agent.sweep import MARK
-from swarmtui.agent.task_credentials import make_task_credentials
-from swarmtui.agent.task_directory import PRIVATE_NAME
-from swarmtui.agent.volumes import Volumes
+from swarmtui.agent.task.credentials import make_task_credentials
+from swarmtui.agent.task.directory import PRIVATE_NAME
+from swarmtui.agent.task.environment import Program, Surroundings, make_program
+from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.agent.task.other_user import account_of, may_be_others, run_as
+from swarmtui.agent.task.ports import Ports, is_free
+from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
+from swarmtui.agent.task.sweep import MARK
+from swarmtui.agent.task.volumes import Volumes
 from swarmtui.host.layout import DIRECTORY_NAME, Layout
 from swarmtui.objects.health import has_own_port
 from swarmtui.objects.identifiers import new_id

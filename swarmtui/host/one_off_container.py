@@ -16,14 +16,14 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.container_config import Made, add_secrets, make_config, on_network
-from swarmtui.agent.container_executor import have_image
-from swarmtui.agent.container_traces import join_network, note_engine, removal_command
-from swarmtui.agent.container_volumes import check_volumes, is_own_volume
-from swarmtui.agent.container_workload import REMOVE_LIMIT_S
-from swarmtui.agent.executor import TaskRejected, Tell
-from swarmtui.agent.ports import is_free
-from swarmtui.agent.secret_files import SECRETS_NAME, write_files
+from swarmtui.agent.containers.cleanup import join_network, note_engine, removal_command
+from swarmtui.agent.containers.create import Made, add_secrets, make_config, on_network
+from swarmtui.agent.containers.executor import have_image
+from swarmtui.agent.containers.lifecycle import REMOVE_LIMIT_S
+from swarmtui.agent.containers.volumes import check_volumes, is_own_volume
+from swarmtui.agent.task.executor import TaskRejected, Tell
+from swarmtui.agent.task.ports import is_free
+from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import CLUSTER, NODE, TASK
 from swarmtui.engine.removal import remove_containers

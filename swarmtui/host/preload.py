@@ -20,7 +20,7 @@ from swarmtui.platforms import IS_LINUX
 
 SOON = ("encodings.idna", "swarmtui.storage.log", "swarmtui.storage.snapshots")
 SELDOM = {
-    "swarmtui.agent.container_executor": (
+    "swarmtui.agent.containers.executor": (
         "swarmtui.agent",
         "swarmtui.engine",
         "swarmtui.objects",

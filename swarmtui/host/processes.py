@@ -1,6 +1,6 @@
 """Signals to a node as to a machine: to its process, its launcher, and every process of its tasks.
 
-The processes of a node are those below it in the tree and those that carry its mark (`agent.sweep`), which finds the ones
+The processes of a node are those below it in the tree and those that carry its mark (`agent.task.sweep`), which finds the ones
 that left the tree. psutil compares pid and start time before each signal, so none reaches a stranger.
 """
 

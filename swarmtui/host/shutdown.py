@@ -10,7 +10,7 @@ from functools import partial
 import attrs
 import trio
 
-from swarmtui.agent.sweep import kill_marked
+from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.host.ending_order import end_dependents
 from swarmtui.host.events import EventRing

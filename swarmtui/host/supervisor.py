@@ -25,7 +25,7 @@ import attrs
 import psutil
 import trio
 
-from swarmtui.agent.secret_files import remove_secrets
+from swarmtui.agent.task.secret_files import remove_secrets
 from swarmtui.host import processes
 from swarmtui.host.events import EventRing
 from swarmtui.host.identity import ProcessName

@@ -13,7 +13,7 @@ import sys
 import traceback
 from pathlib import Path
 
-from swarmtui.agent.launcher import start_launcher
+from swarmtui.agent.launcher.client import start_launcher
 from swarmtui.util.descriptors import raise_limit
 
 EXIT_FAILED = 1

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.agent import launcher_program
 from swarmtui.agent.agent import Agent
-from swarmtui.agent.environment import Surroundings
-from swarmtui.agent.launcher import LauncherLink
+from swarmtui.agent.launcher import bundle as launcher_program
+from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.order_fence import DamagedState
+from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task_executor import TaskExecutor
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.events import Events

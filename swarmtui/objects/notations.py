@@ -154,7 +154,7 @@ def check_signal(text: str | int) -> str:
 
 
 def without_own_variables(variables: dict[str, str]) -> dict[str, str]:
-    """An env file ranks below swarmtui's own variables (`agent.environment`), but a spec's `env` above them: so drop those."""
+    """An env file ranks below swarmtui's own variables (`agent.task.environment`), but a spec's `env` above them: so drop those."""
     return {
         key: value
         for key, value in variables.items()

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 import pytest
 import trio
 
-from swarmtui.agent.launcher import LauncherLink, start_launcher
+from swarmtui.agent.launcher.client import LauncherLink, start_launcher
 from tests.agent.helpers import Herd, VictimNode
 
 

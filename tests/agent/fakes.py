@@ -8,8 +8,8 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.executor import Exit, TaskAction, TaskRejected, Tell, silent
 from swarmtui.agent.session import SessionLost
+from swarmtui.agent.task.executor import Exit, TaskAction, TaskRejected, Tell, silent
 from swarmtui.objects.dispatch import Assignment, DispatchMessage, Register, Registered, ReportReceived, StatusReport
 from swarmtui.objects.health import check_of
 from swarmtui.objects.manifest import NodeEntry

@@ -65,7 +65,7 @@ class Herd:
 NODE = """
 import sys, os, json, tempfile, trio
 sys.path.insert(0, sys.argv[1])
-from swarmtui.agent.launcher import start_launcher
+from swarmtui.agent.launcher.client import start_launcher
 link = start_launcher("victim")
 async def main():
     async def lost():

@@ -14,9 +14,9 @@ import trio
 import trio.testing
 
 from swarmtui.agent.agent import Agent
-from swarmtui.agent.executor import Exit, TaskFailed
 from swarmtui.agent.order_fence import DamagedState, OrderFence
 from swarmtui.agent.reports import REPORTS_IN_FLIGHT_MAX, RESEND_S
+from swarmtui.agent.task.executor import Exit, TaskFailed
 from swarmtui.objects.dispatch import Assignment, Beat, ReportReceived, SessionEnded, StatusReport
 from swarmtui.objects.records import NODE_WAS_RESTARTED
 from swarmtui.objects.states import TaskState

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.agent.launcher import Child, LauncherLink, LauncherRefused
-from swarmtui.agent.launcher_attach import UNREAD_BYTES_MAX
-from swarmtui.agent.launcher_frames import FrameReader, pack
+from swarmtui.agent.launcher.attach import UNREAD_BYTES_MAX
+from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
+from swarmtui.agent.launcher.frames import FrameReader, pack
 
 pytestmark = pytest.mark.cluster
 

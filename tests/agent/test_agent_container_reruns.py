@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.agent.executor import silent
+from swarmtui.agent.task.executor import silent
 from swarmtui.engine.api import Engine, EngineAway
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType

@@ -13,12 +13,12 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.agent.container_executor import ContainerExecutor
-from swarmtui.agent.environment import Surroundings
-from swarmtui.agent.executor import Exit, TaskAction, TaskFailed, TaskRejected, silent
-from swarmtui.agent.launcher import start_launcher
-from swarmtui.agent.output import OutputReader
-from swarmtui.agent.ports import Ports
+from swarmtui.agent.containers.executor import ContainerExecutor
+from swarmtui.agent.launcher.client import start_launcher
+from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, silent
+from swarmtui.agent.task.output import OutputReader
+from swarmtui.agent.task.ports import Ports
 from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 import trio
 
-from swarmtui.agent.executor import Exit
+from swarmtui.agent.task.executor import Exit
 from swarmtui.agent.task_runner import CONNECTION_DRAIN_S
 from swarmtui.objects.states import TaskState
 from tests.agent.test_agent_health import Watched

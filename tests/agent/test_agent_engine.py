@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.agent import container_workload
+from swarmtui.agent.containers import lifecycle as container_workload
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.image_pull import PullProgress

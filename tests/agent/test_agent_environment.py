@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
-from swarmtui.agent.environment import Program, Surroundings, make_program
-from swarmtui.agent.executor import TaskRejected
-from swarmtui.agent.ports import Ports, is_free
+from swarmtui.agent.task.environment import Program, Surroundings, make_program
+from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.agent.task.ports import Ports, is_free
 from swarmtui.objects.health import has_own_port
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task

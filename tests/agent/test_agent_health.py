@@ -14,10 +14,10 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.agent.executor import Exit, TaskAction
 from swarmtui.agent.health import Health, HealthState
-from swarmtui.agent.probes import ProcessPorts, probe_from_outside
-from swarmtui.agent.task_listeners import TaskListeners
+from swarmtui.agent.processes.listeners import TaskListeners
+from swarmtui.agent.processes.probes import ProcessPorts, probe_from_outside
+from swarmtui.agent.task.executor import Exit, TaskAction
 from swarmtui.agent.task_runner import TaskRunner
 from swarmtui.objects.health import Pace, check_of, pace_of
 from swarmtui.objects.records import Task, TaskStatus

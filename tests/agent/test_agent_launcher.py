@@ -20,11 +20,11 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.agent.launcher import Ended, LauncherLink, LauncherRefused, start_launcher
-from swarmtui.agent.launcher_frames import FRAME_BYTES_MAX, FrameReader, pack
-from swarmtui.agent.launcher_program import launcher_program
-from swarmtui.agent.launcher_trees import kill, send
-from swarmtui.agent.sweep import find_marked, kill_marked, kill_marked_blocking
+from swarmtui.agent.launcher.bundle import launcher_program
+from swarmtui.agent.launcher.client import Ended, LauncherLink, LauncherRefused, start_launcher
+from swarmtui.agent.launcher.frames import FRAME_BYTES_MAX, FrameReader, pack
+from swarmtui.agent.launcher.trees import kill, send
+from swarmtui.agent.task.sweep import find_marked, kill_marked, kill_marked_blocking
 from swarmtui.platforms.processes import read_process
 from tests.agent.helpers import ROOT, Herd, is_gone, until, wait_until
 from tests.tiers import linux_only
@@ -91,7 +91,7 @@ sys.path.insert(0, sys.argv[1])
 for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGUSR1):
     signal.signal(number, signal.SIG_IGN)
 signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM, signal.SIGCHLD})
-from swarmtui.agent.launcher import start_launcher
+from swarmtui.agent.launcher.client import start_launcher
 link = start_launcher("test")
 async def lost():
     pass
@@ -449,7 +449,7 @@ async def test_a_launcher_is_small(tmp_path: Path) -> None:
 
 NO_SCAN = """
 import os, sys, time
-from swarmtui.agent import launcher_trees
+from swarmtui.agent.launcher import trees as launcher_trees
 from swarmtui.platforms.parenthood import become_subreaper
 become_subreaper()
 for number in range(3):

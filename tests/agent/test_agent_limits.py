@@ -22,9 +22,10 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.agent import launcher as launcher_module
-from swarmtui.agent import launcher_spawn, launcher_trees
-from swarmtui.agent.launcher_shortage import LOOK_AGAIN_S, SUSPECT_THREADS_MIN, Shortage, is_culprit
+from swarmtui.agent.launcher import client as launcher_module
+from swarmtui.agent.launcher import spawn as launcher_spawn
+from swarmtui.agent.launcher import trees as launcher_trees
+from swarmtui.agent.launcher.shortage import LOOK_AGAIN_S, SUSPECT_THREADS_MIN, Shortage, is_culprit
 from swarmtui.util.descriptors import WANTED
 from tests.agent.helpers import ROOT
 from tests.agent.test_agent_launcher import launcher, spawn
@@ -38,7 +39,7 @@ OWN_USER = 200_000  # and the pid of the test: nobody else's processes count
 NODE = """
 import json, os, sys, time, trio
 sys.path.insert(0, sys.argv[1])
-from swarmtui.agent.launcher import LauncherRefused, start_launcher
+from swarmtui.agent.launcher.client import LauncherRefused, start_launcher
 link = start_launcher("few")
 async def nothing(): ...
 def start(task, *argv):
@@ -217,7 +218,7 @@ async def test_a_task_that_became_root_is_given_up_in_one_sentence(own_directory
 BEYOND = """
 import json, os, sys, trio
 sys.path.insert(0, sys.argv[1])
-from swarmtui.agent.launcher import start_launcher
+from swarmtui.agent.launcher.client import start_launcher
 link = start_launcher("beyond")
 async def nothing(): ...
 async def main():
@@ -277,7 +278,7 @@ async def test_a_launcher_serves_on_when_its_package_is_replaced(own_directory: 
 REPLACED = """
 import os, shutil, sys, tempfile, trio
 sys.path.insert(0, sys.argv[1])
-from swarmtui.agent.launcher import LauncherRefused, start_launcher
+from swarmtui.agent.launcher.client import LauncherRefused, start_launcher
 link = start_launcher("replaced")
 async def nothing(): ...
 async def main():

@@ -7,7 +7,7 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.agent.executor import TaskAction
+from swarmtui.agent.task.executor import TaskAction
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.states import TaskState
 from tests.agent.test_agent_health import SICK, Watched

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.agent.executor import TaskRejected
-from swarmtui.agent.launcher import LauncherLink
-from swarmtui.agent.other_user import Account, account_of, give, run_as, variables_of
+from swarmtui.agent.launcher.client import LauncherLink
+from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.agent.task.other_user import Account, account_of, give, run_as, variables_of
 
 is_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can become somebody else")
 

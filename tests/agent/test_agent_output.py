@@ -13,15 +13,15 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.agent import output
-from swarmtui.agent.launcher_output import (
+from swarmtui.agent.launcher.output import (
     LAST_LINE_CHARACTERS_MAX,
     LINE_BYTES_MAX,
     OUTPUT_BYTES_PER_S,
     PARTIAL,
     Recorder,
 )
-from swarmtui.agent.output import OutputReader, read_output
+from swarmtui.agent.task import output
+from swarmtui.agent.task.output import OutputReader, read_output
 
 
 def read_on(reader: OutputReader, *begin: float) -> list[str]:

@@ -11,10 +11,10 @@ from pathlib import Path
 import attrs
 import pytest
 
-from swarmtui.agent.container_config import Made
-from swarmtui.agent.container_probe import make_container_probe
-from swarmtui.agent.executor import TaskAction, Workload
-from swarmtui.agent.ports import is_free
+from swarmtui.agent.containers.create import Made
+from swarmtui.agent.containers.probe import make_container_probe
+from swarmtui.agent.task.executor import TaskAction, Workload
+from swarmtui.agent.task.ports import is_free
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import PublishMode
 from tests.agent.fakes import make_task

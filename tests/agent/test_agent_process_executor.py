@@ -15,10 +15,10 @@ import pytest
 import trio
 
 from swarmtui.agent.agent import Agent
-from swarmtui.agent.environment import Surroundings
-from swarmtui.agent.executor import Exit, TaskAction, TaskFailed, TaskRejected
-from swarmtui.agent.launcher import LauncherLink, start_launcher
-from swarmtui.agent.process_executor import ProcessExecutor
+from swarmtui.agent.launcher.client import LauncherLink, start_launcher
+from swarmtui.agent.processes.executor import ProcessExecutor
+from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
@@ -129,7 +129,7 @@ async def test_a_node_without_descriptors_rejects_a_task_in_a_sentence(tmp_path:
         raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
 
     async with executor(tmp_path) as runner:
-        monkeypatch.setattr("swarmtui.agent.ports.socket.socket", refuse)
+        monkeypatch.setattr("swarmtui.agent.task.ports.socket.socket", refuse)
         with pytest.raises(TaskRejected, match=r"^it cannot be prepared now: Too many open files$"):
             await runner.prepare(shell("true"), {})
 

@@ -12,10 +12,10 @@ from pathlib import Path
 import psutil
 import pytest
 
-from swarmtui.agent import cgroups
-from swarmtui.agent.launcher import Child, LauncherLink, LauncherRefused
-from swarmtui.agent.launcher_limits import CpuBudget
-from swarmtui.agent.sweep import kill_marked
+from swarmtui.agent.launcher import cgroups
+from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
+from swarmtui.agent.launcher.limits import CpuBudget
+from swarmtui.agent.task.sweep import kill_marked
 from tests.agent.helpers import until
 from tests.agent.test_agent_launcher import launcher
 from tests.tiers import linux_only

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.agent.secret_files import with_real_paths
+from swarmtui.agent.task.secret_files import with_real_paths
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.objects.dispatch import ValueGiven
 from swarmtui.objects.records import Task

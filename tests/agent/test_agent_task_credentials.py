@@ -7,8 +7,8 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.agent.environment import Surroundings
-from swarmtui.agent.task_credentials import make_task_credentials
+from swarmtui.agent.task.credentials import make_task_credentials
+from swarmtui.agent.task.environment import Surroundings
 from swarmtui.client.discovery import find_cluster, read_manifest
 from swarmtui.objects.codec import encode_json
 from swarmtui.objects.manifest import Manifest

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.agent.launcher import LauncherLink
-from swarmtui.agent.launcher_output import LINE_BYTES_MAX, OUTPUT_NAME, Recorder
-from swarmtui.agent.output import OutputReader, TextSearch
+from swarmtui.agent.launcher.client import LauncherLink
+from swarmtui.agent.launcher.output import LINE_BYTES_MAX, OUTPUT_NAME, Recorder
+from swarmtui.agent.task.output import OutputReader, TextSearch
 from swarmtui.wire.task_calls import OutputLine
 
 

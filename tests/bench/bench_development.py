@@ -27,7 +27,7 @@ from pathlib import Path
 
 import psutil
 
-from swarmtui.agent.launcher_trees import MARK
+from swarmtui.agent.launcher.trees import MARK
 from tests.bench.bench_commands import run_ms
 from tests.container_engine import IMAGE, own_engine
 from tests.ports import free_port

@@ -13,7 +13,7 @@ import trio
 
 import swarmtui
 from swarmtui.agent.agent import Agent
-from swarmtui.agent.executor import Exit
+from swarmtui.agent.task.executor import Exit
 from swarmtui.host.certificates import read_authority
 from swarmtui.host.create import write_node
 from swarmtui.host.layout import Layout, NodeLayout

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from swarmtui.agent.cgroups import enforcement
+from swarmtui.agent.launcher.cgroups import enforcement
 from tests.cluster.conftest import RealCluster, wait_for
 
 pytestmark = pytest.mark.cluster

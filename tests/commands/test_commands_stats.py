@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 import trio
 
+from swarmtui.agent.processes.usage import Usage
 from swarmtui.commands.errors import CommandFailed
 from swarmtui.commands.output import Listing
 from swarmtui.commands.words import human_bytes
-from swarmtui.host.usage import Usage
 from tests.commands.fakes import FakeCluster
 
 MIB = 1024 * 1024

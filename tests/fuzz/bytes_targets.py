@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
-from swarmtui.agent import launcher_frames
+from swarmtui.agent.launcher import frames as launcher_frames
 from swarmtui.objects import codec
 from swarmtui.objects.operations import Create, Put, Require, Transaction
 from swarmtui.objects.records import Service

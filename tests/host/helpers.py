@@ -13,7 +13,7 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.agent.sweep import find_marked
+from swarmtui.agent.task.sweep import find_marked
 from swarmtui.host.early import TITLE_ROOM
 from swarmtui.host.info import HostInfo, running_host
 from swarmtui.host.layout import Layout

@@ -13,9 +13,9 @@ from pathlib import Path
 import psutil
 import pytest
 
-from swarmtui.agent import launcher_program
-from swarmtui.agent.launcher_frames import FrameReader, pack
-from swarmtui.agent.launcher_program import launcher_program as program
+from swarmtui.agent.launcher import bundle as launcher_program
+from swarmtui.agent.launcher.bundle import launcher_program as program
+from swarmtui.agent.launcher.frames import FrameReader, pack
 from swarmtui.engine.leftovers import ENGINE_NAME, remove_all_containers
 from swarmtui.host.preload import SELDOM
 from swarmtui.manager.timetable import planned

@@ -5,7 +5,7 @@ from __future__ import annotations
 import subprocess
 import sys
 
-from swarmtui.host.usage import usage_of
+from swarmtui.agent.processes.usage import usage_of
 from tests.tiers import linux_only
 
 MIB = 1024 * 1024

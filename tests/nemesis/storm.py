@@ -17,7 +17,7 @@ import psutil
 import trio
 
 import swarmtui
-from swarmtui.agent.launcher_trees import MARK
+from swarmtui.agent.launcher.trees import MARK
 from swarmtui.client.errors import ClientError
 from swarmtui.objects.records import KeyValue, Task
 from swarmtui.objects.states import TaskState

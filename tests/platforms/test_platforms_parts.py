@@ -14,7 +14,7 @@ from unittest.mock import Mock
 import psutil
 import pytest
 
-from swarmtui.agent import launcher_trees
+from swarmtui.agent.launcher import trees as launcher_trees
 from swarmtui.commands import port_holders
 from swarmtui.platforms import portable, ports, procfs
 from swarmtui.platforms.process_table import Process, Table

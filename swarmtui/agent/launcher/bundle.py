@@ -20,9 +20,9 @@ from importlib.machinery import SourceFileLoader
 from swarmtui.paths import PACKAGE_PARENT
 from swarmtui.platforms.processes import LIBRARY_PATH
 
-PROGRAM = "swarmtui.agent.launcher_process"
+PROGRAM = "swarmtui.agent.launcher.main"
 # Left empty: a launcher needs only modules inside them.
-PACKAGES = ("swarmtui", "swarmtui.agent", "swarmtui.platforms")
+PACKAGES = ("swarmtui", "swarmtui.agent", "swarmtui.agent.launcher", "swarmtui.util", "swarmtui.platforms")
 IMPORT = re.compile(r"^ *from (swarmtui[\w.]*) import (\([^)]*\)|.*)$", re.MULTILINE)
 WORD = re.compile(r"\w+")
 

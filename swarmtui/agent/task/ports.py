@@ -10,7 +10,7 @@ import errno
 import socket
 import zlib
 
-from swarmtui.agent.executor import TaskRejected
+from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.platforms.ports import check_before_bind
 from swarmtui.util import loopback
 

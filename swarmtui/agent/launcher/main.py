@@ -19,14 +19,16 @@ import sys
 import time
 from functools import partial
 
-from swarmtui.agent import launcher_frames, launcher_spawn, launcher_trees
-from swarmtui.agent.launcher_attach import Attachments, TooMany
-from swarmtui.agent.launcher_frames import Frame, to_bytes
-from swarmtui.agent.launcher_limits import Limiter
-from swarmtui.agent.launcher_output import Recorder
-from swarmtui.agent.launcher_streams import Streams
-from swarmtui.agent.launcher_tasks import Running, Tasks
-from swarmtui.agent.task_labels import label_for
+from swarmtui.agent.launcher import frames as launcher_frames
+from swarmtui.agent.launcher import spawn as launcher_spawn
+from swarmtui.agent.launcher import trees as launcher_trees
+from swarmtui.agent.launcher.attach import Attachments, TooMany
+from swarmtui.agent.launcher.frames import Frame, to_bytes
+from swarmtui.agent.launcher.limits import Limiter
+from swarmtui.agent.launcher.output import Recorder
+from swarmtui.agent.launcher.streams import Streams
+from swarmtui.agent.launcher.task_labels import label_for
+from swarmtui.agent.launcher.tasks import Running, Tasks
 from swarmtui.platforms.parenthood import become_subreaper, signal_on_parent_exit
 from swarmtui.platforms.processes import read_process
 from swarmtui.util.descriptors import nonblocking_pipe, raise_limit

@@ -11,10 +11,10 @@ from typing import Any
 
 import attrs
 
-from swarmtui.agent.container_volumes import engine_mount
-from swarmtui.agent.environment import Surroundings, fill_for_task
-from swarmtui.agent.executor import TaskRejected
-from swarmtui.agent.secret_files import SECRETS_NAME, container_mounts
+from swarmtui.agent.containers.volumes import engine_mount
+from swarmtui.agent.task.environment import Surroundings, fill_for_task
+from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
 from swarmtui.engine.hosts_file import HostsFile
 from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, own_name
 from swarmtui.objects.containers import ALIASES_LABEL, HOSTNAME_LABEL

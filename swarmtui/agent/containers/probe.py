@@ -7,9 +7,9 @@ from functools import partial
 
 import trio
 
-from swarmtui.agent.container_config import Made
-from swarmtui.agent.port_probes import NotConnected, NothingListens
-from swarmtui.agent.probes import Probe, probe_from_outside
+from swarmtui.agent.containers.create import Made
+from swarmtui.agent.processes.probes import Probe, probe_from_outside
+from swarmtui.agent.task.port_probes import NotConnected, NothingListens
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.objects.health import Kind
 from swarmtui.objects.states import PublishMode

@@ -27,7 +27,7 @@ import signal
 import time
 from collections.abc import Callable, Container, Sequence
 
-from swarmtui.agent.task_labels import label_for, label_of
+from swarmtui.agent.launcher.task_labels import label_for, label_of
 from swarmtui.platforms.parenthood import ADOPTS_ORPHANS
 from swarmtui.platforms.process_table import TICKS, Process, Table, below
 from swarmtui.platforms.processes import child_pids, pids, read_process, scan, thread_starts, variable_of

@@ -16,7 +16,7 @@ import time
 from itertools import islice
 from json.encoder import encode_basestring_ascii as quote  # the C one, where there is one
 
-from swarmtui.agent.launcher_error_line import error_line
+from swarmtui.agent.launcher.error_line import error_line
 from swarmtui.util.screen_text import one_line
 
 TYPE_CHECKING = False

@@ -12,13 +12,13 @@ from typing import Protocol
 
 import trio
 
-from swarmtui.agent.environment import Program
-from swarmtui.agent.launcher import Child, LauncherLost, LauncherRefused
-from swarmtui.agent.launcher_output import OUTPUT_NAME
-from swarmtui.agent.output import OutputReader, TextSearch
-from swarmtui.agent.port_probes import Connect, NotConnected, NothingListens, check_http, check_tcp
-from swarmtui.agent.sweep import MARK
-from swarmtui.agent.task_listeners import TaskListeners
+from swarmtui.agent.launcher.client import Child, LauncherLost, LauncherRefused
+from swarmtui.agent.launcher.output import OUTPUT_NAME
+from swarmtui.agent.processes.listeners import TaskListeners
+from swarmtui.agent.task.environment import Program
+from swarmtui.agent.task.output import OutputReader, TextSearch
+from swarmtui.agent.task.port_probes import Connect, NotConnected, NothingListens, check_http, check_tcp
+from swarmtui.agent.task.sweep import MARK
 from swarmtui.objects.health import Kind
 from swarmtui.objects.specs import PortConfig
 from swarmtui.util import loopback

@@ -13,9 +13,9 @@ from typing import Any
 
 import trio
 
-from swarmtui.agent.environment import Surroundings
-from swarmtui.agent.executor import TaskRejected
-from swarmtui.agent.stored_paths import locate
+from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.agent.task.stored_paths import locate
 from swarmtui.engine.adopted_volumes import claim_volume
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, own_name, slot_name, slot_volume_key

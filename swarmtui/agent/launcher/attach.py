@@ -20,8 +20,8 @@ import socket
 import struct
 import time
 
-from swarmtui.agent import launcher_frames
-from swarmtui.agent.launcher_tasks import Running
+from swarmtui.agent.launcher import frames as launcher_frames
+from swarmtui.agent.launcher.tasks import Running
 
 ATTACHMENTS_MAX = 100
 UNREAD_BYTES_MAX = 1024 * 1024  # of what a task writes, for one client that does not read

@@ -13,7 +13,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from swarmtui.agent.environment import CREDENTIALS_NAME, Surroundings
+from swarmtui.agent.task.environment import CREDENTIALS_NAME, Surroundings
 from swarmtui.objects.codec import encode_json
 from swarmtui.storage.files import replace_file
 

@@ -16,8 +16,8 @@ from typing import Any, Protocol
 
 import trio
 
-from swarmtui.agent.container_config import Made
-from swarmtui.agent.environment import Surroundings
+from swarmtui.agent.containers.create import Made
+from swarmtui.agent.task.environment import Surroundings
 from swarmtui.engine.api import Engine
 from swarmtui.engine.hosts_file import BRIDGE_NAME, HostsFile, file_of, local_bridge, until_forwarded
 from swarmtui.engine.labels import CLUSTER, NODE, RUN, network_labels, own_name

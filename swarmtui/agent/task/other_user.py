@@ -14,7 +14,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.agent.executor import TaskRejected
+from swarmtui.agent.task.executor import TaskRejected
 
 
 @attrs.frozen

@@ -14,8 +14,12 @@ import signal
 import time
 from collections.abc import Callable
 
-from swarmtui.agent import launcher_frames, launcher_limits, launcher_shortage, launcher_trees, launcher_usage
-from swarmtui.agent.launcher_output import Recorder
+from swarmtui.agent.launcher import frames as launcher_frames
+from swarmtui.agent.launcher import limits as launcher_limits
+from swarmtui.agent.launcher import shortage as launcher_shortage
+from swarmtui.agent.launcher import trees as launcher_trees
+from swarmtui.agent.launcher import usage as launcher_usage
+from swarmtui.agent.launcher.output import Recorder
 from swarmtui.platforms.parenthood import peek_exited_child
 from swarmtui.platforms.process_table import Process, Table
 from swarmtui.platforms.processes import scan

@@ -16,7 +16,7 @@ from typing import BinaryIO
 import msgspec
 import trio
 
-from swarmtui.agent.launcher_output import LINE_BYTES_MAX, OUTPUT_FILES_MAX, OUTPUT_NAME, PARTIAL
+from swarmtui.agent.launcher.output import LINE_BYTES_MAX, OUTPUT_FILES_MAX, OUTPUT_NAME, PARTIAL
 from swarmtui.util.screen_text import one_line
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.task_calls import OutputLine, OutputLines

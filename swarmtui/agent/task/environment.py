@@ -15,12 +15,12 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.agent.executor import TaskRejected
-from swarmtui.agent.other_user import account_of, give, may_be_others, run_as, variables_of
-from swarmtui.agent.secret_files import SECRETS_NAME, hand_to, with_real_paths
-from swarmtui.agent.stored_paths import locate
-from swarmtui.agent.sweep import MARK, mark_for
-from swarmtui.agent.volumes import Volumes
+from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.agent.task.other_user import account_of, give, may_be_others, run_as, variables_of
+from swarmtui.agent.task.secret_files import SECRETS_NAME, hand_to, with_real_paths
+from swarmtui.agent.task.stored_paths import locate
+from swarmtui.agent.task.sweep import MARK, mark_for
+from swarmtui.agent.task.volumes import Volumes
 from swarmtui.objects.health import Kind, check_of
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task

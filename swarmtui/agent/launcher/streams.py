@@ -11,7 +11,7 @@ from __future__ import annotations
 import contextlib
 import os
 
-from swarmtui.agent.launcher_attach import set_size
+from swarmtui.agent.launcher.attach import set_size
 
 ROWS, COLUMNS = 24, 80  # of a terminal that nobody has attached to yet
 

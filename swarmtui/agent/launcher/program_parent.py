@@ -28,10 +28,11 @@ import time
 
 if __name__ == "__main__":  # run as a file: find the package, but let no file beside it pass for a standard module
     sys.path[0:1] = []
-    sys.path.append(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
+    sys.path.append(os.path.abspath(os.path.join(__file__, "../../../..")))
     sys.path.extend(filter(None, [sys.argv.pop(1)]))
 
-from swarmtui.agent import launcher_spawn, launcher_trees
+from swarmtui.agent.launcher import spawn as launcher_spawn
+from swarmtui.agent.launcher import trees as launcher_trees
 from swarmtui.platforms.parenthood import ADOPTS_ORPHANS, become_subreaper, signal_on_parent_exit
 from swarmtui.platforms.process_table import Process, below
 from swarmtui.platforms.processes import scan

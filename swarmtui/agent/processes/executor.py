@@ -12,16 +12,16 @@ from typing import Protocol
 import attrs
 import trio
 
-from swarmtui.agent.cgroups import CPU, MEMORY, PIDS, Limits
-from swarmtui.agent.environment import Program, Surroundings, make_program
-from swarmtui.agent.executor import Exit, TaskAction, TaskFailed, TaskRejected, Tell, silent
-from swarmtui.agent.launcher import Child, LauncherLost, LauncherRefused
-from swarmtui.agent.ports import Ports
-from swarmtui.agent.probes import Probe, ProcessPorts, make_probe
-from swarmtui.agent.sweep import MARK
-from swarmtui.agent.task_credentials import make_task_credentials
-from swarmtui.agent.task_directory import TaskDirectory
-from swarmtui.agent.task_listeners import TaskListeners
+from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Limits
+from swarmtui.agent.launcher.client import Child, LauncherLost, LauncherRefused
+from swarmtui.agent.processes.listeners import TaskListeners
+from swarmtui.agent.processes.probes import Probe, ProcessPorts, make_probe
+from swarmtui.agent.task.credentials import make_task_credentials
+from swarmtui.agent.task.directory import TaskDirectory
+from swarmtui.agent.task.environment import Program, Surroundings, make_program
+from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, Tell, silent
+from swarmtui.agent.task.ports import Ports
+from swarmtui.agent.task.sweep import MARK
 from swarmtui.objects.health import check_of, has_own_port
 from swarmtui.objects.notations import check_signal
 from swarmtui.objects.quantities import SECOND_NS

@@ -13,7 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from swarmtui.agent.other_user import Account, let_pass, may_be_others
+from swarmtui.agent.task.other_user import Account, let_pass, may_be_others
 from swarmtui.objects.secret_references import CONFIG, PRIVATE_MODE, SECRETS_DIRECTORY, TaskFile, task_files
 from swarmtui.objects.specs import ContainerSpec
 

@@ -17,14 +17,14 @@ from typing import Any, Protocol, TypeVar
 import attrs
 import trio
 
-from swarmtui.agent.cgroups import out_of_memory
-from swarmtui.agent.container_config import Made, on_network
-from swarmtui.agent.container_probe import make_container_probe
-from swarmtui.agent.container_traces import join_network, note_engine, provide_removal
-from swarmtui.agent.container_volumes import check_volumes, wait_for_handover
-from swarmtui.agent.environment import Surroundings
-from swarmtui.agent.executor import Exit, TaskAction, TaskFailed, Tell
-from swarmtui.agent.launcher import Child, LauncherLost, LauncherRefused
+from swarmtui.agent.containers.cleanup import join_network, note_engine, provide_removal
+from swarmtui.agent.containers.create import Made, on_network
+from swarmtui.agent.containers.probe import make_container_probe
+from swarmtui.agent.containers.volumes import check_volumes, wait_for_handover
+from swarmtui.agent.launcher.cgroups import out_of_memory
+from swarmtui.agent.launcher.client import Child, LauncherLost, LauncherRefused
+from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, Tell
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
 from swarmtui.engine.hosts_file import HostsFile
 from swarmtui.engine.labels import RUN, TASK

@@ -13,13 +13,13 @@ from typing import Any
 
 import trio
 
-from swarmtui.agent.container_config import Made, add_secrets, make_config
-from swarmtui.agent.container_volumes import add_slot_volumes
-from swarmtui.agent.container_workload import ContainerWorkload, Launcher, patiently
-from swarmtui.agent.environment import Surroundings
-from swarmtui.agent.executor import TaskRejected, Tell
-from swarmtui.agent.ports import Ports
-from swarmtui.agent.task_directory import TaskDirectory
+from swarmtui.agent.containers.create import Made, add_secrets, make_config
+from swarmtui.agent.containers.lifecycle import ContainerWorkload, Launcher, patiently
+from swarmtui.agent.containers.volumes import add_slot_volumes
+from swarmtui.agent.task.directory import TaskDirectory
+from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.executor import TaskRejected, Tell
+from swarmtui.agent.task.ports import Ports
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.image_pull import PullProgress

@@ -19,10 +19,10 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.cgroups import Limits
-from swarmtui.agent.launcher_frames import BadFrame, Frame, FrameReader, pack, to_bytes, to_text
-from swarmtui.agent.launcher_program import launcher_program
-from swarmtui.agent.launcher_trees import kill
+from swarmtui.agent.launcher.bundle import launcher_program
+from swarmtui.agent.launcher.cgroups import Limits
+from swarmtui.agent.launcher.frames import BadFrame, Frame, FrameReader, pack, to_bytes, to_text
+from swarmtui.agent.launcher.trees import kill
 from swarmtui.platforms.parenthood import become_subreaper
 from swarmtui.platforms.process_table import below
 from swarmtui.platforms.processes import scan

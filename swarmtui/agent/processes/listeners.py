@@ -11,7 +11,7 @@ from collections.abc import Iterable
 
 import psutil
 
-from swarmtui.agent.launcher_trees import Root
+from swarmtui.agent.launcher.trees import Root
 from swarmtui.platforms.listeners import bound_addresses
 from swarmtui.platforms.process_table import below
 from swarmtui.platforms.processes import scan

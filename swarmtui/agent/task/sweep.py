@@ -15,9 +15,9 @@ from collections.abc import Iterable
 
 import psutil
 
-from swarmtui.agent import cgroups
-from swarmtui.agent.launcher_trees import MARK, mark_of
-from swarmtui.agent.task_labels import is_of, label_of
+from swarmtui.agent.launcher import cgroups
+from swarmtui.agent.launcher.task_labels import is_of, label_of
+from swarmtui.agent.launcher.trees import MARK, mark_of
 from swarmtui.platforms.process_table import Process as ProcessRow
 from swarmtui.platforms.process_table import Table, below
 from swarmtui.platforms.processes import is_same_user, read_process, scan

@@ -12,9 +12,9 @@ import signal
 import sys
 from collections.abc import Callable, Iterator
 
-from swarmtui.agent import launcher_usage
-from swarmtui.agent.cgroups import CPU, MEMORY, PIDS, Cgroup, Limits, find_parents, out_of_memory
-from swarmtui.agent.launcher_trees import send
+from swarmtui.agent.launcher import usage as launcher_usage
+from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Cgroup, Limits, find_parents, out_of_memory
+from swarmtui.agent.launcher.trees import send
 from swarmtui.platforms.process_table import Process, Table
 
 LOOK_S = 0.1
