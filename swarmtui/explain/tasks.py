@@ -49,7 +49,7 @@ def why_not_moved(old: Task, facts: Facts) -> str:
 
 
 def _patience(name: str, facts: Facts) -> str:
-    """Which wait of `manager/node_health.py` applies to this node."""
+    """Which wait of `manager/dispatcher/node_health.py` applies to this node."""
     timeout_s = facts.settings.node_timeout_s * facts.pace
     win = win_of(facts.events, facts.standings[facts.leader].term)
     fault = fault_between(name, facts.leader, facts.now, facts.events)

@@ -12,9 +12,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import ClassVar
 
+from swarmtui.manager.dispatcher.silence_clock import SilenceClock
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler
 from swarmtui.manager.shutdown import is_shutting_down
-from swarmtui.manager.silence_clock import SilenceClock
 from swarmtui.objects.operations import Remove
 from swarmtui.objects.records import Lease
 from swarmtui.store import Change, Store

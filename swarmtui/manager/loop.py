@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 
 import trio
 
-from swarmtui.manager.dispatcher import Confirm, Effect, Probe, Send
+from swarmtui.manager.dispatcher.dispatcher import Confirm, Effect, Probe, Send
 from swarmtui.manager.driver import Batch
 from swarmtui.manager.genesis import genesis
 from swarmtui.manager.leadership import Leadership, OutcomeUnknown, ProposalRefused, SessionKey, SessionPort

@@ -12,21 +12,21 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from swarmtui.manager.allocator import Allocator
-from swarmtui.manager.dispatcher import Dispatcher, Effect
+from swarmtui.manager.dispatcher.dispatcher import Dispatcher, Effect
+from swarmtui.manager.dispatcher.node_health import Health
+from swarmtui.manager.dispatcher.reports import Reports
 from swarmtui.manager.driver import Batch, Driver
-from swarmtui.manager.enforcer import Enforcer
-from swarmtui.manager.global_ import GlobalOrchestrator
-from swarmtui.manager.jobs import JobOrchestrator
 from swarmtui.manager.leadership import SessionBroken, SessionKey
 from swarmtui.manager.leases import LeaseKeeper
 from swarmtui.manager.membership import MembershipRequest, MembersView, Refusal
-from swarmtui.manager.node_health import Health
 from swarmtui.manager.nodes import Orphaner
-from swarmtui.manager.reaper import Reaper
+from swarmtui.manager.orchestrator.enforcer import Enforcer
+from swarmtui.manager.orchestrator.global_ import GlobalOrchestrator
+from swarmtui.manager.orchestrator.jobs import JobOrchestrator
+from swarmtui.manager.orchestrator.reaper import Reaper
+from swarmtui.manager.orchestrator.released_tasks import Releaser
+from swarmtui.manager.orchestrator.replicated import ReplicatedOrchestrator
 from swarmtui.manager.reconciler import Loop, Moment, Narration
-from swarmtui.manager.released_tasks import Releaser
-from swarmtui.manager.replicated import ReplicatedOrchestrator
-from swarmtui.manager.reports import Reports
 from swarmtui.manager.roles import RoleManager
 from swarmtui.manager.scheduler import Scheduler
 from swarmtui.objects.dispatch import DispatchMessage

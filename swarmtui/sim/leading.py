@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import partial
 
-from swarmtui.manager.dispatcher import Confirm, Effect, Probe, Send
+from swarmtui.manager.dispatcher.dispatcher import Confirm, Effect, Probe, Send
 from swarmtui.manager.driver import Batch
 from swarmtui.manager.leadership import SessionKey
 from swarmtui.manager.manager import Manager

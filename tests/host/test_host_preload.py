@@ -18,7 +18,7 @@ from swarmtui.agent.launcher.bundle import launcher_program as program
 from swarmtui.agent.launcher.frames import FrameReader, pack
 from swarmtui.engine.leftovers import ENGINE_NAME, remove_all_containers
 from swarmtui.host.preload import SELDOM
-from swarmtui.manager.timetable import planned
+from swarmtui.manager.orchestrator.timetable import planned
 from swarmtui.objects.records import JobStatus
 from swarmtui.objects.specs import ReplicatedJobMode
 from tests.tiers import linux_only

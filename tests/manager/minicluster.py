@@ -14,7 +14,7 @@ from collections.abc import Callable
 
 import attrs
 
-from swarmtui.manager.dispatcher import Confirm, Probe, Send
+from swarmtui.manager.dispatcher.dispatcher import Confirm, Probe, Send
 from swarmtui.manager.driver import Batch
 from swarmtui.manager.leadership import SessionBroken, SessionKey
 from swarmtui.manager.manager import Manager

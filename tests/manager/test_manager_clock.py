@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.manager.restart import attempts_before
+from swarmtui.manager.orchestrator.restart import attempts_before
 from swarmtui.manager.tasks import new_task
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task, TaskStatus

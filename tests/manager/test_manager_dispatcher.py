@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.manager.dispatcher import Confirm, Effect, Send
+from swarmtui.manager.dispatcher.dispatcher import Confirm, Effect, Send
+from swarmtui.manager.dispatcher.silence_clock import OVERSLEPT_S, SECOND_LOOK_S, SilenceClock
 from swarmtui.manager.leadership import SessionKey
-from swarmtui.manager.silence_clock import OVERSLEPT_S, SECOND_LOOK_S, SilenceClock
 from swarmtui.objects.dispatch import Assignment, Beat, Register, Registered, ReportReceived, SessionEnded, StatusReport
 from swarmtui.objects.operations import Remove
 from swarmtui.objects.records import Node, NodeDescription, TaskStatus

@@ -5,8 +5,8 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.manager.enforcer import Enforcer
 from swarmtui.manager.nodes import Orphaner
+from swarmtui.manager.orchestrator.enforcer import Enforcer
 from swarmtui.manager.reconciler import Moment, Reconciler
 from swarmtui.objects import codec
 from swarmtui.objects.operations import Advance, Remove, Transaction, Update

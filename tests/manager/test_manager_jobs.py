@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.manager.timetable import LOOK_S
+from swarmtui.manager.orchestrator.timetable import LOOK_S
 from swarmtui.objects.crashing import ends_of
 from swarmtui.objects.jobs import status_of
 from swarmtui.objects.operations import Remove

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.manager.silence_clock import OVERSLEPT_S, SECOND_LOOK_S
+from swarmtui.manager.dispatcher.silence_clock import OVERSLEPT_S, SECOND_LOOK_S
 from swarmtui.objects.operations import Create, Put, Remove, Update
 from swarmtui.objects.records import KeyValue, Lease
 

@@ -68,7 +68,7 @@ def test_many_services_at_once_do_not_flood_the_log():
 def test_orders_beyond_their_rate_wait_and_all_arrive(monkeypatch: pytest.MonkeyPatch):
     cluster = MiniCluster(20)
     cluster.run(1.0)
-    monkeypatch.setattr("swarmtui.manager.dispatcher.ORDERS_AHEAD_S", 0.06)
+    monkeypatch.setattr("swarmtui.manager.dispatcher.dispatcher.ORDERS_AHEAD_S", 0.06)
     cluster.service("web", 20)
     cluster.run(0.02)
     assert 0 < len(cluster.running()) < 20

@@ -12,7 +12,7 @@ import attrs
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
-from swarmtui.manager.updater import is_under_way
+from swarmtui.manager.orchestrator.update_and_rollback import is_under_way
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import Create, Result, Transaction, Update
 from swarmtui.objects.quantities import SECOND_NS

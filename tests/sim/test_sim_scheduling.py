@@ -5,8 +5,8 @@ from __future__ import annotations
 import attrs
 import pytest
 
+from swarmtui.manager.orchestrator.replicated import ReplicatedOrchestrator
 from swarmtui.manager.reconciler import Decision, Moment
-from swarmtui.manager.replicated import ReplicatedOrchestrator
 from swarmtui.manager.roles import RoleManager
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import NodeRole, TaskState
@@ -120,6 +120,6 @@ def test_a_manager_that_does_nothing_is_noticed(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_an_update_that_replaces_nothing_is_noticed(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr("swarmtui.manager.updater._is_exhausted", lambda slots, slot: True)
+    monkeypatch.setattr("swarmtui.manager.orchestrator.update_and_rollback._is_exhausted", lambda slots, slot: True)
     with pytest.raises(SimulationFailure, match="no old task is meant to run"):
         SimulatedCluster(1, CALM).run()

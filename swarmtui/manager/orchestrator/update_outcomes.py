@@ -21,8 +21,8 @@ from collections.abc import Callable, Sequence
 import attrs
 
 from swarmtui.manager.nodes import is_down, is_drained
-from swarmtui.manager.restart import Cause, cause_of, may_restart
-from swarmtui.manager.slots import Slot, Slots
+from swarmtui.manager.orchestrator.restart import Cause, cause_of, may_restart
+from swarmtui.manager.orchestrator.slots import Slot, Slots
 from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, why_ended
 from swarmtui.objects.health import fails_health_check
 from swarmtui.objects.records import Task

@@ -16,14 +16,14 @@ from typing import ClassVar
 
 import attrs
 
-from swarmtui.manager import timetable
-from swarmtui.manager.global_ import has_other_suitability, on_node
 from swarmtui.manager.nodes import is_down
+from swarmtui.manager.orchestrator import timetable
+from swarmtui.manager.orchestrator.global_ import has_other_suitability, on_node
+from swarmtui.manager.orchestrator.replicated import Orchestrator
+from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
+from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Deciding, Decision, Moment, Narration, cluster_of
-from swarmtui.manager.replicated import Orchestrator
-from swarmtui.manager.slots import Slot, Slots, Step
 from swarmtui.manager.tasks import is_runnable, is_stopped, want
-from swarmtui.manager.updater import UpdatePlan
 from swarmtui.objects.jobs import is_run_ordered, run_of, status_of, work_digest
 from swarmtui.objects.operations import OPERATIONS_MAX, Create
 from swarmtui.objects.records import JobStatus, Node, Service, Task

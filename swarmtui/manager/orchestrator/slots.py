@@ -12,8 +12,8 @@ from functools import cached_property
 import attrs
 
 from swarmtui.manager.nodes import is_down
+from swarmtui.manager.orchestrator.restart import Cause, attempts_before, cause_of, delay_s, may_restart
 from swarmtui.manager.reconciler import PORTION, Moment, Narration
-from swarmtui.manager.restart import Cause, attempts_before, cause_of, delay_s, may_restart
 from swarmtui.manager.tasks import (
     creation_order,
     ended_by_itself,

@@ -14,11 +14,11 @@ from collections.abc import Iterable, Mapping
 import attrs
 
 from swarmtui.manager.nodes import is_down, is_drained
+from swarmtui.manager.orchestrator.restart import Cause, may_restart
+from swarmtui.manager.orchestrator.slots import NOTHING, Slot, Slots, Step
+from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Narration
-from swarmtui.manager.restart import Cause, may_restart
-from swarmtui.manager.slots import NOTHING, Slot, Slots, Step
 from swarmtui.manager.tasks import ended_by_itself, want, want_all, why_ended
-from swarmtui.manager.updater import UpdatePlan
 from swarmtui.objects.fixed_ports import fixed_port
 from swarmtui.objects.health import HEALTHY_AFTER_S, check_of, is_unhealthy
 from swarmtui.objects.operations import Create

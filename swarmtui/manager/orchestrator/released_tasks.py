@@ -13,8 +13,8 @@ from collections.abc import Callable
 from typing import ClassVar
 
 from swarmtui.manager.nodes import is_down
+from swarmtui.manager.orchestrator.restart import Cause, cause_of, delay_s
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
-from swarmtui.manager.restart import Cause, cause_of, delay_s
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, is_stopped, slot_key, slot_tasks
 from swarmtui.objects.dependencies import Known, unmet, wait_s
 from swarmtui.objects.matching import is_clean

@@ -17,11 +17,11 @@ from collections.abc import Iterable
 
 import attrs
 
+from swarmtui.manager.dispatcher.node_health import Health
+from swarmtui.manager.dispatcher.reports import Reports
+from swarmtui.manager.dispatcher.sessions import RegistrationLimit, Session, manager_address
 from swarmtui.manager.leadership import SessionBroken, SessionKey
-from swarmtui.manager.node_health import Health
 from swarmtui.manager.reconciler import Moment, Narration, cluster_of
-from swarmtui.manager.reports import Reports
-from swarmtui.manager.sessions import RegistrationLimit, Session, manager_address
 from swarmtui.manager.tasks import is_runnable
 from swarmtui.objects.dispatch import (
     Beat,

@@ -14,11 +14,11 @@ from __future__ import annotations
 from typing import ClassVar
 
 from swarmtui.manager.nodes import is_invalid, is_paused
+from swarmtui.manager.orchestrator.replicated import Orchestrator
+from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
+from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Deciding, Moment, cluster_of
-from swarmtui.manager.replicated import Orchestrator
-from swarmtui.manager.slots import Slot, Slots, Step
 from swarmtui.manager.tasks import has_ended, want_all
-from swarmtui.manager.updater import UpdatePlan
 from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.operations import Create
 from swarmtui.objects.records import Node, Service

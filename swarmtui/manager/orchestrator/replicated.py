@@ -14,13 +14,13 @@ from typing import ClassVar
 
 import attrs
 
-from swarmtui.manager.moves import drain_step, rebalance
 from swarmtui.manager.nodes import is_down, is_drained, is_invalid
+from swarmtui.manager.orchestrator.moves import drain_step, rebalance
+from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
+from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan, Updater, is_under_way
 from swarmtui.manager.reconciler import PORTION, Deciding, Decision, Moment, Narration, Reconciler, cluster_of
 from swarmtui.manager.sizes import tasks_per_transaction
-from swarmtui.manager.slots import Slot, Slots, Step
 from swarmtui.manager.tasks import has_ended, is_runnable, slot_key, slot_tasks, want, want_all
-from swarmtui.manager.updater import UpdatePlan, Updater, is_under_way
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Require, Update
 from swarmtui.objects.records import Cluster, Node, Service, Task

@@ -24,11 +24,11 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
+from swarmtui.manager.orchestrator.restart import cause_of, may_restart
+from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
+from swarmtui.manager.orchestrator.update_outcomes import Outcome, Outcomes, outcome_of, outcomes_of, why_failed
 from swarmtui.manager.reconciler import Narration
-from swarmtui.manager.restart import cause_of, may_restart
-from swarmtui.manager.slots import Slot, Slots, Step
 from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, task_name, want_all
-from swarmtui.manager.update_outcomes import Outcome, Outcomes, outcome_of, outcomes_of, why_failed
 from swarmtui.objects.health import HEALTHY_AFTER_S, check_of, fails_health_check, is_unhealthy
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.quantities import SECOND_NS

@@ -17,9 +17,9 @@ from typing import ClassVar
 
 import attrs
 
+from swarmtui.manager.dispatcher.silence_clock import SilenceClock
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
 from swarmtui.manager.shutdown import is_shutting_down
-from swarmtui.manager.silence_clock import SilenceClock
 from swarmtui.objects.dispatch import NEW_LEADER_PATIENCE, Register
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Cluster, Node, NodeStatus

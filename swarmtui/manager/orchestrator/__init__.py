@@ -1,0 +1,1 @@
+"""Orchestrators: create, restart and replace tasks until each service matches its spec."""
