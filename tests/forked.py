@@ -23,8 +23,8 @@ from functools import cache
 from importlib import import_module
 from pathlib import Path
 
+from swarmtui.datadir.layout import Layout
 from swarmtui.host import early
-from swarmtui.host.layout import Layout
 from swarmtui.program import command
 from swarmtui.util.code_cache import cached_code
 

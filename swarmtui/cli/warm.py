@@ -19,7 +19,7 @@ from swarmtui.cli.grammar import parse
 from swarmtui.cli.handover import GO
 from swarmtui.cli.warm_copy import become_command
 from swarmtui.commands.registry import REGISTRY
-from swarmtui.host.layout import Layout
+from swarmtui.datadir.layout import Layout
 from swarmtui.objects.codec import converter
 from swarmtui.objects.manifest import Manifest
 from swarmtui.util.descriptors import nonblocking_pipe

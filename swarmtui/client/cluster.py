@@ -18,7 +18,7 @@ from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.secrets import Values
 from swarmtui.client.services import Services
 from swarmtui.client.tasks import Tasks
-from swarmtui.host.certificates import credentials_of
+from swarmtui.datadir.certificates import credentials_of
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Config, Secret

@@ -19,7 +19,7 @@ import attrs
 import trio
 
 from swarmtui.client.errors import Refused
-from swarmtui.host.info import running_host
+from swarmtui.datadir.host_info import running_host
 from swarmtui.version import FIRST_RELEASE, __version__, rank
 from swarmtui.wire.host_calls import MakeNode, PowerNode
 

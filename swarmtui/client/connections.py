@@ -27,7 +27,7 @@ from swarmtui.client.host import HostClient
 from swarmtui.client.links import Link
 from swarmtui.client.roster import Roster
 from swarmtui.client.suspects import Suspects
-from swarmtui.host.info import running_host
+from swarmtui.datadir.host_info import running_host
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.membership import majority
 from swarmtui.stretched_clock import StretchedClock

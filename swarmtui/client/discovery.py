@@ -7,7 +7,7 @@ the user's state directory if it runs.
 Each `up` leaves a small note in the state directory, which is how clusters are found by name.
 
 A copy of a cluster's directory is no cluster until `up` makes one of it: whatever lies in it leads to the original
-(`host.directory_identity`).
+(`datadir.directory_identity`).
 """
 
 from __future__ import annotations
@@ -22,9 +22,9 @@ import attrs
 import platformdirs
 
 from swarmtui.client.errors import NoCluster
-from swarmtui.host import directory_identity, manifest_file
-from swarmtui.host.info import running_host
-from swarmtui.host.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
+from swarmtui.datadir import directory_identity, manifest_file
+from swarmtui.datadir.host_info import running_host
+from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
 from swarmtui.objects.manifest import Manifest
 from swarmtui.storage.files import replace_file
 

@@ -11,7 +11,7 @@ from swarmtui.client.arguments import as_names
 from swarmtui.client.compatibility import VersionCheck
 from swarmtui.client.errors import ClientError, NoHost, NotReached, Refused, Unknown
 from swarmtui.client.links import Link
-from swarmtui.host.info import HostInfo, running_host
+from swarmtui.datadir.host_info import HostInfo, running_host
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.slow_motion import HOLD_S

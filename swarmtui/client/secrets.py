@@ -157,8 +157,8 @@ class Values(Generic[V]):
 
 def key_of(cluster: ReplicatedState) -> SecretsKey:
     """Raises Refused."""
-    from swarmtui.host.layout import Layout
-    from swarmtui.host.secrets_keys import find_key
+    from swarmtui.datadir.layout import Layout
+    from swarmtui.datadir.secrets_keys import find_key
 
     try:
         key = find_key(Layout(cluster.directory), cluster.manifest)

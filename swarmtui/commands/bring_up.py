@@ -39,9 +39,9 @@ from swarmtui.commands.up_plan import UpPlan, plan_up
 from swarmtui.commands.versions import take_over
 from swarmtui.commands.volume_check import check_declared_volumes
 from swarmtui.commands.words import counted
-from swarmtui.host.info import is_same
-from swarmtui.host.layout import Layout
-from swarmtui.host.left_out import leave_out
+from swarmtui.datadir.host_info import is_same
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.left_out import leave_out
 from swarmtui.objects.dependencies import names_of
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec

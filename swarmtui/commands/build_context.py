@@ -15,7 +15,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.dockerignore import DockerIgnore
-from swarmtui.host.layout import DIRECTORY_NAME
+from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.project.compose.build import Build
 
 DOCKERFILES = ("Dockerfile", "dockerfile", "Containerfile")

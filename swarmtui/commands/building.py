@@ -21,7 +21,7 @@ from swarmtui.commands.command import Context
 from swarmtui.commands.docker_command import ask_docker, docker_of, image_id, run_docker
 from swarmtui.commands.errors import CommandFailed
 from swarmtui.commands.output import Line, Note
-from swarmtui.host.layout import DIRECTORY_NAME
+from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile

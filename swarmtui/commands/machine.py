@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from swarmtui.commands.errors import CommandFailed, FailedWith, TryLater
-from swarmtui.host.layout import CLUSTER_FILE_NAME as CLUSTER_FILE
-from swarmtui.host.layout import DIRECTORY_NAME as CLUSTER_DIRECTORY
+from swarmtui.datadir.layout import CLUSTER_FILE_NAME as CLUSTER_FILE
+from swarmtui.datadir.layout import DIRECTORY_NAME as CLUSTER_DIRECTORY
 
 if TYPE_CHECKING:
     from swarmtui.agent.processes.usage import Usage
@@ -109,7 +109,7 @@ class ThisMachine:
         return cluster_file_of(backup.head)
 
     def manifest(self, directory: Path) -> Manifest:
-        from swarmtui.host.manifest_file import UnreadableCluster, read_manifest
+        from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 
         try:
             return read_manifest(directory)
@@ -117,7 +117,7 @@ class ThisMachine:
             raise CommandFailed(str(error)) from None
 
     def is_running(self, directory: Path) -> bool:
-        from swarmtui.host.info import running_host
+        from swarmtui.datadir.host_info import running_host
 
         return running_host(directory) is not None
 
@@ -151,8 +151,8 @@ class ThisMachine:
             raise CommandFailed(str(error)) from None
 
     def force_shutdown(self, directory: Path) -> None:
+        from swarmtui.datadir.host_info import running_host
         from swarmtui.host.forced_end import signal_shutdown
-        from swarmtui.host.info import running_host
 
         info = running_host(directory)
         if info is not None:
@@ -176,7 +176,7 @@ class ThisMachine:
 
     def remove(self, directory: Path) -> None:
         from swarmtui.client.discovery import holds_cluster
-        from swarmtui.host.info import is_held
+        from swarmtui.datadir.host_info import is_held
 
         if is_held(directory):
             raise CommandFailed(f"something runs in {directory.parent} yet, and its data stays; try again in a moment")
@@ -190,7 +190,7 @@ class ThisMachine:
             raise CommandFailed(f"{directory} cannot be deleted: {error.strerror}") from None
 
     def survey(self, directory: Path) -> Sequence[Survey]:
-        from swarmtui.host.manifest_file import UnreadableCluster
+        from swarmtui.datadir.manifest_file import UnreadableCluster
         from swarmtui.host.recovery import survey
 
         try:
@@ -208,8 +208,8 @@ class ThisMachine:
 
     def connect(self, directory: Path) -> AbstractAsyncContextManager[ClusterPort]:
         from swarmtui.client.cluster import connect_to
-        from swarmtui.host.info import is_held, running_host
-        from swarmtui.host.layout import Layout
+        from swarmtui.datadir.host_info import is_held, running_host
+        from swarmtui.datadir.layout import Layout
 
         is_task = not Layout(directory).nodes.is_dir()  # its way to the cluster, which knows nothing of a host
         if not is_task and running_host(directory) is None and not is_held(directory):

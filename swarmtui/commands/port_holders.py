@@ -6,7 +6,7 @@ from pathlib import Path
 
 import psutil
 
-from swarmtui.host.info import directory_in_title
+from swarmtui.datadir.host_info import directory_in_title
 from swarmtui.platforms import IS_MACOS
 from swarmtui.platforms.listeners import listener_of
 

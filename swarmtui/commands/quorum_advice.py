@@ -107,7 +107,7 @@ async def _voters(cluster: ClusterPort, managers: Sequence[NodePower]) -> Sequen
 
 
 def _lost(cluster: ClusterPort, voters: Sequence[NodePower]) -> Sequence[Survey]:
-    from swarmtui.host.manifest_file import UnreadableCluster
+    from swarmtui.datadir.manifest_file import UnreadableCluster
     from swarmtui.host.recovery import lost_managers
 
     off = [node.name for node in voters if node.power in OFF]

@@ -28,7 +28,7 @@ from swarmtui.commands.service_trouble import trouble_of
 from swarmtui.commands.shutdown import shut_down
 from swarmtui.commands.stopped import say_stopped
 from swarmtui.commands.views import Tables, fetch
-from swarmtui.host.layout import Layout
+from swarmtui.datadir.layout import Layout
 from swarmtui.objects.dependencies import known_from, unmet, waits_for
 from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.project.selection import chosen

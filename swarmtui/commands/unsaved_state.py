@@ -13,7 +13,7 @@ from swarmtui.commands.command import Arguments, Context
 from swarmtui.commands.errors import exit_code_of
 from swarmtui.commands.up_plan import plan_up
 from swarmtui.commands.words import counted
-from swarmtui.host.info import is_same
+from swarmtui.datadir.host_info import is_same
 from swarmtui.objects.records import Config, KeyValue, Secret, Service
 from swarmtui.objects.spec_merging import differences
 from swarmtui.project.cluster_file import ClusterFile

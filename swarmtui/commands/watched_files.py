@@ -17,7 +17,7 @@ from watchfiles import Change, DefaultFilter
 from swarmtui.commands.build_context import IGNORE_FILE, BuildContext
 from swarmtui.commands.dockerignore import DockerIgnore
 from swarmtui.commands.gitignore import GitIgnore, Pattern, kinds_of, parse_patterns
-from swarmtui.host.layout import DIRECTORY_NAME
+from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule
 

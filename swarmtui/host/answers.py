@@ -8,10 +8,10 @@ from typing import Any, Protocol
 
 import trio
 
+from swarmtui.datadir.layout import Layout
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import InvalidFault
 from swarmtui.host.journal import journal_pieces
-from swarmtui.host.layout import Layout
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_directories import NodeChangeRefused
 from swarmtui.host.node_registry import NodeRegistry

@@ -28,11 +28,11 @@ from time import time as wall_time
 from typing import TYPE_CHECKING
 
 from swarmtui.agent.task.ports import is_free
-from swarmtui.host.certificates import CLIENT_ROLES, peerage_of, read_authority
-from swarmtui.host.directory_identity import is_ours_alone
-from swarmtui.host.files import PRIVATE_DIRECTORY, sync_directories, write_new
-from swarmtui.host.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRECTORY_NAME, Layout, NodeLayout
-from swarmtui.host.manifest_file import encode_manifest
+from swarmtui.datadir.certificates import CLIENT_ROLES, peerage_of, read_authority
+from swarmtui.datadir.directory_identity import is_ours_alone
+from swarmtui.datadir.files import PRIVATE_DIRECTORY, sync_directories, write_new
+from swarmtui.datadir.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRECTORY_NAME, Layout, NodeLayout
+from swarmtui.datadir.manifest_file import encode_manifest
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry

@@ -14,14 +14,14 @@ from pathlib import Path
 
 import trio
 
+from swarmtui.datadir.files import PRIVATE_FILE
+from swarmtui.datadir.host_info import HostInfo, is_held, running_host
+from swarmtui.datadir.host_lock import LOCK_NAME
+from swarmtui.datadir.layout import Layout
 from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.host import processes
-from swarmtui.host.files import PRIVATE_FILE
-from swarmtui.host.info import HostInfo, is_held, running_host
-from swarmtui.host.layout import Layout
 from swarmtui.host.leftovers import end_leftovers, read_processes
 from swarmtui.host.start import LOOK_S, START_LIMIT_S, HostFailed, explain_unseen
-from swarmtui.host.status import LOCK_NAME
 
 
 async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo | None:

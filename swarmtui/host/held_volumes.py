@@ -7,9 +7,9 @@ from pathlib import Path
 
 import trio
 
+from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.engine.labels import CLUSTER
 from swarmtui.engine.leftovers import node_engines
-from swarmtui.host.manifest_file import UnreadableCluster, read_manifest
 
 
 async def hold_anonymous_volumes(directory: Path) -> list[str]:

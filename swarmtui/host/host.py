@@ -21,25 +21,25 @@ import attrs
 import trio
 
 from swarmtui.agent.task.sweep import find_marked
+from swarmtui.datadir.certificates import Renewals, credentials_of
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.members import why_out
+from swarmtui.datadir.process_identity import ProcessName
+from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.host.answers import Answers
 from swarmtui.host.bridge import BridgePorts
-from swarmtui.host.certificates import Renewals, credentials_of
 from swarmtui.host.create import repair_node
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import FaultTable
 from swarmtui.host.feed import Feed
-from swarmtui.host.identity import ProcessName
 from swarmtui.host.journal import HostJournal
-from swarmtui.host.layout import Layout
 from swarmtui.host.leftovers import end_leftovers, read_processes, write_processes
-from swarmtui.host.members import why_out
 from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.ports import PublishedPorts
 from swarmtui.host.presence_files import PresenceFiles
 from swarmtui.host.retries import carry_on
-from swarmtui.host.secrets_keys import share_key
 from swarmtui.host.served_directory import ServedDirectory
 from swarmtui.host.shutdown import Shutdown, all_at_once
 from swarmtui.host.spawning import ForkServer, Spawn

@@ -13,9 +13,9 @@ from collections.abc import Callable, Iterable, Mapping
 import attrs
 
 from swarmtui.agent.task.sweep import kill_marked
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import processes
-from swarmtui.host.identity import ProcessName
-from swarmtui.host.layout import Layout
 from swarmtui.storage.files import replace_file
 
 NOTICE_S = 0.5  # a node sees the end of its power pipe and ends by itself within this

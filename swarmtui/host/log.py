@@ -6,7 +6,7 @@ import os
 import time
 from pathlib import Path
 
-from swarmtui.host.files import PRIVATE_FILE
+from swarmtui.datadir.files import PRIVATE_FILE
 from swarmtui.objects.events import Event
 
 HOST_LOG_BYTES_MAX = 2 * 1024 * 1024

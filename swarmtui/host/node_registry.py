@@ -9,9 +9,9 @@ from collections.abc import Awaitable, Callable
 import trio
 
 from swarmtui.agent.task.sweep import kill_marked
+from swarmtui.datadir.layout import Layout
 from swarmtui.host.events import YOU, EventRing
 from swarmtui.host.feed import Feed
-from swarmtui.host.layout import Layout
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_directories import NodeChangeRefused, forget_node, make_node, move_node
 from swarmtui.host.roles import RoleCalls, RoleKeeper

@@ -10,9 +10,9 @@ import attrs
 import psutil
 import trio
 
-from swarmtui.host.files import last_line
-from swarmtui.host.identity import ProcessName
-from swarmtui.host.layout import NodeLayout
+from swarmtui.datadir.files import last_line
+from swarmtui.datadir.layout import NodeLayout
+from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.spawning import NodeProcess, Spawn
 from swarmtui.storage.errors import UNUSABLE_STATUS
 from swarmtui.wire.host_calls import Power

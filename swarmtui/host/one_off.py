@@ -24,7 +24,7 @@ from swarmtui.agent.task.ports import Ports, is_free
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.agent.task.volumes import Volumes
-from swarmtui.host.layout import DIRECTORY_NAME, Layout
+from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
 from swarmtui.objects.health import has_own_port
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry

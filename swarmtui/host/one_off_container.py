@@ -24,12 +24,12 @@ from swarmtui.agent.containers.volumes import check_volumes, is_own_volume
 from swarmtui.agent.task.executor import TaskRejected, Tell
 from swarmtui.agent.task.ports import is_free
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
+from swarmtui.datadir.host_info import running_host
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import CLUSTER, NODE, TASK
 from swarmtui.engine.removal import remove_containers
 from swarmtui.host.attached import NotReached
 from swarmtui.host.containers import engine_at
-from swarmtui.host.info import running_host
 from swarmtui.host.one_off import NO_VOLUMES_YET, CannotRun, Project
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.records import Task

@@ -13,12 +13,12 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.host.files import PRIVATE_FILE
-from swarmtui.host.identity import ProcessName
-from swarmtui.host.info import HostInfo, lock_number, read_info, write_info
-from swarmtui.host.layout import Layout
+from swarmtui.datadir.files import PRIVATE_FILE
+from swarmtui.datadir.host_info import HostInfo, lock_number, read_info, write_info
+from swarmtui.datadir.host_lock import LOCK_NAME
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.node_directories import write_manifest
-from swarmtui.host.status import LOCK_NAME
 from swarmtui.objects.manifest import Manifest
 
 

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import trio
 
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.host import preload
 from swarmtui.host.events import EventRing
 from swarmtui.host.host import Host
-from swarmtui.host.layout import Layout
 from swarmtui.host.log import HostLog
-from swarmtui.host.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.host.node_directories import adopt_own
 from swarmtui.host.spawning import ForkServer, spawn_forks, spawn_fresh
 from swarmtui.util.exception_groups import first_leaf

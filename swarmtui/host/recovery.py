@@ -12,9 +12,9 @@ from time import time as wall_time
 
 import attrs
 
-from swarmtui.host.layout import Layout
-from swarmtui.host.manifest_file import read_manifest
-from swarmtui.host.members import why_out
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.manifest_file import read_manifest
+from swarmtui.datadir.members import why_out
 from swarmtui.host.survey import Condition, Survey
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole

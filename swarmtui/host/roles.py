@@ -16,8 +16,8 @@ from typing import Protocol
 
 import trio
 
+from swarmtui.datadir.layout import Layout
 from swarmtui.host.events import EventRing
-from swarmtui.host.layout import Layout
 from swarmtui.host.node_directories import NodeChangeRefused, change_role
 from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import Manifest, NodeEntry

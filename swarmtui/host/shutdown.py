@@ -11,12 +11,12 @@ import attrs
 import trio
 
 from swarmtui.agent.task.sweep import kill_marked
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.left_out import stops_of_left_out
 from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.host.ending_order import end_dependents
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import Feed
-from swarmtui.host.layout import Layout
-from swarmtui.host.left_out import stops_of_left_out
 from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import STOP_MARGIN_S, NodeControl
 from swarmtui.host.node_registry import NodeRegistry

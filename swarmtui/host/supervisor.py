@@ -26,10 +26,10 @@ import psutil
 import trio
 
 from swarmtui.agent.task.secret_files import remove_secrets
+from swarmtui.datadir.layout import NodeLayout
+from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import processes
 from swarmtui.host.events import EventRing
-from swarmtui.host.identity import ProcessName
-from swarmtui.host.layout import NodeLayout
 from swarmtui.host.node_log import trim
 from swarmtui.host.node_run import NodeRun, begin_run, meaning_of
 from swarmtui.host.retries import carry_on, reason_of

@@ -14,9 +14,9 @@ import trio
 import swarmtui
 from swarmtui.agent.agent import Agent
 from swarmtui.agent.task.executor import Exit
-from swarmtui.host.certificates import read_authority
+from swarmtui.datadir.certificates import read_authority
+from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.host.create import write_node
-from swarmtui.host.layout import Layout, NodeLayout
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.events import Events
 from swarmtui.node.node import Node

@@ -18,10 +18,10 @@ import pytest
 import trio
 
 from swarmtui.client import Cluster, NotReached, connect, lookups
-from swarmtui.host.identity import ProcessName
-from swarmtui.host.info import HostInfo, lock_number, write_info
-from swarmtui.host.layout import Layout
-from swarmtui.host.status import LOCK_NAME
+from swarmtui.datadir.host_info import HostInfo, lock_number, write_info
+from swarmtui.datadir.host_lock import LOCK_NAME
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.node.events import Events
 from swarmtui.node.observers import Observers
 from swarmtui.objects.codec import encode, encode_json

@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.client import Refused, compatibility
 from swarmtui.client.compatibility import OPTIONAL, RELEASES_FILE, unsupported
-from swarmtui.host.layout import Layout
+from swarmtui.datadir.layout import Layout
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import (

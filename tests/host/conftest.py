@@ -11,9 +11,9 @@ from pathlib import Path
 import psutil
 import pytest
 
+from swarmtui.datadir.host_info import running_host
+from swarmtui.datadir.layout import Layout
 from swarmtui.host.create import create_cluster
-from swarmtui.host.info import running_host
-from swarmtui.host.layout import Layout
 from swarmtui.host.leftovers import read_processes
 from tests.host.helpers import Machine, marked, small_file
 

@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.host.certificates import LOOK_AGAIN_S, Renewals, credentials_of
+from swarmtui.datadir.certificates import LOOK_AGAIN_S, Renewals, credentials_of
+from swarmtui.datadir.layout import Layout
 from swarmtui.host.create import create_cluster
-from swarmtui.host.layout import Layout
 from swarmtui.objects.manifest import Manifest
 from swarmtui.wire.authority import CERTIFICATE_VALIDITY_DAYS
 from swarmtui.wire.certificates import NotCertified
@@ -106,7 +106,7 @@ def test_a_disk_that_takes_nothing_locks_nobody_out(cluster: Cluster, monkeypatc
     def full(*_: object) -> None:
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr("swarmtui.host.certificates.replace_file", full)
+    monkeypatch.setattr("swarmtui.datadir.certificates.replace_file", full)
     late = cluster.manifest.created_at + 100 * DAY_S
     assert credentials_of(cluster.layout.directory, "admin", now=late).identity.until > late
 

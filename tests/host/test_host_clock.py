@@ -17,13 +17,13 @@ import psutil
 import pytest
 import trio.lowlevel
 
-from swarmtui.host import identity
+from swarmtui.datadir import process_identity as identity
+from swarmtui.datadir.host_info import HostInfo, is_held, lock_number, running_host, write_info
+from swarmtui.datadir.host_lock import LOCK_NAME
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.process_identity import ProcessName, start_ticks
 from swarmtui.host.faults import FaultKind, FaultTable
-from swarmtui.host.identity import ProcessName, start_ticks
-from swarmtui.host.info import HostInfo, is_held, lock_number, running_host, write_info
-from swarmtui.host.layout import Layout
 from swarmtui.host.leftovers import read_processes, write_processes
-from swarmtui.host.status import LOCK_NAME
 from tests.host.helpers import Machine, alive, until
 from tests.tiers import linux_only
 

@@ -14,12 +14,12 @@ from typing import Any
 import attrs
 import pytest
 
+from swarmtui.datadir.directory_identity import original_of
+from swarmtui.datadir.host_info import HostInfo, lock_number, served_directory, write_info
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.manifest_file import read_manifest
+from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.create import create_cluster
-from swarmtui.host.directory_identity import original_of
-from swarmtui.host.identity import ProcessName
-from swarmtui.host.info import HostInfo, lock_number, served_directory, write_info
-from swarmtui.host.layout import Layout
-from swarmtui.host.manifest_file import read_manifest
 from swarmtui.host.node_directories import adopt_own, write_manifest
 from tests.host.helpers import small_file
 

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 import trio
 
+from swarmtui.datadir.files import LAST_WORDS_MAX, last_line
+from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import log as log_module
 from swarmtui.host.events import EVENTS_MAX, EventRing
-from swarmtui.host.files import LAST_WORDS_MAX, last_line
-from swarmtui.host.identity import ProcessName
 from swarmtui.host.log import HostLog
 from swarmtui.objects.events import Event
 

@@ -7,10 +7,10 @@ from pathlib import Path
 import attrs
 import pytest
 
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.host import node_directories
 from swarmtui.host.create import create_cluster, repair_node
-from swarmtui.host.layout import Layout
-from swarmtui.host.manifest_file import read_manifest
 from swarmtui.host.node_directories import (
     NodeChangeRefused,
     adopt_own,

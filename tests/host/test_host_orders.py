@@ -10,7 +10,7 @@ import signal
 import pytest
 import trio
 
-from swarmtui.host.info import running_host
+from swarmtui.datadir.host_info import running_host
 from swarmtui.objects.events import Event
 from swarmtui.wire.host_calls import CutLinks, GetHost, Heal, PowerNode, SetLink, Undo
 from swarmtui.wire.node_calls import GetStatus, Observe

@@ -9,9 +9,9 @@ from pathlib import Path
 import attrs
 import pytest
 
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.members import why_out
 from swarmtui.host.create import create_cluster
-from swarmtui.host.layout import Layout
-from swarmtui.host.members import why_out
 from swarmtui.host.recovery import RecoveryRefused, force_new_cluster, lost_managers, replayed, survey
 from swarmtui.host.survey import Condition
 from swarmtui.objects.codec import encode

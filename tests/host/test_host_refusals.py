@@ -15,9 +15,9 @@ import pytest
 import trio
 import trio.testing
 
+from swarmtui.datadir.layout import NodeLayout
 from swarmtui.host import fork_server, node_log, node_run, supervisor
 from swarmtui.host.events import EventRing
-from swarmtui.host.layout import NodeLayout
 from swarmtui.host.log import HostLog
 from swarmtui.host.retries import carry_on
 from swarmtui.host.spawning import ForkServer, NodeProcess, spawn_fresh

@@ -9,9 +9,9 @@ from pathlib import Path
 import attrs
 import pytest
 
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.host.create import ClusterExists, CreationFailed, create_cluster
-from swarmtui.host.layout import Layout
-from swarmtui.host.manifest_file import read_manifest
 from swarmtui.host.recovery import replayed
 from swarmtui.host.restore import Planter, cluster_file_of, in_new_cluster, read_backup, read_copy
 from swarmtui.objects.codec import encode

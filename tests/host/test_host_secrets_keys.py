@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from swarmtui.host.layout import Layout
-from swarmtui.host.manifest_file import read_manifest
-from swarmtui.host.secrets_keys import share_key
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.manifest_file import read_manifest
+from swarmtui.datadir.secrets_keys import share_key
 from tests.promises.released import FORMAT_1
 
 

@@ -335,7 +335,7 @@ MUTATIONS = (
     Mutation(
         name="old-voters-started-after-a-new-epoch",
         rule="whom a new epoch put out is not started as what it was",
-        file="swarmtui/host/members.py",
+        file="swarmtui/datadir/members.py",
         old="        if newest is not None and node.member_id in newest.configuration.removed:",
         new="        if newest is not None and not node.member_id:",
         tests=("tests/host/test_host_recovery.py",),

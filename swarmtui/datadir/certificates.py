@@ -18,7 +18,7 @@ from pathlib import Path
 from time import time as wall_time
 from typing import TYPE_CHECKING
 
-from swarmtui.host.layout import Layout
+from swarmtui.datadir.layout import Layout
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.files import replace_file

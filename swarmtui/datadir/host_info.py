@@ -17,9 +17,9 @@ from pathlib import Path
 import attrs
 import psutil
 
-from swarmtui.host.identity import ProcessName
-from swarmtui.host.layout import Layout
-from swarmtui.host.status import LOCK_NAME
+from swarmtui.datadir.host_lock import LOCK_NAME
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.storage.files import replace_file
 from swarmtui.version import FIRST_RELEASE, __version__
 

@@ -19,9 +19,9 @@ import stat
 from collections.abc import Iterator
 from pathlib import Path
 
-from swarmtui.host.info import is_same, read_info, served_directory
-from swarmtui.host.layout import Layout
-from swarmtui.host.manifest_file import UnreadableCluster, read_manifest
+from swarmtui.datadir.host_info import is_same, read_info, served_directory
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.objects.manifest import Manifest
 
 

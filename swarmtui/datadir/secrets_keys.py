@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from swarmtui.host.layout import Layout
+from swarmtui.datadir.layout import Layout
 from swarmtui.objects.manifest import Manifest
 from swarmtui.storage.files import replace_file
 from swarmtui.storage.secrets_key import KEY_FILE, SecretsKey

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.host.status import LOG_NAME
+from swarmtui.datadir.host_lock import LOG_NAME
 from swarmtui.objects.manifest import NodeEntry, raft_directory
 
 CLUSTER_FILE_NAME = "cluster.toml"  # beside the directory, unless another one was named

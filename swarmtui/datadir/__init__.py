@@ -1,0 +1,1 @@
+"""The files in a cluster's `.swarmtui/` directory, shared by the host, the client and commands."""
