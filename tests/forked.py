@@ -24,7 +24,7 @@ from importlib import import_module
 from pathlib import Path
 
 from swarmtui.datadir.layout import Layout
-from swarmtui.host import early
+from swarmtui.host.forking import early
 from swarmtui.program import command
 from swarmtui.util.code_cache import cached_code
 
@@ -106,7 +106,7 @@ def forks(**variables: str) -> Forks:
 
 
 def _import_all() -> None:
-    from swarmtui.host import fork_server
+    from swarmtui.host.forking import fork_server
 
     fork_server.prepare(fork_server.NODE_PROGRAM, fork_server.WARM)
     with cached_code():

@@ -30,7 +30,7 @@ class TaskExecutor:
 
     def _for_containers(self) -> Executor:
         if self._containers is None:
-            from swarmtui.agent.containers.executor import ContainerExecutor  # see `host.preload`
+            from swarmtui.agent.containers.executor import ContainerExecutor  # see `host.forking.preload`
 
             self._containers = ContainerExecutor(self._around, self._launcher, self._ports)
         return self._containers

@@ -31,7 +31,7 @@ def main() -> int:
     gc.disable()  # until all is imported
     is_up = words[:1] == ["up"] and not {"-h", "--help"}.intersection(words)
     if is_up:
-        from swarmtui.host import early
+        from swarmtui.host.forking import early
 
         early.begin()
         gc.set_threshold(UP_COLLECTS_AFTER)

@@ -29,7 +29,7 @@ from swarmtui.cli.main import obey
 from swarmtui.cli.start import asks_what_fits
 from swarmtui.commands.completion import answer
 from swarmtui.commands.registry import REGISTRY
-from swarmtui.host.copies import close_files
+from swarmtui.host.forking.forks import close_files
 from swarmtui.platforms.linux_calls import limit_of, peer_of
 
 REQUEST_LIMIT_S = 1.0

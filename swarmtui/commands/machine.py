@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from swarmtui.client.discovery import FoundCluster
     from swarmtui.commands.ports import ClusterPort
     from swarmtui.host.one_off import Program, Project
-    from swarmtui.host.recovery import Epoch
-    from swarmtui.host.restore import Backup
-    from swarmtui.host.survey import Survey
+    from swarmtui.host.provision.recovery import Epoch
+    from swarmtui.host.provision.restore import Backup
+    from swarmtui.host.provision.survey import Survey
     from swarmtui.objects.manifest import Manifest
     from swarmtui.objects.specs import ServiceSpec
     from swarmtui.project.cluster_file import ClusterFile
@@ -67,13 +67,13 @@ class ThisMachine:
     def create(
         self, cluster_file: ClusterFile, base: Path, files: Sequence[Path], backup: Backup | None = None
     ) -> Manifest | None:
-        from swarmtui.host.create import ClusterExists, CreationFailed, create_cluster
+        from swarmtui.host.provision.create import ClusterExists, CreationFailed, create_cluster
 
         plant = None
         is_copy = backup is not None and backup.is_copy
         if backup is not None:
-            from swarmtui.host.copied_paths import with_relative_paths
-            from swarmtui.host.restore import Planter
+            from swarmtui.host.provision.copied_paths import with_relative_paths
+            from swarmtui.host.provision.restore import Planter
 
             plant = Planter(with_relative_paths(backup))
 
@@ -95,8 +95,8 @@ class ThisMachine:
         return original_of(directory)
 
     def read_backup(self, path: Path) -> Backup:
-        from swarmtui.host.create import CreationFailed
-        from swarmtui.host.restore import read_backup, read_copy
+        from swarmtui.host.provision.create import CreationFailed
+        from swarmtui.host.provision.restore import read_backup, read_copy
 
         try:
             return read_copy(path) if path.is_dir() else read_backup(path)
@@ -104,7 +104,7 @@ class ThisMachine:
             raise CommandFailed(str(error)) from None
 
     def file_of_backup(self, backup: Backup) -> ClusterFile:
-        from swarmtui.host.restore import cluster_file_of
+        from swarmtui.host.provision.restore import cluster_file_of
 
         return cluster_file_of(backup.head)
 
@@ -191,7 +191,7 @@ class ThisMachine:
 
     def survey(self, directory: Path) -> Sequence[Survey]:
         from swarmtui.datadir.manifest_file import UnreadableCluster
-        from swarmtui.host.recovery import survey
+        from swarmtui.host.provision.recovery import survey
 
         try:
             return survey(directory)
@@ -199,7 +199,7 @@ class ThisMachine:
             raise CommandFailed(str(error)) from None
 
     def force_new_cluster(self, directory: Path, node: str) -> Epoch:
-        from swarmtui.host.recovery import RecoveryRefused, force_new_cluster
+        from swarmtui.host.provision.recovery import RecoveryRefused, force_new_cluster
 
         try:
             return force_new_cluster(directory, node)

@@ -12,9 +12,9 @@ if TYPE_CHECKING:
     from swarmtui.client.discovery import FoundCluster
     from swarmtui.commands.ports import ClusterPort
     from swarmtui.host.one_off import Program, Project
-    from swarmtui.host.recovery import Epoch
-    from swarmtui.host.restore import Backup
-    from swarmtui.host.survey import Survey
+    from swarmtui.host.provision.recovery import Epoch
+    from swarmtui.host.provision.restore import Backup
+    from swarmtui.host.provision.survey import Survey
     from swarmtui.objects.manifest import Manifest
     from swarmtui.objects.specs import ServiceSpec
     from swarmtui.project.cluster_file import ClusterFile

@@ -22,7 +22,7 @@ from swarmtui.commands.command import Context
 from swarmtui.commands.concurrently import leading_error
 from swarmtui.commands.errors import SomeFailed, TryLater, exit_code_of
 from swarmtui.commands.output import Failure
-from swarmtui.host.survey import Condition, Survey
+from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import NodePower, Power
 
@@ -108,7 +108,7 @@ async def _voters(cluster: ClusterPort, managers: Sequence[NodePower]) -> Sequen
 
 def _lost(cluster: ClusterPort, voters: Sequence[NodePower]) -> Sequence[Survey]:
     from swarmtui.datadir.manifest_file import UnreadableCluster
-    from swarmtui.host.recovery import lost_managers
+    from swarmtui.host.provision.recovery import lost_managers
 
     off = [node.name for node in voters if node.power in OFF]
     refused = [node.name for node in voters if node.power is Power.REFUSED]

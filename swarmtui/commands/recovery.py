@@ -22,13 +22,13 @@ from swarmtui.commands.errors import CommandFailed, TryLater, WrongUsage, exit_c
 from swarmtui.commands.output import Document, Note
 from swarmtui.commands.quorum_advice import RESTORE
 from swarmtui.commands.words import counted
-from swarmtui.host.survey import Condition, Survey
+from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.objects.membership import majority, node_of
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, LogLines, LogRange, NodeReport
 
 if TYPE_CHECKING:
     from swarmtui.commands.ports import ClusterPort, StatusView
-    from swarmtui.host.recovery import Epoch
+    from swarmtui.host.provision.recovery import Epoch
 
 LEADS_LIMIT_S = 15.0  # for the survivor to start and to elect itself
 LOOK_S = 0.05
@@ -235,7 +235,7 @@ async def _until_it_leads(cluster: ClusterPort, name: str) -> None:
 
 
 def _tell(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, then: str) -> None:
-    from swarmtui.host.create import anew
+    from swarmtui.host.provision.create import anew
 
     value = {"survivor": epoch.survivor, "index": epoch.index, "term": epoch.term, "out": list(epoch.out)}
     text = f"{epoch.survivor} is the only manager now, from index {epoch.index} and term {epoch.term} on; {then}"

@@ -37,7 +37,7 @@ from swarmtui.objects.specs import NAME_LENGTH_MAX
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, bare_cluster_file, parse_cluster_file
 
 if TYPE_CHECKING:
-    from swarmtui.host.restore import Backup
+    from swarmtui.host.provision.restore import Backup
 
 
 NO_PROJECT = f"no {CLUSTER_FILE}, Compose file or Procfile"

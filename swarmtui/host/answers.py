@@ -13,8 +13,8 @@ from swarmtui.host.events import EventRing
 from swarmtui.host.faults import InvalidFault
 from swarmtui.host.journal import journal_pieces
 from swarmtui.host.node_control import NodeControl
-from swarmtui.host.node_directories import NodeChangeRefused
 from swarmtui.host.node_registry import NodeRegistry
+from swarmtui.host.provision.node_directories import NodeChangeRefused
 from swarmtui.host.supervisor import PowerRefused
 from swarmtui.objects.manifest import Manifest
 from swarmtui.wire.calls import Answer, Call

@@ -28,10 +28,10 @@ from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.host.answers import Answers
 from swarmtui.host.bridge import BridgePorts
-from swarmtui.host.create import repair_node
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import FaultTable
 from swarmtui.host.feed import Feed
+from swarmtui.host.forking.spawning import ForkServer, Spawn
 from swarmtui.host.journal import HostJournal
 from swarmtui.host.leftovers import end_leftovers, read_processes, write_processes
 from swarmtui.host.node_client import NodeClient
@@ -39,10 +39,10 @@ from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.ports import PublishedPorts
 from swarmtui.host.presence_files import PresenceFiles
+from swarmtui.host.provision.create import repair_node
 from swarmtui.host.retries import carry_on
 from swarmtui.host.served_directory import ServedDirectory
 from swarmtui.host.shutdown import Shutdown, all_at_once
-from swarmtui.host.spawning import ForkServer, Spawn
 from swarmtui.host.supervisor import NodeSupervisor
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import Manifest, NodeEntry

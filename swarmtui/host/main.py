@@ -18,9 +18,9 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from swarmtui.datadir.host_lock import LOCK_NAME, LOCKED_STATUS, LOG_NAME
-from swarmtui.host.copies import set_title
-from swarmtui.host.early import AWAITED, TITLE_ROOM, awaited_directory
-from swarmtui.host.fork_server import NODE_PROGRAM, WARM, prepare, start_fork_server
+from swarmtui.host.forking.early import AWAITED, TITLE_ROOM, awaited_directory
+from swarmtui.host.forking.fork_server import NODE_PROGRAM, WARM, prepare, start_fork_server
+from swarmtui.host.forking.forks import set_title
 from swarmtui.platforms import IS_LINUX
 from swarmtui.program import command as program_command
 from swarmtui.util.descriptors import raise_limit

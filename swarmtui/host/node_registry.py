@@ -13,7 +13,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.host.events import YOU, EventRing
 from swarmtui.host.feed import Feed
 from swarmtui.host.node_control import NodeControl
-from swarmtui.host.node_directories import NodeChangeRefused, forget_node, make_node, move_node
+from swarmtui.host.provision.node_directories import NodeChangeRefused, forget_node, make_node, move_node
 from swarmtui.host.roles import RoleCalls, RoleKeeper
 from swarmtui.host.supervisor import NodeSupervisor
 from swarmtui.objects.manifest import Manifest, NodeEntry

@@ -13,7 +13,7 @@ import trio
 from swarmtui.datadir.files import last_line
 from swarmtui.datadir.layout import NodeLayout
 from swarmtui.datadir.process_identity import ProcessName
-from swarmtui.host.spawning import NodeProcess, Spawn
+from swarmtui.host.forking.spawning import NodeProcess, Spawn
 from swarmtui.storage.errors import UNUSABLE_STATUS
 from swarmtui.wire.host_calls import Power
 

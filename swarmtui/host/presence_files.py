@@ -18,7 +18,7 @@ from swarmtui.datadir.host_info import HostInfo, lock_number, read_info, write_i
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.process_identity import ProcessName
-from swarmtui.host.node_directories import write_manifest
+from swarmtui.host.provision.node_directories import write_manifest
 from swarmtui.objects.manifest import Manifest
 
 

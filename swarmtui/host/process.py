@@ -12,12 +12,12 @@ import trio
 
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
-from swarmtui.host import preload
 from swarmtui.host.events import EventRing
+from swarmtui.host.forking import preload
+from swarmtui.host.forking.spawning import ForkServer, spawn_forks, spawn_fresh
 from swarmtui.host.host import Host
 from swarmtui.host.log import HostLog
-from swarmtui.host.node_directories import adopt_own
-from swarmtui.host.spawning import ForkServer, spawn_forks, spawn_fresh
+from swarmtui.host.provision.node_directories import adopt_own
 from swarmtui.util.exception_groups import first_leaf
 from swarmtui.wire.certificates import NotCertified
 

@@ -18,7 +18,7 @@ import trio
 
 from swarmtui.datadir.layout import Layout
 from swarmtui.host.events import EventRing
-from swarmtui.host.node_directories import NodeChangeRefused, change_role
+from swarmtui.host.provision.node_directories import NodeChangeRefused, change_role
 from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node

@@ -14,7 +14,7 @@ from swarmtui.datadir.files import PRIVATE_FILE, last_line
 from swarmtui.datadir.host_info import HostInfo, is_held, is_same, read_info, running_host, served_directory
 from swarmtui.datadir.host_lock import LOCKED_STATUS
 from swarmtui.datadir.layout import Layout, locate
-from swarmtui.host import early
+from swarmtui.host.forking import early
 from swarmtui.program import command as program_command
 
 START_LIMIT_S = 20.0

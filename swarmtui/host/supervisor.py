@@ -30,10 +30,10 @@ from swarmtui.datadir.layout import NodeLayout
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import processes
 from swarmtui.host.events import EventRing
+from swarmtui.host.forking.spawning import Spawn
 from swarmtui.host.node_log import trim
 from swarmtui.host.node_run import NodeRun, begin_run, meaning_of
 from swarmtui.host.retries import carry_on, reason_of
-from swarmtui.host.spawning import Spawn
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.storage.errors import DISK_FAILED_STATUS
 from swarmtui.util.threads import run_in_thread

@@ -16,7 +16,7 @@ from swarmtui.agent.agent import Agent
 from swarmtui.agent.task.executor import Exit
 from swarmtui.datadir.certificates import read_authority
 from swarmtui.datadir.layout import Layout, NodeLayout
-from swarmtui.host.create import write_node
+from swarmtui.host.provision.create import write_node
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.events import Events
 from swarmtui.node.node import Node

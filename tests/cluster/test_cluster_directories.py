@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.host.create import free_port
+from swarmtui.host.provision.create import free_port
 from tests.cluster.conftest import RealCluster, ended
 
 pytestmark = pytest.mark.cluster

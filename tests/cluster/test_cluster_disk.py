@@ -13,7 +13,7 @@ import trio
 
 import swarmtui
 from swarmtui.client.errors import ClientError
-from swarmtui.host.create import create_cluster
+from swarmtui.host.provision.create import create_cluster
 from swarmtui.project.cluster_file import bare_cluster_file
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.hanging_disk import FILE

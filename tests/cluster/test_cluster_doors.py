@@ -9,7 +9,7 @@ import pytest
 import trio
 
 from swarmtui.datadir.layout import Layout
-from swarmtui.host.create import read_authority
+from swarmtui.host.provision.create import read_authority
 from swarmtui.objects.dispatch import Beat
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Put, Transaction

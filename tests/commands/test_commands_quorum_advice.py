@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.commands.quorum_advice import way_back
-from swarmtui.host.survey import Condition, Survey
+from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.wire.host_calls import Power
 from tests.commands.fakes import FakeCluster
 
@@ -36,7 +36,7 @@ async def test_a_lost_majority_begins_anew(broken: FakeCluster, monkeypatch: pyt
     def lost(directory: object, off: list[str], refused: list[str]) -> list[Survey]:
         return [Survey(name=name, id=name, condition=Condition.LOST, text="it is gone") for name in (*off, *refused)]
 
-    monkeypatch.setattr("swarmtui.host.recovery.lost_managers", lost)
+    monkeypatch.setattr("swarmtui.host.provision.recovery.lost_managers", lost)
     broken.host.powers = {"n2": (Power.KILLED, ""), "n3": (Power.REFUSED, "gone")}
     assert (await way_back(broken)).endswith("begin anew from what is left: swarmtui swarm init --force-new-cluster")
     broken.host.powers["n1"] = (Power.KILLED, "")

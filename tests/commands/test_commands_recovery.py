@@ -10,8 +10,8 @@ import pytest
 from swarmtui.commands.errors import CommandFailed, WrongUsage
 from swarmtui.commands.output import Document, Note, Recorder
 from swarmtui.commands.recovery import RecoveryPlan, plan_recovery, preview
-from swarmtui.host.recovery import Epoch
-from swarmtui.host.survey import Condition, Survey
+from swarmtui.host.provision.recovery import Epoch
+from swarmtui.host.provision.survey import Condition, Survey
 from tests.commands.fake_answers import Quorum, Status
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster

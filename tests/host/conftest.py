@@ -13,8 +13,8 @@ import pytest
 
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.layout import Layout
-from swarmtui.host.create import create_cluster
 from swarmtui.host.leftovers import read_processes
+from swarmtui.host.provision.create import create_cluster
 from tests.host.helpers import Machine, marked, small_file
 
 ENDING_S = 5.0  # of a killed process

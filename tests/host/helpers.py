@@ -16,7 +16,7 @@ import trio
 from swarmtui.agent.task.sweep import find_marked
 from swarmtui.datadir.host_info import HostInfo, running_host
 from swarmtui.datadir.layout import Layout
-from swarmtui.host.early import TITLE_ROOM
+from swarmtui.host.forking.early import TITLE_ROOM
 from swarmtui.host.start import ensure_host
 from swarmtui.objects.manifest import Manifest
 from swarmtui.program import command as program_command

@@ -13,7 +13,7 @@ import pytest
 
 from swarmtui.datadir.certificates import LOOK_AGAIN_S, Renewals, credentials_of
 from swarmtui.datadir.layout import Layout
-from swarmtui.host.create import create_cluster
+from swarmtui.host.provision.create import create_cluster
 from swarmtui.objects.manifest import Manifest
 from swarmtui.wire.authority import CERTIFICATE_VALIDITY_DAYS
 from swarmtui.wire.certificates import NotCertified

@@ -16,13 +16,13 @@ import pytest
 from swarmtui.datadir.certificates import renew_certificates
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
-from swarmtui.host.create import (
+from swarmtui.host.provision.create import (
     ClusterExists,
     CreationFailed,
     create_cluster,
     repair_node,
 )
-from swarmtui.host.node_directories import adopt_own, forget_node, make_node
+from swarmtui.host.provision.node_directories import adopt_own, forget_node, make_node
 from swarmtui.objects.codec import decode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.states import NodeRole

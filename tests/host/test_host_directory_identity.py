@@ -19,8 +19,8 @@ from swarmtui.datadir.host_info import HostInfo, lock_number, served_directory, 
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.datadir.process_identity import ProcessName
-from swarmtui.host.create import create_cluster
-from swarmtui.host.node_directories import adopt_own, write_manifest
+from swarmtui.host.provision.create import create_cluster
+from swarmtui.host.provision.node_directories import adopt_own, write_manifest
 from tests.host.helpers import small_file
 
 

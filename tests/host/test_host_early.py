@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.datadir.host_info import running_host
-from swarmtui.host import early
+from swarmtui.host.forking import early
 from swarmtui.host.start import ensure_host
 from tests.host.helpers import LIMIT_S, Machine, until
 

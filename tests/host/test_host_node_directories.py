@@ -9,9 +9,9 @@ import pytest
 
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
-from swarmtui.host import node_directories
-from swarmtui.host.create import create_cluster, repair_node
-from swarmtui.host.node_directories import (
+from swarmtui.host.provision import node_directories
+from swarmtui.host.provision.create import create_cluster, repair_node
+from swarmtui.host.provision.node_directories import (
     NodeChangeRefused,
     adopt_own,
     change_role,

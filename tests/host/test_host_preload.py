@@ -17,7 +17,7 @@ from swarmtui.agent.launcher import bundle as launcher_program
 from swarmtui.agent.launcher.bundle import launcher_program as program
 from swarmtui.agent.launcher.frames import FrameReader, pack
 from swarmtui.engine.leftovers import ENGINE_NAME, remove_all_containers
-from swarmtui.host.preload import SELDOM
+from swarmtui.host.forking.preload import SELDOM
 from swarmtui.manager.orchestrator.timetable import planned
 from swarmtui.objects.records import JobStatus
 from swarmtui.objects.specs import ReplicatedJobMode
@@ -53,7 +53,7 @@ def test_a_launcher_starts_from_memory(tmp_path: Path, monkeypatch: pytest.Monke
 
 
 WITHOUT_PACKAGES = """
-import importlib, sys, swarmtui.host.fork_server as f
+import importlib, sys, swarmtui.host.forking.fork_server as f
 f.prepare(f.NODE_PROGRAM, f.WARM)
 assert not {"cryptography", "httpcore", "cronsim"} & sys.modules.keys()
 class Removed:
@@ -90,7 +90,7 @@ def test_a_deferred_module_is_imported_as_it_was(tmp_path: Path, fate: str) -> N
     shutil.copy(psutil._psutil_linux.__file__, package)
     changes = {"left": "", "replaced": "rm kept/*.so; echo AGE = 0 > kept/inner.py", "removed": "rm -r kept"}
     program = (
-        "import os, sys; from swarmtui.host.deferred_imports import DeferredImports\n"
+        "import os, sys; from swarmtui.host.forking.deferred_imports import DeferredImports\n"
         f"sys.meta_path.insert(0, DeferredImports(['kept', 'absent'])); os.system({changes[fate]!r})\n"
         "import kept; assert kept.inner.AGE == 'old' and kept._psutil_linux.linux_sysinfo()"
     )

@@ -11,9 +11,9 @@ import pytest
 
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.members import why_out
-from swarmtui.host.create import create_cluster
-from swarmtui.host.recovery import RecoveryRefused, force_new_cluster, lost_managers, replayed, survey
-from swarmtui.host.survey import Condition
+from swarmtui.host.provision.create import create_cluster
+from swarmtui.host.provision.recovery import RecoveryRefused, force_new_cluster, lost_managers, replayed, survey
+from swarmtui.host.provision.survey import Condition
 from swarmtui.objects.codec import encode
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Put, Transaction
@@ -82,7 +82,7 @@ def test_every_manager_is_looked_at_without_running_it(cluster: Cluster) -> None
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Callable[[float], None]:
     """Sets the wall clock of new epochs."""
-    return lambda now: monkeypatch.setattr("swarmtui.host.recovery.wall_time", lambda: now)
+    return lambda now: monkeypatch.setattr("swarmtui.host.provision.recovery.wall_time", lambda: now)
 
 
 def test_what_the_log_holds_is_kept_committed_or_not(cluster: Cluster, clock: Callable[[float], None]) -> None:

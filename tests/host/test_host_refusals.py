@@ -16,11 +16,12 @@ import trio
 import trio.testing
 
 from swarmtui.datadir.layout import NodeLayout
-from swarmtui.host import fork_server, node_log, node_run, supervisor
+from swarmtui.host import node_log, node_run, supervisor
 from swarmtui.host.events import EventRing
+from swarmtui.host.forking import fork_server
+from swarmtui.host.forking.spawning import ForkServer, NodeProcess, spawn_fresh
 from swarmtui.host.log import HostLog
 from swarmtui.host.retries import carry_on
-from swarmtui.host.spawning import ForkServer, NodeProcess, spawn_fresh
 from swarmtui.host.supervisor import RETURN_PAUSES_S, NodeSupervisor, PowerRefused
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.states import NodeRole

@@ -11,9 +11,9 @@ import pytest
 
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
-from swarmtui.host.create import ClusterExists, CreationFailed, create_cluster
-from swarmtui.host.recovery import replayed
-from swarmtui.host.restore import Planter, cluster_file_of, in_new_cluster, read_backup, read_copy
+from swarmtui.host.provision.create import ClusterExists, CreationFailed, create_cluster
+from swarmtui.host.provision.recovery import replayed
+from swarmtui.host.provision.restore import Planter, cluster_file_of, in_new_cluster, read_backup, read_copy
 from swarmtui.objects.codec import encode
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Create, Put, Transaction

@@ -367,7 +367,7 @@ MUTATIONS = (
     Mutation(
         name="restore-repeats-versions",
         rule="versions of a restored cluster go on above all that the old one may have given",
-        file="swarmtui/host/restore.py",
+        file="swarmtui/host/provision/restore.py",
         old="    index = state.index + INDEXES_SKIPPED",
         new="    index = state.index + 1",
         tests=("tests/host/test_host_restore.py",),

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from swarmtui.host.create import FIRST_SEGMENT_BYTES
+from swarmtui.host.provision.create import FIRST_SEGMENT_BYTES
 from swarmtui.node.manager_side import ManagerSide
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.storage.log import RaftStorage

@@ -22,7 +22,7 @@ import attrs
 import trio
 
 from swarmtui.datadir.process_identity import ProcessName
-from swarmtui.host.fork_server import MESSAGE_BYTES_MAX
+from swarmtui.host.forking.fork_server import MESSAGE_BYTES_MAX
 from swarmtui.platforms.linux_calls import open_process
 from swarmtui.util.descriptors import as_given
 from swarmtui.util.local_sockets import runs_commands, warm_socket_path

@@ -16,7 +16,7 @@ import traceback
 from pathlib import Path
 from typing import NoReturn
 
-from swarmtui.host.copies import close_files, forget_signals, set_title
+from swarmtui.host.forking.forks import close_files, forget_signals, set_title
 from swarmtui.util.code_cache import cached_code
 from swarmtui.util.local_sockets import STARTING, fingerprint, listen_at, remove
 

@@ -12,7 +12,7 @@ import sys
 from functools import cache
 from importlib import import_module
 
-from swarmtui.host.deferred_imports import DeferredImports
+from swarmtui.host.forking.deferred_imports import DeferredImports
 from swarmtui.objects.codec import converter
 from swarmtui.objects.manifest import NodeBirth
 from swarmtui.objects.operations import Transaction

@@ -26,8 +26,8 @@ from swarmtui.datadir.files import write_new
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.datadir.manifest_file import UnreadableCluster, holds_manifest, read_manifest
 from swarmtui.datadir.secrets_keys import find_key
-from swarmtui.host.create import CreationFailed, genesis
-from swarmtui.host.recovery import replayed, survey
+from swarmtui.host.provision.create import CreationFailed, genesis
+from swarmtui.host.provision.recovery import replayed, survey
 from swarmtui.manager.genesis import cluster_record
 from swarmtui.objects.manifest import Manifest, NodeEntry, node_record
 from swarmtui.objects.records import Cluster, Node, Record, Secret, Service, Task, stamped

@@ -10,7 +10,7 @@ from swarmtui.objects.project_paths import relative_if_inside, rewrite_service, 
 from swarmtui.objects.records import Service, Task
 
 if TYPE_CHECKING:
-    from swarmtui.host.restore import Backup
+    from swarmtui.host.provision.restore import Backup
 
 
 def with_relative_paths(backup: Backup) -> Backup:

@@ -15,7 +15,7 @@ import attrs
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.datadir.members import why_out
-from swarmtui.host.survey import Condition, Survey
+from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.raft.configuration import Member

@@ -26,7 +26,7 @@ from swarmtui.datadir.files import sync_directories
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
 from swarmtui.datadir.secrets_keys import share_key
-from swarmtui.host.create import CreationFailed, free_port, write_node
+from swarmtui.host.provision.create import CreationFailed, free_port, write_node
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.notations import check_address

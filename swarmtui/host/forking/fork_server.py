@@ -32,8 +32,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, NamedTuple, NoReturn
 
-from swarmtui.host.command_socket import CommandSocket
-from swarmtui.host.copies import ENDING_SIGNALS, close_files, forget_signals, set_title, tidy_memory
+from swarmtui.host.forking.command_socket import CommandSocket
+from swarmtui.host.forking.forks import ENDING_SIGNALS, close_files, forget_signals, set_title, tidy_memory
 from swarmtui.util.code_cache import cached_code
 from swarmtui.util.descriptors import nonblocking_pipe
 from swarmtui.util.local_sockets import fingerprint, remove_abandoned, runs_commands
@@ -43,7 +43,7 @@ NODE_PROGRAM = "swarmtui.node.__main__"
 LOOK_MS = 60_000  # between two looks at the socket for commands
 QUIET_MS = 2_000  # without an order: the nodes have had the processor for themselves
 CHILDREN_MS = 100  # for each to end after the host
-WARM = ("swarmtui.node.run", "swarmtui.host.process", "swarmtui.host.preload")
+WARM = ("swarmtui.node.run", "swarmtui.host.process", "swarmtui.host.forking.preload")
 """What node and host import later, when they run; `warm_up()` of each is called, if it has one."""
 
 
@@ -94,7 +94,7 @@ def _become_fork_server(control: socket.socket, prepared: Prepared) -> NoReturn:
         for number in ENDING_SIGNALS:
             signal.signal(number, signal.SIG_IGN)
         close_files(control.fileno())  # the host's lock above all
-        set_title(f"{sys.executable} -m swarmtui.host.fork_server")
+        set_title(f"{sys.executable} -m swarmtui.host.forking.fork_server")
         _ForkServer(control, *prepared).serve()
     except BaseException:
         traceback.print_exc()

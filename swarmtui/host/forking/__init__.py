@@ -1,0 +1,1 @@
+"""Starts node processes: by forking a preloaded server on Linux, as fresh interpreters elsewhere."""

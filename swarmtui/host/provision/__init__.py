@@ -1,0 +1,1 @@
+"""Creates, restores and recovers the directories of a cluster's nodes."""
