@@ -133,7 +133,7 @@ def _serve() -> None:
 
 
 def _become_program(channel: int, requests: int, out: int, err: int) -> None:
-    from swarmtui.host import start
+    from swarmtui.commands.machine import start_host as start
 
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     for file in (channel, requests):

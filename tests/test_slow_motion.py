@@ -9,7 +9,7 @@ import trio
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.commands.timers import parse_pace
+from swarmtui.commands.verbs.timers import parse_pace
 from swarmtui.host.faults import FaultKind, FaultTable, InvalidFault
 from swarmtui.host.pacing import Pacing
 from swarmtui.node import refusals

@@ -13,11 +13,11 @@ import unicodedata
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from swarmtui.commands.errors import WrongUsage
+from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.util.screen_text import one_line
 
 if TYPE_CHECKING:
-    from swarmtui.commands.output import Column, Listing, Row
+    from swarmtui.commands.framework.output import Column, Listing, Row
 
 CELL_WIDTH_MIN = 10  # columns: docker's tabwriter.NewWriter(out, 10, 1, 3, ' ', 0)
 CELL_PADDING = 3

@@ -23,7 +23,7 @@ from swarmtui.commands.index import GROUPS, INDEX, Entry, Word, common_of
 from swarmtui.version import __version__
 
 if TYPE_CHECKING:
-    from swarmtui.commands.command import Arguments, Command, Parameter
+    from swarmtui.commands.framework.command import Arguments, Command, Parameter
 
 PROGRAM = "swarmtui"
 HELP_WIDTH_MAX = 100  # columns
@@ -58,7 +58,7 @@ class Parsed(NamedTuple):
 
     @property
     def arguments(self) -> Arguments:
-        from swarmtui.commands.command import Arguments
+        from swarmtui.commands.framework.command import Arguments
 
         return Arguments(self.values)
 

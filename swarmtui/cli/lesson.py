@@ -13,17 +13,17 @@ import trio
 from swarmtui.cli.exit_codes import DONE
 from swarmtui.cli.grammar import UsageProblem, parse
 from swarmtui.client.cluster import Cluster, connect_to
-from swarmtui.commands.command import Context
-from swarmtui.commands.errors import CommandFailed
-from swarmtui.commands.follow_ups import OpenLesson
-from swarmtui.commands.output import Line
-from swarmtui.commands.words import counted
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.docker_text import counted
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.follow_ups import OpenLesson
+from swarmtui.commands.framework.output import Line
+from swarmtui.commands.teaching.catalogue import find_lesson, packaged
+from swarmtui.commands.teaching.own_cluster import own_cluster, with_check_timings
+from swarmtui.commands.teaching.player import Player
 from swarmtui.console.order_runner import run_order
-from swarmtui.lessons.catalogue import find_lesson, packaged
 from swarmtui.lessons.course import Course, Turn
 from swarmtui.lessons.lesson import Lesson
-from swarmtui.lessons.own_cluster import own_cluster, with_check_timings
-from swarmtui.lessons.player import Player
 
 
 def open_lesson(context: Context, order: OpenLesson) -> int:

@@ -19,13 +19,13 @@ from swarmtui.cli.exit_codes import DONE, FAILED, INTERRUPTED
 from swarmtui.cli.following import while_read
 from swarmtui.cli.grammar import Parsed, group_help
 from swarmtui.cli.terminal import Terminal, shell_terminal
-from swarmtui.commands.command import Arguments, Command, Context, Needs, Place
-from swarmtui.commands.concurrently import leading_error
-from swarmtui.commands.errors import exit_code_of
-from swarmtui.commands.follow_ups import MakeRecording, OpenConsole, OpenLesson, OpenReplay
+from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Place
+from swarmtui.commands.framework.concurrently import leading_error
+from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.framework.follow_ups import MakeRecording, OpenConsole, OpenLesson, OpenReplay
 
 if TYPE_CHECKING:
-    from swarmtui.commands.machine_port import Machine
+    from swarmtui.commands.framework.machine_api import Machine
 
 CLUSTER_VARIABLE = "SWARMTUI_CLUSTER"
 FOLLOWING = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watch")})  # they end when nobody reads them
@@ -61,7 +61,7 @@ def run(
 
         command, arguments = REGISTRY[("console",)], Arguments({})
     if machine is None:
-        from swarmtui.commands.machine import ThisMachine
+        from swarmtui.commands.machine.machine import ThisMachine
 
         machine = ThisMachine()
     context = Context(out=terminal, place=place, machine=machine, read_input=_standard_input)
@@ -118,11 +118,11 @@ async def _execute(
             if command.effect is None:
                 await command.run(context, arguments)
             else:
-                from swarmtui.commands.asking import obey  # most commands never need it
+                from swarmtui.commands.query.confirmation import obey  # most commands never need it
 
                 await obey(context, command, arguments)
         except Exception as error:
-            from swarmtui.commands.quorum_advice import with_way_back  # nor this
+            from swarmtui.commands.query.quorum_advice import with_way_back  # nor this
 
             raise await with_way_back(context, error) from None
         if when_done is not None and context.follow_up is None:

@@ -18,9 +18,9 @@ import attrs
 
 from swarmtui.cli.formats import Format, Style, fill, listing_lines, table_lines, to_json
 from swarmtui.cli.streams import replace_unsayable
-from swarmtui.commands.command import DUMB_TERMINALS
-from swarmtui.commands.errors import CommandFailed
-from swarmtui.commands.output import (
+from swarmtui.commands.framework.command import DUMB_TERMINALS
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import (
     Document,
     Failure,
     Inspection,

@@ -32,8 +32,8 @@ LATER = (
     "swarmtui.cli.order",
     "swarmtui.client.cluster",
     "swarmtui.client.discovery",
-    "swarmtui.commands.machine",
-    "swarmtui.commands.quorum_advice",
+    "swarmtui.commands.machine.machine",
+    "swarmtui.commands.query.quorum_advice",
 )
 """What commands import only once they run."""
 

@@ -33,7 +33,7 @@ class Conflict(Refused):
 
 class NoQuorum(ClientError):
     """Too few managers answer for anything to be written. Running tasks go on. What brings them back depends on what became
-    of them: `commands.quorum_advice` finds it out."""
+    of them: `commands.query.quorum_advice` finds it out."""
 
     exit_code = TRY_LATER
 

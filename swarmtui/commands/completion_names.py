@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from swarmtui.commands.ports import ClusterPort
+    from swarmtui.commands.framework.cluster_api import ClusterPort
 
 ANSWER_LIMIT_S = 2.0  # for the cluster: a person waits for the word
 ROLES = ("leader", "follower", "worker")
@@ -58,8 +58,8 @@ def _default_seems_to_run() -> bool:
 def _asked(cluster: str, kind: str, begun: str) -> list[Answer]:
     import trio
 
-    from swarmtui.commands.concurrently import leading_error
-    from swarmtui.commands.errors import exit_code_of
+    from swarmtui.commands.framework.concurrently import leading_error
+    from swarmtui.commands.framework.errors import exit_code_of
 
     try:
         return trio.run(_ask, cluster, kind, begun)
@@ -74,7 +74,7 @@ async def _ask(cluster: str, kind: str, begun: str) -> list[Answer]:
 
     import trio
 
-    from swarmtui.commands.machine import ThisMachine
+    from swarmtui.commands.machine.machine import ThisMachine
 
     machine = ThisMachine()
     async with machine.connect(machine.find(cluster or None, Path(_here()))) as connected:

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
-    from swarmtui.commands.command import Command
+    from swarmtui.commands.framework.command import Command
 
 FILE = os.path.join(os.path.dirname(__file__), "index.json")
 

@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from importlib import import_module
 
-from swarmtui.commands.command import Command
+from swarmtui.commands.framework.command import Command
 
 MODULES: tuple[tuple[str, str], ...] = (
     ("cluster", "up, config, down, ls, console"),
     ("status", "status"),
     ("tasks", "ps, logs"),
     ("run", "run"),
-    ("enter", "exec, attach"),
+    ("exec", "exec, attach"),
     ("stats", "stats"),
     ("watch", "watch"),
     ("events", "events"),
@@ -25,25 +25,25 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("faults", "kill, stop, start, restart, pause, resume, partition, cut, link, heal, undo"),
     ("timers", "pace, timeout"),
     ("experiments", "offer, fill"),
-    ("nodes", "drain, activate, node ls, node inspect, node ps, node update"),
+    ("node", "drain, activate, node ls, node inspect, node ps, node update"),
     ("members", "node promote, node demote, node rm, swarm join, swarm leave"),
-    ("recovery", "swarm init"),
+    ("swarm_init", "swarm init"),
     (
-        "services",
+        "service",
         "service create, service ls, service ps, service inspect, service logs, service update, service rollback, service scale, "
         "service rm",
     ),
     (
-        "secrets",
+        "secret",
         "secret create, secret ls, secret inspect, secret update, secret rm, "
         "config create, config ls, config inspect, config update, config rm",
     ),
-    ("moves", "service rebalance"),
-    ("stacks", "stack deploy, stack config, stack ls, stack ps, stack services, stack rm"),
+    ("rebalance", "service rebalance"),
+    ("stack", "stack deploy, stack config, stack ls, stack ps, stack services, stack rm"),
     ("kv", "kv get, kv put, kv cas, kv delete, kv ls, kv watch"),
     ("lock", "lock"),
-    ("lessons", "lesson ls, lesson run, lesson show, lesson check"),
-    ("shell_scripts", "completion"),
+    ("lesson", "lesson ls, lesson run, lesson show, lesson check"),
+    ("completion", "completion"),
     ("raft", "raft log, raft state, raft transfer, raft snapshot, raft snapshot save"),
 )
 """The modules with the commands of each, in the order in which help lists them."""
@@ -59,7 +59,7 @@ class _Registry(Mapping[tuple[str, ...], Command]):
     def __getitem__(self, name: tuple[str, ...]) -> Command:
         home = self._homes[name]
         if name not in self._read:
-            module = import_module(f"swarmtui.commands.{home}")
+            module = import_module(f"swarmtui.commands.verbs.{home}")
             self._read.update((command.name, command) for command in module.COMMANDS)
         return self._read[name]
 

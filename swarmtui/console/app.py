@@ -10,7 +10,7 @@ from textual.binding import Binding, BindingType
 from textual.widgets import Input
 
 from swarmtui.cli.grammar import UsageProblem, split_line
-from swarmtui.commands.errors import CommandFailed
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.console.backend import Backend
 from swarmtui.console.details import detail_lines
 from swarmtui.console.developer_keys import DeveloperKeys

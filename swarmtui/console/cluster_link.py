@@ -24,7 +24,7 @@ from swarmtui.client.discovery import read_manifest
 from swarmtui.client.errors import ClientError, NoCluster, NotReached
 from swarmtui.client.journals import FetchedJournal, fetch_journals
 from swarmtui.commands.completion_names import ANSWER_LIMIT_S, names_in
-from swarmtui.commands.machine import ThisMachine
+from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.console.answer import Answer
 from swarmtui.console.backend import Sink
 from swarmtui.console.log_questions import LogQuestions

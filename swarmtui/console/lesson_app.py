@@ -14,7 +14,8 @@ from textual.events import Ready
 from textual.widgets import Input
 
 from swarmtui.client.discovery import read_manifest
-from swarmtui.commands.errors import CommandFailed
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import NOT_YET, Backend
 from swarmtui.console.cluster_link import ClusterLink
@@ -24,7 +25,6 @@ from swarmtui.console.panes.lesson_panel import LessonPanel
 from swarmtui.console.trio_host import TrioStopped
 from swarmtui.lessons.course import Course, Turn
 from swarmtui.lessons.lesson import PANES, Lesson, Step
-from swarmtui.lessons.player import Player
 from swarmtui.objects.manifest import Manifest
 
 

@@ -10,12 +10,12 @@ from collections.abc import Sequence
 from swarmtui.cli.grammar import UsageProblem, parse
 from swarmtui.cli.terminal import Terminal
 from swarmtui.client import Cluster
-from swarmtui.commands.command import Context, Place
-from swarmtui.commands.concurrently import leading_error
-from swarmtui.commands.errors import exit_code_of
-from swarmtui.commands.machine import ThisMachine
-from swarmtui.commands.output import Item, Progress
-from swarmtui.commands.quorum_advice import with_way_back
+from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.concurrently import leading_error
+from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.framework.output import Item, Progress
+from swarmtui.commands.machine.machine import ThisMachine
+from swarmtui.commands.query.quorum_advice import with_way_back
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.console.answer import Answer
 

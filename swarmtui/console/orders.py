@@ -18,7 +18,7 @@ from swarmtui.console.model.services import ServiceState
 from swarmtui.objects.states import Availability
 
 if TYPE_CHECKING:
-    from swarmtui.commands.effects import Effect
+    from swarmtui.commands.framework.effects import Effect
 
 SHORT_FORMS = ("scale", "rollback")  # of the commands of `service`
 PARTITION_SEPARATOR = "/"

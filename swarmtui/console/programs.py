@@ -12,9 +12,9 @@ import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from swarmtui.commands.interactive.lent_terminal import LentTerminal
 from swarmtui.console.answer import Answer
 from swarmtui.console.cluster_app import ClusterApp
-from swarmtui.host.lent_terminal import LentTerminal
 from swarmtui.platforms import IS_MACOS
 from swarmtui.program import command
 

@@ -9,8 +9,8 @@ import signal
 import trio
 
 from swarmtui.client.discovery import read_manifest
-from swarmtui.commands.follow_ups import MakeRecording
-from swarmtui.commands.output import Line, Note, Output
+from swarmtui.commands.framework.follow_ups import MakeRecording
+from swarmtui.commands.framework.output import Line, Note, Output
 from swarmtui.console.clock import Clock
 from swarmtui.console.cluster_link import ClusterLink
 from swarmtui.console.history.recorder import Recorder, log_ends

@@ -9,9 +9,9 @@ from typing import Any, ClassVar
 from textual.binding import Binding, BindingType
 
 from swarmtui.client.recording_file import RecordingReader
-from swarmtui.commands.errors import CommandFailed
-from swarmtui.commands.follow_ups import OpenReplay
-from swarmtui.commands.output import Document, Line, Note, Output
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.follow_ups import OpenReplay
+from swarmtui.commands.framework.output import Document, Line, Note, Output
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import LazyBackend
 from swarmtui.console.hangup import hang_up_with_the_terminal

@@ -9,10 +9,10 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.cli.grammar import UsageProblem, parse
-from swarmtui.commands.command import Command, Risk
-from swarmtui.commands.effects import Effect, View
-from swarmtui.commands.target_effects import effect_of
-from swarmtui.commands.targets import resolve
+from swarmtui.commands.framework.command import Command, Risk
+from swarmtui.commands.framework.effects import Effect, View
+from swarmtui.commands.query.target_effects import effect_of
+from swarmtui.commands.query.targets import resolve
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from swarmtui.commands.up_behind_console import RestOfUp
+    from swarmtui.commands.framework.up_behind_console import RestOfUp
     from swarmtui.console.backend import Backend
 
 # Half of the time that Python's own thresholds take. With a higher first one, a single collection holds up a key.
@@ -56,7 +56,7 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
     from swarmtui.console.hangup import hang_up_with_the_terminal
 
     async def starting() -> None:
-        from swarmtui.commands.output import Failure, Note
+        from swarmtui.commands.framework.output import Failure, Note
 
         assert rest is not None
         await rest.run()

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from swarmtui.commands.stats import usage_of_tasks
+from swarmtui.commands.verbs.stats import usage_of_tasks
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
 from swarmtui.console.model.record_book import RecordBook
@@ -16,8 +16,8 @@ from swarmtui.objects.states import TaskState
 
 if TYPE_CHECKING:
     from swarmtui.agent.processes.usage import Usage
-    from swarmtui.commands.machine_port import Machine
-    from swarmtui.commands.ports import ClusterPort
+    from swarmtui.commands.framework.cluster_api import ClusterPort
+    from swarmtui.commands.framework.machine_api import Machine
 
 FIRST_PAUSE_S, PAUSE_S, PAUSE_MAX_S = 0.5, 2.0, 15.0
 PAUSE_FACTOR = 30  # times as long as a look took: with thousands of processes it looks less often

@@ -12,12 +12,12 @@ import pytest
 import trio
 
 from swarmtui.agent.containers import lifecycle as container_workload
+from swarmtui.commands.machine.force_down import clear
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.image_pull import PullProgress
 from swarmtui.engine.registry_login import login_for, registry_of
 from swarmtui.engine.removal import remove_containers
-from swarmtui.host.forced_end import clear
 from tests.agent.fake_engine import Answer, fake_engine, said
 
 # ---------------------------------------------------------------------------------------------------------- which engine

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.cli.formats import InvalidFormat, cell_width, listing_lines, parse_format, table_lines
-from swarmtui.commands.errors import WrongUsage
-from swarmtui.commands.output import Column, Listing, Row
+from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.commands.framework.output import Column, Listing, Row
 
 LISTING = Listing(
     (

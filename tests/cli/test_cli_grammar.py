@@ -201,9 +201,9 @@ def test_every_example_parses():
 
 
 def test_the_registry_names_every_command_of_every_module():
-    modules = [import_module(f"swarmtui.commands.{module}") for module, _ in registry.MODULES]
+    modules = [import_module(f"swarmtui.commands.verbs.{module}") for module, _ in registry.MODULES]
     assert dict(REGISTRY) == {command.name: command for module in modules for command in module.COMMANDS}
-    for file in Path(registry.__file__).parent.glob("*.py"):  # and no module with commands is forgotten
+    for file in Path(registry.__file__).parent.rglob("*.py"):  # and no module with commands is forgotten
         assert not re.search(r"^COMMANDS\b", file.read_text(), re.MULTILINE) or file.stem in dict(registry.MODULES)
 
 

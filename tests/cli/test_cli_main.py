@@ -19,8 +19,8 @@ from swarmtui.cli import order
 from swarmtui.cli.formats import parse_format
 from swarmtui.cli.grammar import UsageProblem, parse, split_line
 from swarmtui.cli.terminal import Terminal
-from swarmtui.commands.errors import CommandFailed
-from swarmtui.commands.output import (
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import (
     Column,
     Document,
     Failure,
@@ -122,7 +122,7 @@ def test_whatever_may_cost_the_quorum_goes_past_whoever_asks(swarmtui, monkeypat
     async def refuse(*_: Any) -> None:
         raise CommandFailed("nothing was changed")
 
-    monkeypatch.setattr("swarmtui.commands.asking.obey", refuse)
+    monkeypatch.setattr("swarmtui.commands.query.confirmation.obey", refuse)
     assert swarmtui("kill n1") == Outcome(1, "", "swarmtui: nothing was changed\n")
     assert swarmtui("status").code == 0
 
@@ -449,7 +449,7 @@ def test_output_that_cannot_be_written_is_one_line(words: str):
 def test_a_stream_that_cannot_say_it_replaces_letters():
     code = (
         "from swarmtui.cli.terminal import shell_terminal; from swarmtui.cli.formats import Format;"
-        "from swarmtui.commands.output import Line;"
+        "from swarmtui.commands.framework.output import Line;"
         "shell_terminal(Format(), quiet=False, environment={}).show(Line('caf\\u00e9 \\u2026'))"
     )
     env = {**os.environ, "PYTHONIOENCODING": "ascii"}
@@ -460,7 +460,7 @@ def test_a_stream_that_cannot_say_it_replaces_letters():
 def test_json_stays_whole_where_a_stream_is_ascii():
     code = (
         "from swarmtui.cli.terminal import shell_terminal; from swarmtui.cli.formats import parse_format;"
-        "from swarmtui.commands.output import Document;"
+        "from swarmtui.commands.framework.output import Document;"
         "shell_terminal(parse_format('json'), quiet=False, environment={}).show(Document({'a': 'caf\\u00e9'}))"
     )
     env = {**os.environ, "PYTHONIOENCODING": "ascii"}

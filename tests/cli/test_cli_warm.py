@@ -20,7 +20,7 @@ import psutil
 import pytest
 
 from swarmtui.cli.start import LASTING
-from swarmtui.commands.command import Needs
+from swarmtui.commands.framework.command import Needs
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.util import local_sockets
 from swarmtui.util.local_sockets import fingerprint

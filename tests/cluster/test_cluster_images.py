@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from swarmtui.commands.build_context import BuildContext
+from swarmtui.commands.images.build_context import BuildContext
 from swarmtui.project.compose.build import Build
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_cluster_containers import begun, box, compose, engine, project

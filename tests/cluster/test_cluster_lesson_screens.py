@@ -9,7 +9,7 @@ from typing import TypeVar
 
 import pytest
 
-from swarmtui.lessons.catalogue import packaged
+from swarmtui.commands.teaching.catalogue import packaged
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.console.real_terminal import RealTerminal, on_terminal
 

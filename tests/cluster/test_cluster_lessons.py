@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.lessons.catalogue import packaged
+from swarmtui.commands.teaching.catalogue import packaged
 from tests.lessons.test_lessons_files import BEGINNING
 
 pytestmark = pytest.mark.cluster

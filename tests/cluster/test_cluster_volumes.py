@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 import trio
 
-from swarmtui.host.held_volumes import hold_anonymous_volumes
+from swarmtui.commands.machine.held_volumes import hold_anonymous_volumes
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_cluster_containers import box, compose
 from tests.container_engine import IMAGE, OwnEngine, own_engine, why_none

@@ -10,7 +10,7 @@ from typing import Any
 import attrs
 
 from swarmtui.client.discovery import FoundCluster
-from swarmtui.commands.errors import CommandFailed
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.version import __version__

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.apply_file import COUNT_LABEL, FILE_LABEL, changes_of, differing_nodes, labelled
+from swarmtui.commands.deploy.apply_file import COUNT_LABEL, FILE_LABEL, changes_of, differing_nodes, labelled
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec

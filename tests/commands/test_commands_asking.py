@@ -14,11 +14,11 @@ import attrs
 import pytest
 
 from swarmtui.cli.grammar import parse, split_line
-from swarmtui.commands import asking
-from swarmtui.commands.asking import obey
-from swarmtui.commands.command import YES, Context, Place
-from swarmtui.commands.errors import CommandFailed
-from swarmtui.commands.output import Recorder
+from swarmtui.commands.framework.command import YES, Context, Place
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.query import confirmation as asking
+from swarmtui.commands.query.confirmation import obey
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create
@@ -176,7 +176,7 @@ def test_whatever_may_ask_can_be_told_not_to() -> None:
     ],
 )
 def test_what_is_typed_into_a_shell_is_told_from_what_a_script_does(tmp_path: Path, typed: str, answer: bytes) -> None:
-    order = f"{sys.executable} -c 'from swarmtui.commands.asking import is_typed; print(\"typed:\", is_typed())'"
+    order = f"{sys.executable} -c 'from swarmtui.commands.query.confirmation import is_typed; print(\"typed:\", is_typed())'"
     script = tmp_path / "script"
     script.write_text(f"{order}\ntrue\n")
     shell, terminal = pty.fork()
@@ -200,7 +200,7 @@ import sys
 from pathlib import Path
 from swarmtui.cli.grammar import parse
 from swarmtui.cli.order import run_here
-from swarmtui.commands import machine
+from swarmtui.commands.machine import machine
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
 

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.build_context import BuildContext
-from swarmtui.commands.docker_command import docker_of
+from swarmtui.commands.images.build_context import BuildContext
+from swarmtui.commands.machine.docker_command import docker_of
 from swarmtui.project.compose.build import Build
 
 FILES = {"a.log", "b.py", "src/a.log", "src/b.py", "src/deep/c.py"}

@@ -13,8 +13,8 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.commands.child import run_program
-from swarmtui.commands.errors import FailedWith
+from swarmtui.commands.framework.errors import FailedWith
+from swarmtui.commands.machine.child import run_program
 from tests.tiers import linux_only
 
 ENVIRONMENT = {"PATH": os.environ["PATH"]}
@@ -108,7 +108,7 @@ async def test_a_signal_is_handed_on(tmp_path: Path):
 def parent_of(script: str, before: str = "pass", left_s: str = "None") -> subprocess.Popen[bytes]:
     """Another process that runs this shell script in its place."""
     program = (
-        f"import signal, sys, trio; from swarmtui.commands.child import run_program; {before}; "
+        f"import signal, sys, trio; from swarmtui.commands.machine.child import run_program; {before}; "
         f"sys.exit(trio.run(run_program, ['sh', '-c', {script!r}], {ENVIRONMENT!r}, 1.0, {left_s}))"
     )
     environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.commands.errors import CommandFailed
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.wire.host_calls import PublishedPort
 from tests.commands.test_commands_up import empty, texts  # noqa: F401
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.cluster_files import nearest_file, with_override
-from swarmtui.commands.errors import CommandFailed
+from swarmtui.commands.deploy.cluster_files import nearest_file, with_override
+from swarmtui.commands.framework.errors import CommandFailed
 
 STRANGER = 54_321
 

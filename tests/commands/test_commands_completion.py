@@ -14,7 +14,7 @@ from swarmtui.client.discovery import default_base
 from swarmtui.commands.completion import FILE, Answer, answers, split_line
 from swarmtui.commands.completion_names import names_in, names_of, seems_to_run
 from swarmtui.commands.index import INDEX
-from swarmtui.commands.shell_scripts import SCRIPTS
+from swarmtui.commands.verbs.completion import SCRIPTS
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create, Put
 from swarmtui.objects.records import Service

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.commands.errors import CommandFailed
-from swarmtui.commands.output import Line
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line
 
 
 @pytest.fixture

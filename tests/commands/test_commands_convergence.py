@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.commands.apply_file import ended_services
-from swarmtui.commands.convergence import convergence_of
-from swarmtui.commands.output import SlotMark
-from swarmtui.commands.service_wait import _progress
-from swarmtui.commands.views import Tables
+from swarmtui.commands.deploy.apply_file import ended_services
+from swarmtui.commands.framework.output import SlotMark
+from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.views import Tables
+from swarmtui.commands.waiting.services import _progress
 from swarmtui.objects.counting import replica_counts
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import (

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from swarmtui.commands.errors import TryLater
-from swarmtui.commands.machine import ThisMachine
-from swarmtui.commands.output import Line
+from swarmtui.commands.framework.errors import TryLater
+from swarmtui.commands.framework.output import Line
+from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.project.cluster_file import bare_cluster_file
 from tests.commands.fake_machine import FakeMachine
 

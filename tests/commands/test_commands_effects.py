@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.cli.grammar import parse, split_line
-from swarmtui.commands.effects import Effect, View, cutting, losing_nodes, spare_words, splitting, standing
+from swarmtui.commands.framework.effects import Effect, View, cutting, losing_nodes, spare_words, splitting, standing
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.membership import majority
 from swarmtui.objects.operations import Create

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.env_notes import outdated_by_env
+from swarmtui.commands.waiting.env_notes import outdated_by_env
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import TaskState

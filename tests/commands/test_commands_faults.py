@@ -6,8 +6,8 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.commands.errors import CommandFailed, SomeFailed, TryLater, WrongUsage
-from swarmtui.commands.output import Line
+from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, TryLater, WrongUsage
+from swarmtui.commands.framework.output import Line
 from swarmtui.objects.operations import Create, Remove
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState

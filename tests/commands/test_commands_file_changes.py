@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.commands import file_changes
+from swarmtui.commands.watch import file_changes
 
 
 @pytest.mark.parametrize("watched", ["dist", "dist/app.js"])

@@ -10,12 +10,12 @@ import pytest
 import trio
 
 from swarmtui.client.errors import NoCluster, NoHost
-from swarmtui.commands import task_output
-from swarmtui.commands.command import Arguments, Context, Place
-from swarmtui.commands.concurrently import leading_error
-from swarmtui.commands.log_merging import HELD_LINES_MAX, ORDER_S
-from swarmtui.commands.output import Document, Item, Note, Recorder
-from swarmtui.commands.task_output import FOLLOWED_PATIENCE_S, PAST_PATIENCE_S, show_logs
+from swarmtui.commands.framework.command import Arguments, Context, Place
+from swarmtui.commands.framework.concurrently import leading_error
+from swarmtui.commands.framework.output import Document, Item, Note, Recorder
+from swarmtui.commands.logs import task_output
+from swarmtui.commands.logs.merging import HELD_LINES_MAX, ORDER_S
+from swarmtui.commands.logs.task_output import FOLLOWED_PATIENCE_S, PAST_PATIENCE_S, show_logs
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import Power

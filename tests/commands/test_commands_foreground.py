@@ -8,8 +8,8 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.commands.errors import CommandFailed, WrongUsage
-from swarmtui.commands.output import Document, Failure, Line, Note
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.output import Document, Failure, Line, Note
 from swarmtui.objects.operations import Advance, Remove
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.gitignore import GitIgnore
+from swarmtui.commands.watch.gitignore import GitIgnore
 
 pytestmark = [
     pytest.mark.skipif(not shutil.which("git"), reason="git is not installed"),

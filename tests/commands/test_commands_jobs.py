@@ -7,7 +7,7 @@ from functools import partial
 import attrs
 import pytest
 
-from swarmtui.commands.errors import WrongUsage
+from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import JobStatus, Service
 from swarmtui.objects.states import TaskState

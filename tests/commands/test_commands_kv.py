@@ -6,8 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from swarmtui.commands.errors import CommandFailed, SomeFailed, WrongUsage
-from swarmtui.commands.output import Document, Line
+from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
+from swarmtui.commands.framework.output import Document, Line
 from swarmtui.objects.records import KeyValue
 from tests.commands.fake_answers import FakeNoQuorum, FakeRefused, FakeUnknown
 

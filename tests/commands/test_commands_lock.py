@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from swarmtui.cli.grammar import UsageProblem
-from swarmtui.commands.errors import FailedWith, WrongUsage
+from swarmtui.commands.framework.errors import FailedWith, WrongUsage
 from swarmtui.commands.registry import REGISTRY
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.client.errors import NoLeader, Refused, Unknown
-from swarmtui.commands.errors import CommandFailed, FailedWith, SomeFailed
-from swarmtui.commands.output import Failure, Line, Note
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
+from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole
 from tests.commands.fake_answers import FakeNoQuorum, FakeRefused

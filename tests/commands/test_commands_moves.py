@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.commands.errors import CommandFailed
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.records import Node, Service, Task, TaskStatus
 from swarmtui.objects.states import TaskState, UpdateOrder
 from tests.manager.minicluster import make_spec

@@ -5,8 +5,8 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.errors import CommandFailed, SomeFailed, WrongUsage
-from swarmtui.commands.output import Document, Inspection, Line, Listing
+from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
+from swarmtui.commands.framework.output import Document, Inspection, Line, Listing
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability
 from tests.commands.fake_answers import Quorum

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.errors import CommandFailed
-from swarmtui.commands.output import Document, Line, Note, Recorder
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Document, Line, Note, Recorder
 from tests.commands.fake_machine import FakeMachine
 
 COMPOSE = "services: {web: {command: serve, depends_on: [db]}, db: {command: store}, look: {command: look, profiles: [debug]}}\n"

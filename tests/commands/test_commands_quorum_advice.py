@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.commands.quorum_advice import way_back
+from swarmtui.commands.query.quorum_advice import way_back
 from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.wire.host_calls import Power
 from tests.commands.fakes import FakeCluster

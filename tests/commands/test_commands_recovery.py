@@ -7,9 +7,9 @@ from collections.abc import Awaitable, Callable
 import attrs
 import pytest
 
-from swarmtui.commands.errors import CommandFailed, WrongUsage
-from swarmtui.commands.output import Document, Note, Recorder
-from swarmtui.commands.recovery import RecoveryPlan, plan_recovery, preview
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.output import Document, Note, Recorder
+from swarmtui.commands.verbs.swarm_init import RecoveryPlan, plan_recovery, preview
 from swarmtui.host.provision.recovery import Epoch
 from swarmtui.host.provision.survey import Condition, Survey
 from tests.commands.fake_answers import Quorum, Status

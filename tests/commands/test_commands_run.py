@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.errors import CommandFailed, FailedWith
-from swarmtui.commands.machine import ThisMachine
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith
+from swarmtui.commands.machine.machine import ThisMachine
 from tests.commands.fake_machine import FakeMachine
 from tests.ports import free_port
 

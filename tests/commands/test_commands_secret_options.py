@@ -2,9 +2,9 @@
 
 import pytest
 
-from swarmtui.commands.command import Arguments
-from swarmtui.commands.errors import CommandFailed, WrongUsage
-from swarmtui.commands.secret_options import parse_reference, with_files
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.options.secrets import parse_reference, with_files
 from swarmtui.objects.specs import ContainerSpec, FileReference
 
 

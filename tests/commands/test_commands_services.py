@@ -6,8 +6,8 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.commands.errors import CommandFailed, FailedWith, SomeFailed, TryLater, WrongUsage, exit_code_of
-from swarmtui.commands.output import Failure, Inspection, Line, Listing, Note, Progress
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed, TryLater, WrongUsage, exit_code_of
+from swarmtui.commands.framework.output import Failure, Inspection, Line, Listing, Note, Progress
 from swarmtui.objects.notations import image_label
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Cluster, Service

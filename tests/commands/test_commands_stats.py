@@ -6,9 +6,9 @@ import pytest
 import trio
 
 from swarmtui.agent.processes.usage import Usage
-from swarmtui.commands.errors import CommandFailed
-from swarmtui.commands.output import Listing
-from swarmtui.commands.words import human_bytes
+from swarmtui.commands.framework.docker_text import human_bytes
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Listing
 from tests.commands.fakes import FakeCluster
 
 MIB = 1024 * 1024

@@ -9,10 +9,10 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.commands.command import Arguments, Context, Place
-from swarmtui.commands.errors import CommandFailed, TryLater, WrongUsage
-from swarmtui.commands.output import Document, Note, Recorder
-from swarmtui.commands.task_output import show_logs
+from swarmtui.commands.framework.command import Arguments, Context, Place
+from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
+from swarmtui.commands.framework.output import Document, Note, Recorder
+from swarmtui.commands.logs.task_output import show_logs
 from swarmtui.objects.events import Event
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Task, TaskStatus

@@ -5,8 +5,8 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.effects import View
-from swarmtui.commands.targets import (
+from swarmtui.commands.framework.effects import View
+from swarmtui.commands.query.targets import (
     AmbiguousTarget,
     Kind,
     NodeTarget,

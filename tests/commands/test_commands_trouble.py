@@ -12,9 +12,9 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.commands.errors import CommandFailed, SomeFailed
-from swarmtui.commands.output import Failure, Line, Note
-from swarmtui.commands.port_holders import holder_of
+from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
+from swarmtui.commands.framework.output import Failure, Line, Note
+from swarmtui.commands.machine.port_holders import holder_of
 from swarmtui.objects.operations import Advance, Create, Remove, Update
 from swarmtui.objects.records import Service, Task, TaskStatus, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState

@@ -8,8 +8,8 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.commands.errors import CommandFailed, WrongUsage
-from swarmtui.commands.output import Line
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.output import Line
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode, UpdateConfig

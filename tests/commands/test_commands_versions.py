@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from swarmtui.cli.grammar import parse, split_line
-from swarmtui.commands.bring_up import bring_up
-from swarmtui.commands.command import Context, Place
-from swarmtui.commands.errors import CommandFailed
-from swarmtui.commands.output import Line, Note, Recorder
+from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line, Note, Recorder
+from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.version import __version__, rank
 from tests.commands.fake_answers import NOW
 from tests.commands.fake_machine import FakeMachine, VersionedHost

@@ -7,11 +7,11 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from swarmtui.commands import volumes
-from swarmtui.commands.command import Arguments, Context
-from swarmtui.commands.errors import CommandFailed
-from swarmtui.commands.output import Note
-from swarmtui.commands.volumes import Volume, agree_to_delete, size_words, volumes_of
+from swarmtui.commands.deploy import volumes
+from swarmtui.commands.deploy.volumes import Volume, agree_to_delete, size_words, volumes_of
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
 
 
 @pytest.fixture

@@ -9,13 +9,14 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.commands import file_changes, watching
-from swarmtui.commands.container_sync import places_of
-from swarmtui.commands.errors import CommandFailed
-from swarmtui.commands.gitignore import GitIgnore
-from swarmtui.commands.output import Line
-from swarmtui.commands.watched_files import WatchedFiles
-from swarmtui.commands.watching import Loops
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line
+from swarmtui.commands.watch import actions as watching
+from swarmtui.commands.watch import file_changes
+from swarmtui.commands.watch.actions import Loops
+from swarmtui.commands.watch.container_sync import places_of
+from swarmtui.commands.watch.gitignore import GitIgnore
+from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType

@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.commands import file_changes
-from swarmtui.commands.watched_directories import WatchedDirectories
-from swarmtui.commands.watched_files import WatchedFiles
+from swarmtui.commands.watch import file_changes
+from swarmtui.commands.watch.watched_directories import WatchedDirectories
+from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.project.compose.watch import WatchRule
 from tests.agent.helpers import until
 

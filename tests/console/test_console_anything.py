@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from swarmtui.commands.cluster_health import Health, Quorum
+from swarmtui.commands.framework.quorum import Health, Quorum
 from swarmtui.console.model.faults import largest_side
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.lanes import Lane, lane_cells

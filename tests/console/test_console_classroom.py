@@ -9,7 +9,7 @@ import pytest
 from rich.cells import cell_len
 from textual.events import Key
 
-from swarmtui.commands.effects import Effect, Ending, Voters
+from swarmtui.commands.framework.effects import Effect, Ending, Voters
 from swarmtui.console.answer import Answer
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage

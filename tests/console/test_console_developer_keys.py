@@ -6,8 +6,8 @@ import attrs
 import pytest
 
 from swarmtui.cli.grammar import parse
-from swarmtui.commands.command import Context
-from swarmtui.commands.up_behind_console import RestOfUp
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.up_behind_console import RestOfUp
 from swarmtui.console import programs
 from swarmtui.console.answer import Answer
 from swarmtui.console.answers import sentences

@@ -4,7 +4,7 @@ import attrs
 import pytest
 from textual.driver import Driver
 
-from swarmtui.commands.service_trouble import Kind, Trouble
+from swarmtui.commands.query.service_health import Kind, Trouble
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import badge

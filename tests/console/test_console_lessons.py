@@ -6,12 +6,12 @@ import asyncio
 from pathlib import Path
 from unittest.mock import AsyncMock
 
-from swarmtui.commands.errors import CommandFailed
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.teaching.catalogue import find_lesson
+from swarmtui.commands.teaching.player import Player
 from swarmtui.console.answer import Answer
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.screen_files import screen_text
-from swarmtui.lessons.catalogue import find_lesson
-from swarmtui.lessons.player import Player
 from tests.console.fake_cluster import FakeCluster
 
 

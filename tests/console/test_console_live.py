@@ -21,7 +21,7 @@ from typing import Any
 import pytest
 
 from swarmtui.client.discovery import read_manifest
-from swarmtui.commands.cluster_health import Health
+from swarmtui.commands.framework.quorum import Health
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.cluster_link import ClusterLink
 from swarmtui.console.model.node_condition import NodeCondition

@@ -9,7 +9,7 @@ import attrs
 import pytest
 
 import swarmtui.console.model
-from swarmtui.commands.cluster_health import Health, Quorum
+from swarmtui.commands.framework.quorum import Health, Quorum
 from swarmtui.console.model.faults import largest_side
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
@@ -97,7 +97,7 @@ def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
 
 
 def test_a_global_service_loses_no_last_replica_with_its_nodes(observed) -> None:
-    """It wants one task a living node, so where no node is left none is missing: the same rule as `commands.effects`."""
+    """It wants one task a living node, so where no node is left none is missing: the same rule as `commands.framework.effects`."""
     judged = judge(Order(("kill", *(f"n{number}" for number in range(1, 8)))), observed.model, observed.picture())
     assert judged is not None
     assert judged.effect.last_replicas == ("flaky", "ticker", "web")

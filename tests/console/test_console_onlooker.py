@@ -11,7 +11,7 @@ import random
 
 import pytest
 
-from swarmtui.commands.cluster_health import Quorum
+from swarmtui.commands.framework.quorum import Quorum
 from swarmtui.raft.options import RaftOptions
 from swarmtui.sim.cluster import SimulatedCluster
 from swarmtui.sim.parameters import Parameters

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.effects import Effect
+from swarmtui.commands.framework.effects import Effect
 from swarmtui.console.order_runner import run_order
 from swarmtui.console.orders import Order, question_for
 from swarmtui.objects.records import Service

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.commands.effects import Effect
+from swarmtui.commands.framework.effects import Effect
 from swarmtui.console.answer import Answer
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from swarmtui.cli.grammar import PROGRAM, usage
 from swarmtui.commands import index
-from swarmtui.commands.command import Command, Parameter
+from swarmtui.commands.framework.command import Command, Parameter
 from swarmtui.commands.registry import GROUPS, REGISTRY
 
 PAGE = Path(__file__).parents[2] / "docs" / "commands.md"

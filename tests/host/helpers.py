@@ -14,10 +14,10 @@ import pytest
 import trio
 
 from swarmtui.agent.task.sweep import find_marked
+from swarmtui.commands.machine.start_host import ensure_host
 from swarmtui.datadir.host_info import HostInfo, running_host
 from swarmtui.datadir.layout import Layout
 from swarmtui.host.forking.early import TITLE_ROOM
-from swarmtui.host.start import ensure_host
 from swarmtui.objects.manifest import Manifest
 from swarmtui.program import command as program_command
 from swarmtui.project.cluster_file import ClusterFile, bare_cluster_file
@@ -85,7 +85,7 @@ class Machine:
         """The one that runs, or a new one."""
         with pytest.MonkeyPatch.context() as patch:
             if self.forks_hosts:
-                patch.setattr("swarmtui.host.start._spawn", forks().spawn_host)
+                patch.setattr("swarmtui.commands.machine.start_host._spawn", forks().spawn_host)
             return await ensure_host(self.layout.directory, command=dummy_host_command)
 
     async def up(self) -> HostInfo:

@@ -10,9 +10,9 @@ import psutil
 import pytest
 import trio
 
+from swarmtui.commands.interactive.containers import read_usage
 from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile, local_bridge
 from swarmtui.host.bridge import BridgePorts, process_ports
-from swarmtui.host.containers import read_usage
 from swarmtui.host.feed import View
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec, TaskSpec

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from swarmtui.commands.machine.start_host import ensure_host
 from swarmtui.datadir.host_info import running_host
 from swarmtui.host.forking import early
-from swarmtui.host.start import ensure_host
 from tests.host.helpers import LIMIT_S, Machine, until
 
 pytestmark = pytest.mark.cluster

@@ -9,9 +9,9 @@ import subprocess
 import pytest
 import trio
 
+from swarmtui.commands.machine.force_down import clear, signal_shutdown, wake_host
+from swarmtui.commands.machine.start_host import HostFailed, wait_gone
 from swarmtui.datadir.host_info import is_held, running_host
-from swarmtui.host.forced_end import clear, signal_shutdown, wake_host
-from swarmtui.host.start import HostFailed, wait_gone
 from swarmtui.wire.host_calls import PowerNode, ShutDown
 from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, marked, until
 

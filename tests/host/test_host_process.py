@@ -12,10 +12,10 @@ import psutil
 import pytest
 import trio
 
+from swarmtui.commands.machine.start_host import HostFailed, ensure_host, wait_gone
 from swarmtui.datadir.host_info import HostInfo, running_host, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.host.leftovers import read_processes
-from swarmtui.host.start import HostFailed, ensure_host, wait_gone
 from swarmtui.wire.host_calls import CutLinks, PowerNode, SetLink, ShutDown
 from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, fresh_host_command, marked, until
 from tests.tiers import linux_only

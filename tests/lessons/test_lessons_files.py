@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.cli.lesson import check_command
-from swarmtui.lessons.catalogue import find_lesson, packaged
+from swarmtui.commands.teaching.catalogue import find_lesson, packaged
 from swarmtui.lessons.figures import Condition, filled
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.parsing.tables import InvalidClusterFile

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.apply_file import Change, change_of, labelled
+from swarmtui.commands.deploy.apply_file import Change, change_of, labelled
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, UpdateStatus

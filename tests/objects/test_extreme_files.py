@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.cluster_files import Choice, project_texts, read_project_files
-from swarmtui.commands.errors import CommandFailed
+from swarmtui.commands.deploy.cluster_files import Choice, project_texts, read_project_files
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.teaching.catalogue import packaged
 from swarmtui.console.theming import BrokenTheme, parse_theme
-from swarmtui.lessons.catalogue import packaged
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.objects.codec import encode
 from swarmtui.parsing.tables import InvalidClusterFile

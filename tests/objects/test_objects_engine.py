@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects import engine
-from swarmtui.objects.engine import NEVER, engine_time, to_engine
+from swarmtui.commands.query import inspect_json as engine
+from swarmtui.commands.query.inspect_json import NEVER, engine_time, to_engine
 from swarmtui.objects.records import (
     TABLES,
     AnyRecord,

@@ -55,7 +55,7 @@ def test_a_service_without_a_word_is_told() -> None:
 
 
 def test_only_who_has_a_yaml_file_waits_for_its_reader() -> None:
-    program = "import sys, swarmtui.commands.bring_up; sys.exit('ruamel.yaml' in sys.modules)"
+    program = "import sys, swarmtui.commands.up.bring_up; sys.exit('ruamel.yaml' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0
 
 

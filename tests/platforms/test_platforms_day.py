@@ -11,7 +11,7 @@ from urllib.request import ProxyHandler, build_opener
 import psutil
 import pytest
 
-from swarmtui.commands.port_holders import cluster_at_port
+from swarmtui.commands.machine.port_holders import cluster_at_port
 from swarmtui.platforms import IS_MACOS
 from tests.cluster.conftest import RealCluster, ended, is_alive, is_whole, wait_for
 from tests.console.real_terminal import on_terminal

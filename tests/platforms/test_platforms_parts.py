@@ -15,7 +15,7 @@ import psutil
 import pytest
 
 from swarmtui.agent.launcher import trees as launcher_trees
-from swarmtui.commands import port_holders
+from swarmtui.commands.machine import port_holders
 from swarmtui.platforms import portable, ports, procfs
 from swarmtui.platforms.process_table import Process, Table
 

@@ -18,7 +18,7 @@ from typing import Any
 
 import trio
 
-from swarmtui.commands import errors as command_errors
+from swarmtui.commands.framework import errors as command_errors
 from swarmtui.commands.registry import REGISTRY
 from tests.cluster.conftest import RealCluster
 from tests.promises.released import FORMAT_1

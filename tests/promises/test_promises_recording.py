@@ -8,7 +8,7 @@ from pathlib import Path
 
 from swarmtui.cli.main import main
 from swarmtui.client.recording_file import RecordingReader
-from swarmtui.commands.cluster_health import Health
+from swarmtui.commands.framework.quorum import Health
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.model.node_condition import NodeCondition
 

@@ -12,11 +12,11 @@ import attrs
 
 from swarmtui.cli.grammar import parse
 from swarmtui.client.cluster import Cluster
-from swarmtui.commands.command import Command, Completes, Context, Needs, Parameter, Place, Risk
-from swarmtui.commands.concurrently import leading_error
-from swarmtui.commands.errors import exit_code_of
-from swarmtui.commands.machine import ThisMachine
-from swarmtui.commands.output import Recorder
+from swarmtui.commands.framework.command import Command, Completes, Context, Needs, Parameter, Place, Risk
+from swarmtui.commands.framework.concurrently import leading_error
+from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.states import Availability

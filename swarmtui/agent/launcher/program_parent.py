@@ -1,6 +1,6 @@
 """The parent of one program: whatever that starts, however it tries to get away, ends when its time is over.
 
-Started by `commands.child` as a program of its own (`python -S -E program_parent.py LIBRARIES CONTROL GROUP PATH ARGV...`).
+Started by `commands.machine.child` as a program of its own (`python -S -E program_parent.py LIBRARIES CONTROL GROUP PATH ARGV...`).
 Like the launcher (`launcher_process`), whose ways of finding whole trees it uses, it has one thread and few imports. LIBRARIES is
 `platforms.processes.LIBRARY_PATH`. CONTROL is a socket to the command that ordered the program:
 

@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 
 import attrs
 
-from swarmtui.commands.cluster_health import Health, Quorum
+from swarmtui.commands.framework.quorum import Health, Quorum
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner, Leadership
 from swarmtui.console.model.services import TaskRow

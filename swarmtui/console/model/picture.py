@@ -7,9 +7,9 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.commands.cluster_health import Quorum
-from swarmtui.commands.headline import Headline, headline
-from swarmtui.commands.service_trouble import worst_first
+from swarmtui.commands.framework.quorum import Quorum
+from swarmtui.commands.query.headline import Headline, headline
+from swarmtui.commands.query.service_health import worst_first
 from swarmtui.console.model.lanes import Changes
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import TaskUsage

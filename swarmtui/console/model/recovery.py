@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.commands.cluster_health import Health
+from swarmtui.commands.framework.quorum import Health
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow

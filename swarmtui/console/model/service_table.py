@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import attrs
 
-from swarmtui.commands.headline import Replicas
-from swarmtui.commands.service_trouble import Kind, Trouble, crash_loop_of, standings_of, troubles_of
+from swarmtui.commands.query.headline import Replicas
+from swarmtui.commands.query.service_health import Kind, Trouble, crash_loop_of, standings_of, troubles_of
 from swarmtui.console.model.jobs import job_row
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.service_book import Mark

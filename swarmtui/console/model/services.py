@@ -1,7 +1,7 @@
 """Services and tasks as rows: is each service at its wanted count, and if not, why.
 
 A task counts as running only while its node is not known to be dead or paused: the store learns of it later than the eye
-should. Whether a service is in trouble is decided by `commands.service_trouble`; this module only words the progress of the others.
+should. Whether a service is in trouble is decided by `commands.query.service_health`; this module only words the progress of the others.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from collections.abc import Collection, Iterable, Mapping
 
 import attrs
 
-from swarmtui.commands.headline import Replicas
-from swarmtui.commands.service_trouble import Trouble
+from swarmtui.commands.query.headline import Replicas
+from swarmtui.commands.query.service_health import Trouble
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cached_property
 
-from swarmtui.commands.cluster_health import Quorum
+from swarmtui.commands.framework.quorum import Quorum
 from swarmtui.console.model import faults
 from swarmtui.console.model.minority_leader import MinorityLeader
 from swarmtui.console.model.node_book import NodeKnowledge

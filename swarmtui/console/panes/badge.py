@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.cluster_health import Health
-from swarmtui.commands.headline import Cause
+from swarmtui.commands.framework.quorum import Health
+from swarmtui.commands.query.headline import Cause
 from swarmtui.console.model.picture import Connection, Picture
 from swarmtui.console.panes.ink import Span, shorten
 

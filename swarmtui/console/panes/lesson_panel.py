@@ -8,12 +8,12 @@ from textual.app import ComposeResult
 from textual.containers import Vertical
 from textual.widgets import Input
 
+from swarmtui.commands.teaching.player import Player
 from swarmtui.console.panes.ink import Line, Pen, one_line, rule
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 from swarmtui.lessons.course import Course
 from swarmtui.lessons.figures import filled
-from swarmtui.lessons.player import Player
 
 TEXT_ROWS = 3  # at least, so that the cluster above does not jump from page to page
 TEXT_WIDTH_MAX = 110

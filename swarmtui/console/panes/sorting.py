@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import TypeVar
 
-from swarmtui.commands.listings import natural
+from swarmtui.commands.query.listings import natural
 from swarmtui.console.panes.ink import Span
 
 Row = TypeVar("Row")

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.commands.cluster_health import Health
-from swarmtui.commands.words import counted
+from swarmtui.commands.framework.docker_text import counted
+from swarmtui.commands.framework.quorum import Health
 from swarmtui.console.model.picture import Connection, FaultRow, Picture
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.panes.badge import badge

@@ -1,6 +1,6 @@
 """`secrets` and `configs` of a project's file: where each value comes from, and which a service is given.
 
-No value is read here: that waits until it is stored (`commands/apply_secrets`).
+No value is read here: that waits until it is stored (`commands/deploy/apply_secrets`).
 """
 
 from __future__ import annotations

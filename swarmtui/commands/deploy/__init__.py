@@ -1,0 +1,1 @@
+"""Finds a project's files and applies them to a cluster."""

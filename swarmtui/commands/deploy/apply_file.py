@@ -1,0 +1,404 @@
+"""Applying a cluster file to a running cluster: its changed services, and what of it cannot be changed that way.
+
+Every service that comes from a file remembers what the file said of it (`Service.file_spec`). Only what the *file* has changed since
+is written; what was changed by hand stays, and is said, and `up --reset` brings it back to the file.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+import attrs
+
+from swarmtui.commands.deploy.apply_secrets import stored_values
+from swarmtui.commands.deploy.timing import ANEW
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.framework.output import Failure, Line, Note
+from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.manifest import Manifest, NodeEntry
+from swarmtui.objects.matching import revived
+from swarmtui.objects.operations import Create, Transaction, Update
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.secret_references import unbound
+from swarmtui.objects.spec_merging import differences, merged
+from swarmtui.objects.specs import ReplicatedMode, ServiceSpec, fields_for_digest, with_tasks_anew
+from swarmtui.objects.stacks import stack_of
+from swarmtui.objects.states import Availability, NodeRole, TaskState
+from swarmtui.objects.updates import respecified, resumed
+from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
+
+FILE_LABEL = "swarmtui.file"  # the digest of the service as the file had it
+COUNT_LABEL = (
+    "swarmtui.file.replicas"  # how many tasks the file wanted, as clusters have it that remember nothing else of it
+)
+DIGEST_LENGTH = 12
+ATTEMPTS_MAX = 5  # to write what others write as well
+
+
+@attrs.frozen
+class Change:
+    """One service to be written as `wanted`. `file` is what the file says of it, `before` what there is of it, and `taken_back`
+    names the keys that were changed by hand and are as in the file again. `reviving` are all its tasks, if only those that have
+    ended are to be started again."""
+
+    wanted: ServiceSpec
+    file: ServiceSpec
+    before: Service | None = None
+    taken_back: tuple[str, ...] = ()
+    reviving: tuple[Task, ...] = ()
+
+    @property
+    def ports(self) -> set[tuple[int, str]]:
+        """Those it takes and those it gives up."""
+        specs = (self.wanted, self.before.spec) if self.before is not None else (self.wanted,)
+        return {(port.published_port, port.protocol) for spec in specs for port in spec.endpoint_spec.ports}
+
+    @property
+    def operation(self) -> Create | Update:
+        """A paused update goes on by any change but that of a count."""
+        before = self.before
+        if before is None:
+            return Create(Service(id=new_id(), spec=self.wanted, file_spec=self.file))
+        service = attrs.evolve(before, file_spec=self.file)
+        if before.left_out:
+            service = attrs.evolve(service, stopped=False, left_out=False)
+        if self.reviving:
+            service = revived(service, self.reviving)
+        if not self.keeps_spec:
+            service = respecified(service, self.wanted)
+        if _unlabelled(self.wanted) != attrs.evolve(_unlabelled(before.spec), mode=self.wanted.mode):
+            service = resumed(service)
+        return Update(attrs.evolve(service, spec=self.wanted), version=before.version)
+
+    @property
+    def keeps_spec(self) -> bool:
+        """Its spec stays as it is."""
+        return self.before is not None and _unlabelled(self.wanted) == _unlabelled(self.before.spec)
+
+    def __str__(self) -> str:
+        if self.before is None:
+            return f"created {self.wanted.name}"
+        return f"{'started' if self.keeps_spec or self.wanted == with_tasks_anew(self.before.spec) else 'updated'} {self.wanted.name}"
+
+
+@attrs.frozen
+class Changes:
+    """What of a file differs from the cluster. `orphans` came from the file and are in it no more."""
+
+    write: tuple[Change, ...] = ()
+    refused: tuple[str, ...] = ()
+    orphans: tuple[str, ...] = ()
+
+
+def labelled(spec: ServiceSpec) -> ServiceSpec:
+    """The spec as it is written, with the label of what the file says."""
+    return _with_label_of(spec, spec)
+
+
+def _with_label_of(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
+    text = json.dumps(fields_for_digest(unbound(file)), sort_keys=True)
+    digest = hashlib.sha256(text.encode()).hexdigest()[:DIGEST_LENGTH]
+    return attrs.evolve(spec, labels={**spec.labels, FILE_LABEL: digest})
+
+
+def _unlabelled(spec: ServiceSpec) -> ServiceSpec:
+    """As a file has it."""
+    return attrs.evolve(
+        spec, labels={key: value for key, value in spec.labels.items() if key not in (FILE_LABEL, COUNT_LABEL)}
+    )
+
+
+def _file_before(service: Service, file: ServiceSpec) -> ServiceSpec:
+    """What the file said when it was last applied; of a cluster that does not remember it, as much as can be told."""
+    if service.file_spec is not None:
+        return service.file_spec
+    if service.spec.labels.get(FILE_LABEL) == labelled(file).labels[FILE_LABEL]:
+        return file
+    count = service.spec.labels.get(COUNT_LABEL)
+    template = attrs.evolve(service.spec.task_template, force_update=0)
+    before = attrs.evolve(_unlabelled(service.spec), task_template=template)
+    return before if count is None else attrs.evolve(before, mode=ReplicatedMode(int(count)))
+
+
+def change_of(
+    service: Service, file: ServiceSpec, *, reset: bool = False, ended: Sequence[Task] | None = None
+) -> Change | None:
+    """What the file changes of a service that is there; None: nothing. `reset`: nothing that was done by hand stays, but how often
+    its tasks were made anew, of which no file knows. `ended` are its tasks, if some or all are to be started again."""
+    by_hand = _unlabelled(service.spec)
+    if reset:
+        count = by_hand.task_template.force_update
+        spec = attrs.evolve(file, task_template=attrs.evolve(file.task_template, force_update=count))
+        changed = differences(by_hand, _file_before(service, file))
+        taken_back = tuple(key for key in differences(by_hand, file) if key in changed)
+    else:
+        spec, taken_back = merged(_file_before(service, file), file, by_hand)
+    reviving = tuple(ended) if ended and _needs_no_update(service, ended) else ()
+    anew = ended is not None and not reviving
+    wanted = _with_label_of(file, with_tasks_anew(spec) if anew else spec)
+    if wanted == service.spec and service.file_spec == file and not reviving and not service.left_out:
+        return None
+    return Change(wanted, file, service, taken_back, reviving)
+
+
+def _needs_no_update(service: Service, own: Sequence[Task]) -> bool:
+    """To be started again: its other replicas are to run on, or it was only left out and all of it has ended."""
+    if service.is_job:
+        return False
+    some_wanted = any(task.desired_state <= TaskState.RUNNING for task in own)
+    if service.left_out:
+        return not some_wanted and all(task.status.state.is_terminal for task in own)
+    return some_wanted
+
+
+def differing_services(wanted: Mapping[str, ServiceSpec], services: Iterable[Service]) -> list[str]:
+    """One sentence for each service that is not as the file says, with the command that brings it back."""
+    lines = []
+    for service in services:
+        file, now = wanted.get(service.name), _unlabelled(service.spec)
+        if file is None or not (keys := differences(file, now)):
+            continue
+        if isinstance(file.mode, ReplicatedMode) and isinstance(now.mode, ReplicatedMode):
+            counts = f"replicas {now.mode.replicas} (the file says {file.mode.replicas})"
+            keys = tuple(counts if key == "replicas" else key for key in keys)
+        back = f"back to the file with: swarmtui up --reset {service.name}"
+        lines.append(f"{service.name} differs from the file: {', '.join(keys)}; {back}")
+    return lines
+
+
+def changes_of(
+    wanted: Mapping[str, ServiceSpec],
+    services: Iterable[Service],
+    *,
+    others: Collection[str] = (),
+    ended: Mapping[str, Sequence[Task]] = {},
+    reset: Collection[str] = (),
+    stack: str = "",
+) -> Changes:
+    """What to write so that the cluster has what the file says. Pure. `others` are services that the file has and that are not
+    meant; the tasks of those in `ended` have ended for good, and are started again, as by Compose's `up`; those in `reset`
+    lose what was changed by hand."""
+    existing = {service.name: service for service in services}
+    create: list[Change] = []
+    update: list[Change] = []
+    refused = []
+    groups = in_order(wanted, names_of(wanted.values()))  # else some would find nothing to wait for
+    for name in (name for group in groups for name in group):
+        file, service = wanted[name], existing.get(name)
+        # New ones come first, unless the old tasks of a changed dependency would count for them.
+        new = update if {one.service for one in file.depends_on} & {one.file.name for one in update} else create
+        if service is None:
+            new.append(Change(labelled(file), file))
+        elif (owner := stack_of(service.spec.labels)) != stack_of(file.labels):
+            refused.append(f"{name}: a service of that name belongs to {f'the stack {owner}' if owner else 'no stack'}")
+        elif type(service.spec.mode) is not type(file.mode):
+            refused.append(
+                f"{name}: the mode of a service cannot change; remove it first with: swarmtui service rm {name}"
+            )
+        elif change := change_of(service, file, reset=name in reset, ended=ended.get(name)):
+            (new if service.left_out else update).append(change)
+    orphans = [service.name for service in orphans_of(existing.values(), {*wanted, *others}, stack)]
+    return Changes((*create, *update), tuple(refused), tuple(orphans))
+
+
+def orphans_of(services: Iterable[Service], known: Collection[str], stack: str) -> list[Service]:
+    """Those of this stack, or ("") of the project's own file, that the file has no more."""
+    own = (one for one in services if stack_of(one.spec.labels) == stack and (stack or FILE_LABEL in one.spec.labels))
+    return [service for service in own if service.name not in known]
+
+
+def together(changes: Iterable[Change]) -> list[list[Change]]:
+    """The changes in groups to be written at once: those that pass a published port on to one another."""
+    groups: list[list[Change]] = []
+    for change in changes:
+        joined = [group for group in groups if any(change.ports & other.ports for other in group)]
+        groups = [group for group in groups if group not in joined]
+        groups.append([*(other for group in joined for other in group), change])
+    return groups
+
+
+def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
+    """By name, the tasks of those that stay short: each has ended, or some have failed, and the restart policy wants no other;
+    or an earlier `up` left it out."""
+    by_service = tables.tasks_by_service()
+    standings = (
+        (service, convergence_of(service, by_service[service.id], tables.nodes))
+        for service in tables.services
+        if not service.schedule
+    )
+    return {
+        service.name: by_service[service.id]
+        for service, one in standings
+        if service.left_out
+        or (one.ended and one.ended >= one.wanted)
+        or (one.failures and one.is_over and not service.is_job)
+    }
+
+
+def _completed(tables: Tables) -> set[str]:
+    """The names of the services whose tasks have all finished successfully."""
+    by_service = tables.tasks_by_service()
+    standings = (convergence_of(one, by_service[one.id], tables.nodes) for one in tables.services if not one.schedule)
+    return {one.service for one in standings if one.ended >= one.wanted > 0 and not one.failures}
+
+
+async def apply_file(
+    context: Context, file: ClusterFile, reset: Collection[str], stack: str = "", *, rerun: bool = True
+) -> int:
+    """Returns how many parts were refused. `rerun`: services that have completed run again, as with Compose's `up`."""
+    async with stored_values(context, file.services, file.sources) as stored:
+        for text in stored.refused:
+            context.out.show(Failure(text))
+        others = (*file.others, *file.services)
+        return len(stored.refused) + await apply_services(context, stored.services, others, reset, stack, rerun=rerun)
+
+
+async def apply_services(
+    context: Context,
+    wanted: Mapping[str, ServiceSpec],
+    others: Collection[str] = (),
+    reset: Collection[str] = (),
+    stack: str = "",
+    *,
+    rerun: bool = True,
+) -> int:
+    """Writes the changed services, one line each, and returns how many parts were refused. What was refused because another
+    client wrote meanwhile, as another `up` of the same file, is worked out anew."""
+    refused: list[str] = []
+    refused_for: Changes | None = None
+    for _ in range(ATTEMPTS_MAX):
+        tables = await fetch(context, "service", "task", "node", consistent=True)
+        kept = set() if rerun else _completed(tables)
+        ended = {name: tasks for name, tasks in ended_services(tables).items() if name not in kept}
+        changes = changes_of(wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack)
+        if changes == refused_for:
+            break  # nothing was written since: so it stays
+        refused = [text for group in together(changes.write) for text in await _write(context, group)]
+        if not refused:
+            break
+        refused_for = changes
+    refused += changes.refused
+    for text in differing_services(wanted, (await fetch(context, "service")).services) if not refused else ():
+        context.out.show(Note(text))
+    for name in sorted(kept.intersection(wanted) - {change.file.name for change in changes.write}):
+        context.out.show(Note(f"{name} has already completed; to run it again: swarmtui start {name}"))
+    for name in changes.orphans:
+        context.out.show(
+            Note(f"{name} is no longer in the file and keeps running; remove it with: swarmtui service rm {name}")
+        )
+    for text in refused:
+        context.out.show(Failure(text))
+    return len(refused)
+
+
+async def _write(context: Context, group: Sequence[Change]) -> list[str]:
+    """All of the group or nothing. Returns why not, one sentence for each service."""
+    try:
+        await context.cluster.transact(Transaction(tuple(change.operation for change in group)))
+    except Exception as error:
+        if exit_code_of(error) != 1:
+            raise
+        return [f"{change.wanted.name}: {error}" for change in group]
+    for change in group:
+        if change.keeps_spec and not change.reviving:
+            continue
+        context.out.show(Line(str(change)))
+        if change.taken_back:
+            keys = ", ".join(change.taken_back)
+            context.out.show(Note(f"{change.wanted.name}: as the file says, and no longer as it was changed: {keys}"))
+    return []
+
+
+def differing_settings(file: ClusterFile, manifest: Manifest) -> list[str]:
+    """The settings of the file that are not the cluster's, and cannot become so: one sentence."""
+    fixed = (
+        ("name", file.name, manifest.name),
+        ("profile", file.profile, manifest.profile),
+        ("raft", file.raft, manifest.raft),
+        ("agent_heartbeat", file.agent_heartbeat_s, manifest.agent_heartbeat_s),
+        ("node_timeout", file.node_timeout_s, manifest.node_timeout_s),
+        ("restart_delay", file.restart_delay_s, manifest.restart_delay_s),
+        ("restart_delay_after_death", file.restart_delay_after_death_s, manifest.restart_delay_after_death_s),
+        ("task_history_limit", file.task_history_limit, manifest.task_history_limit),
+        ("task_ports", file.task_ports, manifest.task_ports),
+    )
+    different = [key for key, wanted, is_so in fixed if wanted != is_so]
+    if not different:
+        return []
+    return [f"the file's {', '.join(different)} differ{'s' if len(different) == 1 else ''} from the cluster's; {ANEW}"]
+
+
+def differing_nodes(file: ClusterFile, manifest: Manifest, nodes: Sequence[Node]) -> list[str]:
+    """What the file says of nodes that is not so, one sentence each with the command that does it. Nodes come and go by
+    commands: a file that was not changed with them is no fault."""
+    if not file.nodes_named:
+        return []
+    return _differences(file.nodes, manifest.nodes, {node.id: node for node in nodes})
+
+
+def _differences(
+    definitions: Sequence[NodeDefinition], entries: Sequence[NodeEntry], stored: Mapping[str, Node]
+) -> list[str]:
+    lines = []
+    by_name = {entry.name: entry for entry in entries}
+    lines += [
+        f"the file has a node {definition.name} that the cluster has not: {_join_words(definition)}"
+        for definition in definitions
+        if definition.name not in by_name
+    ]
+    defined_names = {definition.name for definition in definitions}
+    lines += [
+        f"the cluster has a node {name} that the file has not: swarmtui swarm leave {_force_word(known)}{name}"
+        for name, known in by_name.items()
+        if name not in defined_names
+    ]
+    for definition in definitions:
+        entry = by_name.get(definition.name)
+        if entry is None:
+            continue
+        role = stored[entry.id].spec.role if entry.id in stored else entry.role
+        if definition.role is not role:
+            verb = "promote" if definition.role is NodeRole.MANAGER else "demote"
+            lines.append(
+                f"{definition.name} is to be a {definition.role} in the file: swarmtui node {verb} {definition.name}"
+            )
+        if definition.address not in (None, entry.address):
+            move = f"swarmtui node update --address {definition.address} {definition.name}"
+            lines.append(
+                f"{definition.name} has another address in the file: swarmtui stop {definition.name} && {move} && "
+                f"swarmtui start {definition.name}"
+            )
+        spec = stored[entry.id].spec if entry.id in stored else None
+        availability = {entry.availability, spec.availability if spec else entry.availability}
+        if "availability" in definition.written and definition.availability not in availability:
+            lines.append(
+                f"{definition.name} is to be {definition.availability} in the file: "
+                f"swarmtui node update --availability {definition.availability} {definition.name}"
+            )
+        labels = {**entry.labels, **(spec.labels if spec else {})}
+        own = {key: value for key, value in definition.labels.items() if f"labels.{key}" in definition.written}
+        added = {key: value for key, value in own.items() if labels.get(key) != value}
+        if added:
+            options = " ".join(f"--label-add {key}={value}" for key, value in added.items())
+            lines.append(
+                f"{definition.name} has other labels in the file: swarmtui node update {options} {definition.name}"
+            )
+    return lines
+
+
+def _force_word(entry: NodeEntry) -> str:
+    return "--force " if entry.role is NodeRole.MANAGER else ""
+
+
+def _join_words(definition: NodeDefinition) -> str:
+    words = ["swarmtui swarm join", f"--role {definition.role}", f"--name {definition.name}"]
+    words += [f"--availability {definition.availability}"] if definition.availability is not Availability.ACTIVE else []
+    words += [f"--address {definition.address}"] if definition.address is not None else []
+    words += [f"--label {key}={value}" for key, value in definition.labels.items()]
+    return " ".join(words)

@@ -1,0 +1,138 @@
+"""The secrets and configs of a project's file, stored before its services are written.
+
+A service whose spec and secret both changed has one rolling update, not two: new values are stored first, then the file's services
+are written with them, and only then do other services that use them follow.
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import attrs
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.objects.secret_references import BYTES_MAX, SECRET, TaskFile, references_of, task_files
+from swarmtui.objects.shell_variables import withhold
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.parsing.user_files import read_user_file
+from swarmtui.project.compose.secrets import ValueSource, secret_variables, used_by
+
+if TYPE_CHECKING:
+    from swarmtui.client.secrets import Values
+    from swarmtui.objects.records import Config, Secret
+
+
+@attrs.define
+class Stored:
+    """`services` can be written; those that lack a value are not among them, and `refused` says why."""
+
+    services: dict[str, ServiceSpec]
+    refused: list[str]
+
+
+def values_of(context: Context, kind: str) -> Values[Secret] | Values[Config]:
+    return context.cluster.secrets if kind == SECRET else context.cluster.configs
+
+
+@contextmanager
+def value_from(source: ValueSource) -> Iterator[bytearray]:
+    """Overwritten afterwards: this process may go on as the console. Raises CommandFailed."""
+    what = f"{source.kind} {source.key}"
+    if source.file:
+        try:
+            value = _read(Path(source.file), BYTES_MAX[source.kind] + 1)
+        except OSError as error:
+            raise CommandFailed(f"{what}: {source.file} cannot be read: {error.strerror or error}") from None
+    elif source.content is None:
+        raise CommandFailed(f"{what}: the variable {source.variable} is not set")
+    else:
+        value = bytearray(source.content, "utf-8", "surrogateescape")
+    try:
+        yield value
+    finally:
+        value[:] = bytes(len(value))
+
+
+def _read(path: Path, limit: int) -> bytearray:
+    """A regular file is read without a copy that could not be overwritten."""
+    if not path.is_file():
+        return bytearray(read_user_file(path))
+    buffer = bytearray(limit)
+    with path.open("rb", buffering=0) as file:
+        length = 0
+        while count := file.readinto(memoryview(buffer)[length:]):
+            length += count
+    value = buffer[:length]
+    buffer[:] = bytes(limit)
+    return value
+
+
+@asynccontextmanager
+async def stored_values(
+    context: Context, services: Mapping[str, ServiceSpec], sources: Sequence[ValueSource]
+) -> AsyncIterator[Stored]:
+    """Stores those that these services use; the body writes the services."""
+    if not sources:
+        yield Stored(dict(services), [])
+        return
+    from swarmtui.client.secrets import binder
+
+    withhold_variables(context.cluster.directory, sources)
+    stored, changed = Stored({}, []), []
+    own = [source for source in used_by(services.values(), sources) if not source.external]
+    lacking = {(source.kind, source.name) for source in own}
+    for source in own:
+        with noting(stored.refused), value_from(source) as value:
+            new = await values_of(context, source.kind).stage(source.name, value, labels=source.labels)
+            lacking.remove((source.kind, source.name))
+            if new is not None:
+                context.out.show(Line(f"{'created' if new.generation == 1 else 'updated'} {source.kind} {source.name}"))
+                changed += [source] if new.generation > 1 else []
+    bind = await binder(context.cluster)
+    for key, spec in services.items():
+        with noting(stored.refused, f"{spec.name}: "):
+            for kind, reference in references_of(spec):
+                if (kind, reference.name) in lacking:
+                    raise CommandFailed(f"not applied without its {kind} {reference.name}")
+            stored.services[key] = bind(spec)
+    yield stored
+    for source in changed:
+        for service in await values_of(context, source.kind).roll_out(source.name):
+            context.out.show(Line(f"updated {service.name}"))
+
+
+def local_files(context: Context, service: ServiceSpec, sources: Sequence[ValueSource]) -> list[tuple[TaskFile, bytes]]:
+    """For `run`, which is no task and gets nothing from the cluster. Raises CommandFailed."""
+    known = {(source.kind, source.name): source for source in sources if not source.external}
+    files = []
+    for file in task_files(service.task_template.container_spec):
+        if source := known.get((file.kind, file.reference.name)):
+            with value_from(source) as value:
+                files.append((file, bytes(value)))
+        else:
+            what = f"{file.kind} {file.reference.name} is left out, as the cluster gives it to tasks only"
+            context.out.show(Note(f"{what}; for a command in one: swarmtui exec {service.name}"))
+    return files
+
+
+def withhold_variables(directory: Path, sources: Sequence[ValueSource]) -> None:
+    """Else every process of the cluster would inherit them. Raises CommandFailed."""
+    try:
+        withhold(directory, secret_variables(sources))
+    except OSError as error:
+        raise CommandFailed(f"{directory} cannot be written: {error.strerror or error}") from None
+
+
+@contextmanager
+def noting(refused: list[str], prefix: str = "") -> Iterator[None]:
+    try:
+        yield
+    except Exception as error:
+        if exit_code_of(error) != 1:
+            raise
+        refused.append(f"{prefix}{error}")

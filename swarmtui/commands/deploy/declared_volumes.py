@@ -1,0 +1,42 @@
+"""Compares the volumes that services declare with those that the engine has."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterable
+
+import trio
+
+from swarmtui.agent.containers.volumes import can_recreate, engine_mount, has_other_driver, missing_volume_text
+from swarmtui.agent.task.environment import Surroundings
+from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.containers import engine_at
+from swarmtui.engine.address import NoEngine, find_engine
+from swarmtui.objects.specs import Mount
+
+CHECK_LIMIT_S = 10.0
+
+
+async def compare_volumes(mounts: Iterable[Mount], around: Surroundings) -> tuple[list[str], list[str]]:
+    """Returns errors and warnings. There are none if the engine does not answer: each task checks again when it starts."""
+    errors, warnings = [], []
+    with trio.move_on_after(CHECK_LIMIT_S), contextlib.suppress(NoEngine, NotReached):
+        async with engine_at(find_engine(around.environment)) as engine:
+            for mount in mounts:
+                entry = engine_mount(mount, around)
+                name = entry["Source"]
+                volume = await engine.volume(name)
+                if volume is None and mount.must_exist:
+                    errors.append(missing_volume_text(name))
+                if volume is None or not has_other_driver(volume, entry):
+                    continue
+                if can_recreate(volume, around.manifest.id):
+                    warnings.append(
+                        f"volume {name} gets its new driver options at the first start when it is not in use"
+                    )
+                else:
+                    warnings.append(
+                        f"volume {name} exists with other driver options and keeps them; "
+                        f"to change them, save its data and run: docker volume rm {name}"
+                    )
+    return errors, warnings

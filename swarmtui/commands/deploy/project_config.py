@@ -1,0 +1,45 @@
+"""`config`: the project as `up` would take it, checked and shown."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from pathlib import Path
+
+from swarmtui.commands.deploy.cluster_files import PROJECT_FILES
+from swarmtui.commands.deploy.plan import NO_PROJECT, plan_up
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Document, Line, Note
+from swarmtui.project.export.cluster_toml import as_toml, tables_of
+
+STANDARD_OUTPUT = 1
+
+
+async def show_config(context: Context, arguments: Arguments) -> None:
+    """A cluster.toml on standard output; everything else that there is to say goes beside it."""
+    plan = plan_up(context, arguments)
+    if plan.file is None or not plan.paths:
+        raise CommandFailed(f"{NO_PROJECT} from here upward; name one with -f")
+    _refuse_own_output(plan.paths[0])
+    for note in (plan.introduction, *plan.file.notes):
+        context.out.show(Note(note))
+    if arguments.flag("services"):
+        for name in plan.file.services:
+            context.out.show(Line(name))
+    elif not arguments.flag("quiet"):
+        context.out.show(Document(tables_of(plan.file), text=as_toml(plan.file).rstrip("\n")))
+
+
+def _refuse_own_output(path: Path) -> None:
+    """`config > cluster.toml`: the shell has just made that file, which is empty and stands before every other."""
+    try:
+        is_output = os.path.samestat(os.fstat(STANDARD_OUTPUT), path.stat())
+    except OSError:
+        return
+    if is_output:
+        other = next((name for name in PROJECT_FILES if name != path.name and (path.parent / name).exists()), "FILE")
+        raise CommandFailed(
+            f"{path.name} is what this command writes to, and so is empty; name the project: "
+            f"swarmtui config -f {shlex.quote(other)} > {shlex.quote(path.name)}"
+        )

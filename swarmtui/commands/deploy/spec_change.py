@@ -1,0 +1,24 @@
+"""Changes one service's spec without losing what others changed meanwhile."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.targets import find_service
+from swarmtui.commands.query.views import fetch
+from swarmtui.objects.records import Service
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.updates import respecified
+
+
+async def change_spec(context: Context, word: str, change: Callable[[ServiceSpec], ServiceSpec]) -> Service:
+    """Reads a service, changes its spec and writes it. What somebody else changed meanwhile is kept, and where both have set
+    the same thing this is refused, as docker's `update out of sequence`."""
+    from swarmtui.client.changes import change_spec as write_change
+
+    service = find_service(word, (await fetch(context, "service")).services)
+    written = await write_change(context.cluster, service, change, respecified)
+    if written.spec == service.spec:
+        await fetch(context, "service", consistent=True)  # nothing to write: refused without a quorum all the same
+    return written

@@ -1,0 +1,122 @@
+"""`stack deploy` and `stack config`: one file, for this cluster or for Docker's swarm."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.deploy.apply_file import apply_file, orphans_of
+from swarmtui.commands.deploy.cluster_files import (
+    Choice,
+    named_files,
+    nearest_file,
+    project_texts,
+    read_project_files,
+    with_override,
+)
+from swarmtui.commands.deploy.compose_files import compose_files
+from swarmtui.commands.deploy.plan import NO_PROJECT, name_of
+from swarmtui.commands.deploy.stack_removal import remove_services
+from swarmtui.commands.deploy.volume_check import check_declared_volumes
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
+from swarmtui.commands.framework.output import Document, Note
+from swarmtui.commands.images.build import with_images
+from swarmtui.commands.query.service_health import rolled_back_since
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.services import wait_for_services
+from swarmtui.commands.waiting.stop_start import start_or_say
+from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.project_paths import from_directory
+from swarmtui.objects.stacks import STACK_LABEL, in_stack, prefix_of
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.yaml import YAML_BYTES_MAX
+from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile
+from swarmtui.project.compose.secrets import in_namespace
+from swarmtui.project.export.stack_file import as_yaml, swarm_file
+
+PIPED_NAME = "(standard input).yaml"
+
+
+async def deploy(context: Context, arguments: Arguments) -> None:
+    """In docker's order: what is pruned goes first, and so leaves its ports to what comes."""
+    stack, began = arguments.text("stack"), context.wall()
+    file = await _read(context, arguments, stack)
+    await check_declared_volumes(
+        context, file.services.values(), context.cluster.directory.parent, context.cluster.manifest
+    )
+    if arguments.flag("prune"):
+        services = (await fetch(context, "service", consistent=True)).services
+        await remove_services(context, orphans_of(services, {*file.services, *file.others}, stack))
+    reset = tuple(file.services) if stack else ()
+    if await apply_file(context, file, reset, stack):
+        raise SomeFailed(1)
+    await start_or_say(context, file.services, by_name=False)
+    if not arguments.flag("detach"):
+        await _wait(context, file, began, quiet=arguments.flag("quiet"))
+
+
+async def _wait(context: Context, file: ClusterFile, began: float, *, quiet: bool) -> None:
+    services = {service.name: service for service in (await fetch(context, "service")).services}
+    names = [name for group in in_order(file.services, names_of(file.services.values())) for name in group]
+    ids = [services[name].id for name in names if name in services and not services[name].schedule]
+    await wait_for_services(context, ids, quiet=quiet, until_updated=True)
+    for service in (await fetch(context, "service")).services:  # one may have gone back while another was waited for
+        if service.id in ids and (trouble := rolled_back_since(service, began)):
+            raise CommandFailed(str(trouble))
+
+
+async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFile:
+    place, cluster = context.place, context.cluster
+    paths, choice = _chosen(context, arguments)
+    directory = paths[0].parent
+    choice = attrs.evolve(choice, is_stack=bool(stack))
+    file = read_project_files(paths, choice, place.start, place.environment, name_of(directory))
+    if not file.services:
+        raise CommandFailed(f"{paths[0].name}: it has no services")
+    for note in file.notes:
+        context.out.show(Note(note))
+    file = await with_images(context, file, directory, again=False)
+    project = (cluster.directory / cluster.manifest.base_directory).resolve()
+    if directory != project:
+        moved = {name: from_directory(spec, directory, project) for name, spec in file.services.items()}
+        file = attrs.evolve(file, services=moved)
+    return _as_stack(file, stack) if stack else file
+
+
+def _as_stack(file: ClusterFile, stack: str) -> ClusterFile:
+    prefix = prefix_of(stack)
+    services, sources = in_namespace(file.services, file.sources, prefix, {STACK_LABEL: stack})
+    try:
+        services = {prefix + name: in_stack(spec, stack) for name, spec in services.items()}
+    except ValueError as error:
+        raise CommandFailed(f"{error}; choose a shorter name for the stack") from None
+    return attrs.evolve(file, services=services, sources=sources, others=tuple(prefix + name for name in file.others))
+
+
+def show_for_docker(context: Context, arguments: Arguments) -> None:
+    """The file on standard output, the notes beside it."""
+    paths, choice = _chosen(context, arguments)
+    directory, texts = paths[0].parent, project_texts(paths, choice, context.place.start, context.place.environment)
+    try:
+        made = swarm_file(
+            texts.files, texts.surroundings, name=name_of(directory), directory=str(directory), profiles=texts.profiles
+        )
+    except InvalidClusterFile as error:
+        raise texts.refusal(error) from None
+    context.out.show(Document(made.tables, text=as_yaml(made.tables).rstrip("\n")))
+    for note in (*texts.notes, *made.notes):
+        context.out.show(Note(note))
+
+
+def _chosen(context: Context, arguments: Arguments) -> tuple[tuple[Path, ...], Choice]:
+    start, names = context.place.start.resolve(), arguments.texts("compose_file")
+    piped = {start / PIPED_NAME: decode_text(context.read_input(YAML_BYTES_MAX + 1))} if "-" in names else {}
+    paths = tuple(path for name in names for path in (piped if name == "-" else named_files([name], start)))
+    if not names:
+        found = nearest_file(start)
+        paths = compose_files(found, start, context.place.environment) or (with_override(found) if found else ())
+    if not paths:
+        raise CommandFailed("-c names no file" if names else f"{NO_PROJECT} from here upward; name one with -c")
+    return paths, Choice(profiles=arguments.texts("profile"), piped=piped)

@@ -1,0 +1,78 @@
+"""`stack rm`: services first, then what they used."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from functools import partial
+
+from swarmtui.commands.deploy.apply_secrets import noting, values_of
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.stop_start import until_stopped
+from swarmtui.objects.operations import Remove, Transaction
+from swarmtui.objects.records import Service
+from swarmtui.objects.secret_references import KINDS
+from swarmtui.objects.stacks import stack_of
+
+
+def services_of(stack: str, services: Iterable[Service]) -> list[Service]:
+    return [service for service in services if stack_of(service.spec.labels) == stack]
+
+
+def nothing_in(stack: str) -> CommandFailed:
+    return CommandFailed(f"nothing found in stack: {stack}; see: swarmtui stack ls")
+
+
+async def remove_stacks(context: Context, stacks: Sequence[str], *, detach: bool) -> None:
+    await for_each(context, stacks, partial(_remove, context, detach=detach))
+
+
+async def remove_services(context: Context, services: Iterable[Service]) -> None:
+    """One that somebody else has just removed is as good."""
+    for service in sorted(services, key=lambda service: service.name):
+        try:
+            await context.cluster.transact(Transaction((Remove(Service.TABLE, service.id),)))
+        except Exception as error:
+            if exit_code_of(error) != 1:
+                raise
+            if any(one.id == service.id for one in (await fetch(context, "service", consistent=True)).services):
+                raise
+        context.out.show(Line(f"removed {service.name}"))
+
+
+async def _remove(context: Context, stack: str, *, detach: bool) -> None:
+    services = services_of(stack, (await fetch(context, "service", consistent=True)).services)
+    values = [
+        (kind, one.name)
+        for kind in KINDS
+        for one in await values_of(context, kind).list()
+        if stack_of(one.labels) == stack
+    ]
+    if not services and not values:
+        raise nothing_in(stack)
+    await remove_services(context, services)
+    refused: list[str] = []
+    for kind, name in values:
+        with noting(refused):  # a service outside the stack may use it
+            await values_of(context, kind).remove(name)
+            context.out.show(Line(f"removed {kind} {name}"))
+    if not detach:
+        await _clear_away(context, stack, services)
+    if refused:
+        raise CommandFailed("; ".join(refused))
+
+
+async def _clear_away(context: Context, stack: str, services: Sequence[Service]) -> None:
+    for service in services:
+        await until_stopped(context, service, see=f"swarmtui stack ps {stack}")
+    if any(service.spec.task_template.is_container for service in services):
+        from swarmtui.commands.interactive.attach import NotReached
+        from swarmtui.commands.interactive.containers import remove_stack_network
+
+        try:
+            await remove_stack_network(context.cluster.directory, context.cluster.manifest.id, stack)
+        except NotReached as error:
+            context.out.show(Note(f"the network of {stack} stays until the cluster goes down: {error}"))

@@ -1,0 +1,93 @@
+"""What a cluster holds that `up` would not bring back from the project's files: `down --volumes` asks before deleting it."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.commands.deploy.plan import plan_up
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.docker_text import counted
+from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.datadir.host_info import is_same
+from swarmtui.objects.records import Config, KeyValue, Secret, Service
+from swarmtui.objects.spec_merging import differences
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.secrets import ValueSource
+from swarmtui.wire.node_calls import Consistency
+
+READ_LIMIT_S = 5.0
+NAMES_MAX = 5  # shown of each kind
+TABLES = (KeyValue.TABLE, Secret.TABLE, Config.TABLE, Service.TABLE)
+
+
+async def describe_unsaved(context: Context, directory: Path) -> str:
+    """Returns one sentence, or "" if the files bring everything back."""
+    records = await _read_records(context, directory)
+    if records is None:
+        return "the cluster's state cannot be read; any keys, secrets and services in it are deleted"
+    parts = unsaved(records, _project_file(context, directory))
+    return f"deleted with it, and not in the project's files: {'; '.join(parts)}" if parts else ""
+
+
+def unsaved(records: Sequence[object], file: ClusterFile | None) -> list[str]:
+    """Returns a phrase such as `2 keys (a, b)` for each kind. Keys with a lease, such as locks, end with their clients anyway."""
+    services = {*file.services, *file.others} if file else set()
+    values = {(one.kind, one.name) for one in (file.sources if file else ()) if _is_readable(one)}
+    found: dict[str, set[str]] = {"key": set(), Secret.TABLE: set(), Config.TABLE: set(), Service.TABLE: set()}
+    for record in records:
+        match record:
+            case KeyValue(lease=""):
+                found["key"].add(record.key)
+            # A later generation may come from `secret update`.
+            case Secret() | Config() if (record.TABLE, record.name) not in values or record.generation > 1:
+                found[record.TABLE].add(record.name)
+            case Service() if record.name not in services or _is_changed_by_hand(record):
+                found[record.TABLE].add(record.name)
+    return [f"{counted(len(names), kind)} ({_first_names(names)})" for kind, names in found.items() if names]
+
+
+def _first_names(names: set[str]) -> str:
+    return ", ".join(sorted(names)[:NAMES_MAX]) + (", ..." if len(names) > NAMES_MAX else "")
+
+
+def _is_changed_by_hand(service: Service) -> bool:
+    """Scaling does not count, nor do labels, to which `up` adds its own."""
+    file = service.file_spec
+    return file is None or bool(differences(file, attrs.evolve(service.spec, labels=file.labels, mode=file.mode)))
+
+
+def _is_readable(source: ValueSource) -> bool:
+    return os.path.isfile(source.file) if source.file else source.content is not None
+
+
+def _project_file(context: Context, directory: Path) -> ClusterFile | None:
+    try:
+        plan = plan_up(context, Arguments({}))
+    except Exception as error:
+        if exit_code_of(error) is None:
+            raise
+        return None
+    return plan.file if is_same(plan.directory, directory) else None
+
+
+async def _read_records(context: Context, directory: Path) -> Sequence[object] | None:
+    """Asks a running cluster, and reads a stopped or copied one from disk. Returns None if that fails."""
+    machine = context.machine
+    with trio.move_on_after(READ_LIMIT_S):
+        try:
+            if machine.original_of(directory) is not None or not machine.is_running(directory):
+                tables = machine.read_backup(directory).state.tables
+                return [record for name in TABLES for record in tables.get(name, {}).values()]
+            async with machine.connect(directory) as cluster:
+                answers = [await cluster.records(name, consistency=Consistency.LINEARIZABLE) for name in TABLES]
+            if not any(answer.refused for answer in answers):
+                return [record for answer in answers for record in answer.records]
+        except Exception as error:
+            if exit_code_of(error) is None:
+                raise
+    return None

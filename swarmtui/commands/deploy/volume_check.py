@@ -1,0 +1,35 @@
+"""Checks the volumes that a file declares before `up` or `stack deploy` changes anything."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.specs import ServiceSpec
+
+
+async def check_declared_volumes(
+    context: Context, services: Iterable[ServiceSpec], project: Path, manifest: Manifest | None
+) -> None:
+    """Raises CommandFailed for a missing external volume."""
+    mounts = {
+        (mount.source, mount.external): mount
+        for service in services
+        for mount in service.task_template.container_spec.mounts
+        if service.task_template.is_container and (mount.must_exist or mount.driver or mount.driver_opts)
+    }
+    if not mounts:
+        return
+    from swarmtui.commands.deploy.declared_volumes import compare_volumes  # loads an HTTP client
+    from swarmtui.commands.interactive.one_off import Project
+
+    around = Project(project, "", manifest, {}).surroundings(context.place.environment)
+    errors, warnings = await compare_volumes(mounts.values(), around)
+    if errors:
+        raise CommandFailed("\n".join(errors))
+    for warning in warnings:
+        context.out.show(Note(warning))

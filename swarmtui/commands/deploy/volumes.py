@@ -1,0 +1,104 @@
+"""Volumes, which go with `down --volumes`: directories under `.swarmtui/volumes/`, and those that an engine keeps for containers."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.deploy.unsaved_state import describe_unsaved
+from swarmtui.commands.framework.command import YES, Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.containers import remove_volumes, volume_sizes
+from swarmtui.commands.query.confirmation import is_typed
+from swarmtui.objects.templates import VOLUMES_DIRECTORY
+
+FILES_MAX = 100_000  # that are looked at for one size; a larger one is told as that at least
+_UNITS = ("B", "kB", "MB", "GB", "TB")
+
+
+@attrs.frozen
+class Volume:
+    """`is_more`: it was not looked through to its end."""
+
+    name: str
+    size_bytes: int | None
+    is_more: bool = False
+
+    def __str__(self) -> str:
+        if self.size_bytes is None:
+            return f"{self.name} (size unknown)"
+        return f"{self.name} ({'more than ' if self.is_more else ''}{size_words(self.size_bytes)})"
+
+
+def size_words(size_bytes: float) -> str:
+    """`3 kB`, `1.2 GB`: as docker shows sizes, in thousands."""
+    unit = 0
+    while size_bytes >= 1000 and unit < len(_UNITS) - 1:
+        size_bytes /= 1000
+        unit += 1
+    return f"{size_bytes:.3g} {_UNITS[unit]}"
+
+
+def volumes_of(directory: Path) -> list[Volume]:
+    """Those of the cluster whose data lies in `directory`, by name."""
+    try:
+        paths = sorted(
+            path for path in (directory / VOLUMES_DIRECTORY).iterdir() if path.is_dir() and not path.is_symlink()
+        )
+    except OSError:
+        return []
+    return [_measured(path) for path in paths]
+
+
+def _measured(path: Path) -> Volume:
+    total = 0
+    for count, size in enumerate(_sizes(path)):
+        if count >= FILES_MAX:
+            return Volume(path.name, total, is_more=True)
+        total += size
+    return Volume(path.name, total)
+
+
+def _sizes(path: Path) -> Iterator[int]:
+    """What each file takes; one that has just gone takes nothing."""
+    for root, _, names in os.walk(path):
+        for name in names:
+            try:
+                yield os.lstat(os.path.join(root, name)).st_size
+            except OSError:
+                continue
+
+
+async def agree_to_delete(context: Context, arguments: Arguments, directory: Path, more: Sequence[Volume] = ()) -> None:
+    """Lists the volumes that go with the cluster. A person at a terminal is also told what else no file brings back, and is asked.
+    Raises CommandFailed if they decline."""
+    volumes = [*volumes_of(directory), *more]
+    if volumes:
+        context.out.show(Note(f"volumes that are deleted with it: {', '.join(map(str, volumes))}"))
+    if arguments.flag(YES.name) or context.confirm is None or not is_typed():
+        return
+    if unsaved := await describe_unsaved(context, directory):
+        context.out.show(Note(unsaved))
+    if (volumes or unsaved) and not context.confirm("Delete them?"):
+        raise CommandFailed("nothing was changed")
+
+
+async def container_volumes(directory: Path, cluster_id: str) -> list[Volume]:
+    """Raises CommandFailed: without the cluster's directory nobody would know any more whose they are."""
+    try:
+        return [Volume(name, size) for name, size in (await volume_sizes(directory, cluster_id)).items()]
+    except NotReached as error:
+        raise CommandFailed(str(error)) from None
+
+
+async def delete_container_volumes(directory: Path, cluster_id: str) -> None:
+    """Raises CommandFailed."""
+    try:
+        await remove_volumes(directory, cluster_id)
+    except NotReached as error:
+        raise CommandFailed(str(error)) from None

@@ -1,0 +1,1 @@
+"""What a command is made of: its definition, errors, output, and the interfaces it runs against."""

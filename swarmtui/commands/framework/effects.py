@@ -1,0 +1,249 @@
+"""What a step would do: to the quorum, and to services that would lose their last running task. Pure arithmetic.
+
+One for every way to give an order: a key of the console, its `:` line and the shell. A person is asked only where
+`Effect.needs_confirmation`. `Effect.text` is one sentence, with the figures:
+`n1 is the leader; reachable voters 3 of 5 -> 2 of 5; 3 needed: writes stop until a node comes back`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from typing import TYPE_CHECKING
+
+import attrs
+
+from swarmtui.commands.framework.quorum import Health, quorum_of
+from swarmtui.objects.membership import majority
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.objects.states import TaskState
+
+if TYPE_CHECKING:
+    from swarmtui.commands.framework.cluster_api import StatusView
+
+LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # of `status`: a voter that answers
+
+
+@attrs.frozen
+class View:
+    """What is known of the cluster when an order is looked at: enough to find its targets and work out its effect."""
+
+    status: StatusView
+    nodes: tuple[Node, ...] = ()
+    services: tuple[Service, ...] = ()
+    tasks: tuple[Task, ...] = ()
+    stale: bool = False
+    cuts: frozenset[frozenset[str]] = frozenset()  # the pairs of nodes (names) that do not hear each other
+
+
+@attrs.frozen
+class Voters:
+    """How many managers can be reached before a step and after it, of how many, and how many a write needs."""
+
+    before: int
+    after: int
+    voters: int
+    needed: int
+
+
+@attrs.frozen
+class Ending:
+    """A service of which nothing would run any more. `comes_back`: the managers start its tasks again by themselves."""
+
+    service: str
+    running: int
+    wanted: int
+    comes_back: bool = True
+
+
+@attrs.frozen
+class Effect:
+    """What an order would do. `text` is empty where it does nothing worth saying; `voters` is None where it costs none."""
+
+    text: str = ""
+    loses_quorum: bool = False
+    endings: tuple[Ending, ...] = ()
+    voters: Voters | None = None
+
+    @property
+    def last_replicas(self) -> tuple[str, ...]:
+        """Services that would run nowhere."""
+        return tuple(ending.service for ending in self.endings)
+
+    @property
+    def needs_confirmation(self) -> bool:
+        return self.loses_quorum or bool(self.last_replicas)
+
+
+def losing_nodes(view: View, names: Collection[str], task_ids: Collection[str] = ()) -> Effect:
+    """What it would do if these nodes were gone (killed, stopped, paused), and these tasks with them."""
+    up = _voters_up(view)
+    lost = [name for name in names if name in up]
+    before = _reachable(view)
+    after = max(0, before - _most_heard(up, view.cuts) + _most_heard(up.difference(lost), view.cuts))
+    ended = _tasks_on(view, names) | set(task_ids)
+    return _effect(view, before, after, lost, "a node comes back", _endings(view, ended))
+
+
+def ending_services(view: View, services: Collection[Service], how_long: str = "for good") -> Effect:
+    """What it would do if nothing of these services were wanted any more."""
+    ids = {service.id for service in services}
+    ended = {task.id for task in view.tasks if task.service_id in ids}
+    endings = tuple(attrs.evolve(ending, comes_back=False) for ending in _endings(view, ended, of_any_mode=True))
+    text = "; ".join(f"{ending.service}: {_tasks_end(ending.running)} {how_long}" for ending in endings)
+    return Effect(text, endings=endings)
+
+
+def _tasks_end(count: int) -> str:
+    return "its only running task ends" if count == 1 else f"all {count} running tasks end"
+
+
+def leaving(view: View, names: Collection[str]) -> Effect:
+    """What it would do if these nodes were managers no more."""
+    voters = {node.name for node in view.status.nodes if node.role == "manager"}
+    lost = sorted(voters & set(names))
+    if not lost:
+        return Effect()
+    up = _voters_up(view) - set(lost)
+    after, needed = len(voters) - len(lost), majority(len(voters) - len(lost))
+    if len(up) < needed:
+        text = f"{after} managers would be left, {needed} of them needed, {len(up)} answer: no quorum"
+        return Effect(text, loses_quorum=True)
+    spare = _spare_sentence(len(up) - needed)
+    leads = f"{view.status.leader} is the leader and hands over; " if view.status.leader in lost else ""
+    return Effect(f"{leads}managers {len(voters)} -> {after}; {needed} needed: {spare}")
+
+
+def removing(view: View, names: Collection[str]) -> Effect:
+    """What it would do if these nodes were in the swarm no more: as `leaving`, and their tasks end."""
+    effect = leaving(view, names)
+    endings = _endings(view, _tasks_on(view, names))
+    return attrs.evolve(effect, text="; ".join(filter(None, [effect.text, _until_moved(endings)])), endings=endings)
+
+
+def splitting(view: View, groups: Sequence[Collection[str]]) -> Effect:
+    """What it would do if nothing passed between these groups of nodes; nodes not named belong to the last group, and
+    to one group the rest is the other."""
+    up = _voters_up(view)
+    sides = [set(group) for group in groups]
+    rest = {node.name for node in view.status.nodes}.difference(*sides)
+    if len(sides) == 1:
+        sides.append(rest)
+    else:
+        sides[-1] |= rest
+    largest = max(sides, key=lambda side: _most_heard(side & up, view.cuts))
+    before = _reachable(view)
+    after = min(before, _most_heard(largest & up, view.cuts))
+    return _effect(view, before, after, sorted(up - largest), "it is healed", ())
+
+
+def cutting(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
+    """What it would do if nothing passed on these links (one direction is enough to lose an answer)."""
+    up = _voters_up(view)
+    cut = frozenset(map(frozenset, pairs))
+    before = _reachable(view)
+    after = min(before, _most_heard(up, view.cuts | cut))
+    touched = sorted(name for pair in cut for name in pair if name in up)
+    return _effect(view, before, after, touched, "it is healed", ())
+
+
+def draining(view: View, names: Collection[str]) -> Effect:
+    """A drain moves tasks and costs no voter; said only where no other node could take them."""
+    others = [node for node in view.nodes if node.name not in names and node.spec.availability == "active"]
+    if others or not view.nodes:
+        return Effect()
+    ended = {task.id for task in view.tasks}
+    return Effect(
+        "no other node is active: its tasks have nowhere to go", endings=_endings(view, ended, of_any_mode=True)
+    )
+
+
+def standing(view: View) -> str:
+    """`5 of 5 managers answer, 3 needed: 2 may fail`."""
+    quorum = view.status.quorum
+    return f"{quorum.reachable} of {quorum.voters} managers answer, {quorum.needed} needed: {spare_words(view.status)}"
+
+
+def spare_words(status: StatusView) -> str:
+    """How many more managers may fail: `2 may fail`, `at risk`, `no quorum`; `no leader`, `electing`, and `not known`
+    where the silent ones could have a leader."""
+    quorum = quorum_of(status)
+    if quorum.health is Health.UNKNOWN:
+        return "not known"
+    if quorum.health.stops_writes:
+        return quorum.word.lower()
+    return f"{quorum.may_fail} may fail" if quorum.may_fail else "at risk"
+
+
+def _effect(
+    view: View, before: int, after: int, voters: Sequence[str], until: str, endings: tuple[Ending, ...]
+) -> Effect:
+    quorum = view.status.quorum
+    sentences = []
+    leader = view.status.leader
+    if leader is not None and leader in voters:
+        sentences.append(f"{leader} is the leader")
+    loses = after < quorum.needed
+    if before != after or sentences:
+        sentences.append(f"reachable voters {before} of {quorum.voters} -> {after} of {quorum.voters}")
+        outcome = f"writes stop until {until}" if loses else _spare_sentence(after - quorum.needed)
+        sentences.append(f"{quorum.needed} needed: {outcome}")
+    return Effect(
+        "; ".join(filter(None, [*sentences, _until_moved(endings)])),
+        loses and (before != after or bool(voters)),
+        endings,
+        Voters(before, after, quorum.voters, quorum.needed) if before != after else None,
+    )
+
+
+def _reachable(view: View) -> int:
+    """How many managers a write can reach now. `status` asks each by itself and counts those as well that hear nobody."""
+    reachable = view.status.quorum.reachable
+    return min(reachable, _most_heard(_voters_up(view), view.cuts)) if view.cuts else reachable
+
+
+def _most_heard(names: Collection[str], cuts: Collection[frozenset[str]]) -> int:
+    """The most of these managers that any of them could lead, itself among them."""
+    return max((sum(frozenset((name, other)) not in cuts for other in names) for name in names), default=0)
+
+
+def _until_moved(endings: Sequence[Ending]) -> str:
+    if not endings:
+        return ""
+    names = ", ".join(ending.service for ending in endings)
+    return f"{names} {'loses its' if len(endings) == 1 else 'lose their'} last running task until it is moved"
+
+
+def _spare_sentence(spare: int) -> str:
+    return f"{spare} more may fail" if spare else "no more may fail"
+
+
+def _voters_up(view: View) -> set[str]:
+    return {node.name for node in view.status.nodes if node.role == "manager" and node.state in LIVE_MANAGER_STATES}
+
+
+def _tasks_on(view: View, names: Collection[str]) -> set[str]:
+    ids = {node.id for node in view.status.nodes if node.name in names}
+    return {task.id for task in view.tasks if task.node_id in ids}
+
+
+def _endings(view: View, ended: set[str], *, of_any_mode: bool = False) -> tuple[Ending, ...]:
+    """Services that run now, and only as these tasks (ids). A global one wants no task on a node that is gone, so with
+    its nodes it loses nothing."""
+    running: dict[str, list[str]] = {}
+    for task in view.tasks:
+        if _runs(task):
+            running.setdefault(task.service_id, []).append(task.id)
+    endings = []
+    for service in sorted(view.services, key=lambda service: service.name):
+        tasks = running.get(service.id, [])
+        if tasks and ended.issuperset(tasks):
+            mode = service.mode
+            if isinstance(mode, ReplicatedMode) or of_any_mode:
+                wanted = mode.replicas if isinstance(mode, ReplicatedMode) else len(tasks)
+                endings.append(Ending(service.name, len(tasks), wanted))
+    return tuple(endings)
+
+
+def _runs(task: Task) -> bool:
+    return task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING

@@ -1,0 +1,51 @@
+"""What the shell does once a command has ended: each of these runs an event loop of its own."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import attrs
+
+from swarmtui.commands.framework.command import FollowUp
+
+if TYPE_CHECKING:
+    from swarmtui.commands.framework.up_behind_console import RestOfUp
+
+
+@attrs.frozen
+class OpenConsole(FollowUp):
+    """Open the console on the cluster in `directory`."""
+
+    directory: Path
+    watch: bool = False
+    rest_of_up: RestOfUp | None = attrs.field(default=None, eq=False)
+
+
+@attrs.frozen
+class MakeRecording(FollowUp):
+    """Record what the console observes, with no screen."""
+
+    directory: Path
+    file: Path
+    for_s: float | None = None
+
+
+@attrs.frozen
+class OpenReplay(FollowUp):
+    """Play a recording. With `frame`, columns and rows, only one is drawn: into the file `save`, else as text."""
+
+    file: Path
+    at: str = ""
+    frame: tuple[int, int] | None = None
+    save: Path | None = None
+
+
+@attrs.frozen
+class OpenLesson(FollowUp):
+    """Play the lesson that `word` names."""
+
+    word: str
+    only_read: bool = False
+    check: bool = False
+    notes: bool = False

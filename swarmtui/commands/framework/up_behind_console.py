@@ -1,0 +1,53 @@
+"""The rest of `up`, done behind the open console so that the nodes are seen coming up."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+
+import attrs
+
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.output import Progress, Recorder
+
+PROJECT_OPTIONS = ("file", "env_file", "profile")
+PATIENCE_S = 5.0  # for all to be well: what is not well by then is seen best in the console
+
+Steps = Callable[[Context, float, Callable[[], None]], Awaitable[None]]
+"""Starts the cluster and applies the file, says so by the call, and waits so many seconds for health."""
+
+
+class RestOfUp:
+    """What it says is kept in `said`, and printed once the console has left the terminal."""
+
+    def __init__(self, context: Context, arguments: Arguments, steps: Steps) -> None:
+        self.project_words = (  # with these another `up` means the same services
+            *(f"--{name.replace('_', '-')}={value}" for name in PROJECT_OPTIONS for value in arguments.texts(name)),
+            *(["--no-deps"] if arguments.flag("no_deps") else []),
+            *arguments.texts("names"),
+        )
+        self.said = Recorder()
+        self.error: Exception | None = None
+        self._context = attrs.evolve(context, out=self.said, confirm=None)
+        self._steps = steps
+        self._is_applied = False
+
+    def _applied(self) -> None:
+        self._is_applied = True
+
+    async def run(self) -> None:
+        """With an `error` afterwards, the console is to close."""
+        try:
+            await self._steps(self._context, PATIENCE_S, self._applied)
+        except Exception as error:
+            if not self._is_applied:  # later it may be the user's doing, who has the keys by then
+                self.error = error
+
+    async def finish(self, context: Context, arguments: Arguments) -> None:
+        """The console is closed. Who left it at once gets the whole cluster all the same."""
+        for item in self.said.items:
+            if not isinstance(item, Progress):
+                context.out.show(item)
+        if self.error is not None:
+            raise self.error
+        if not self._is_applied:
+            await self._steps(context, PATIENCE_S, self._applied)

@@ -1,0 +1,1 @@
+"""Builds a project's images with `docker build`."""

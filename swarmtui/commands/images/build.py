@@ -1,0 +1,134 @@
+"""Images that a project's services are built as: made by `docker build` before they are started, with its output on the terminal.
+
+Which image it is stands in each service's labels, so that a service is replaced when it was built anew, by whomever.
+"""
+
+from __future__ import annotations
+
+import os
+import posixpath
+from collections.abc import Mapping
+from contextlib import ExitStack
+from itertools import chain
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import IO
+
+import attrs
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext
+from swarmtui.commands.machine.docker_command import ask_docker, docker_of, image_id, run_docker
+from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.build import Build
+
+IMAGE_LABEL = "swarmtui.image"  # the image's id
+BUILDKIT_VARIABLE = "DOCKER_BUILDKIT"
+ERROR_OUTPUT = 2  # its progress is no output of ours
+
+
+async def with_images(
+    context: Context, file: ClusterFile, directory: Path, again: bool, said: type[Line | Note] = Line
+) -> ClusterFile:
+    """The file with its images made: those that are missing, or (`again`) all. `directory` is the project's. Raises CommandFailed."""
+    services = dict(file.services)
+    used = {_image_of(spec) for spec in services.values()}
+    own = {_tagged(build.image) for name, build in file.builds.items() if name in services}
+    order = in_order({**services, **file.builds}, names_of(services.values()))  # one may be the base of another
+    builds = {
+        name: build
+        for name in chain.from_iterable(order)
+        if (build := file.builds.get(name)) and (name in services or _tagged(build.image) in used - own)
+    }
+    images = {
+        name: "" if again else await image_id(context.place.environment, build.image) for name, build in builds.items()
+    }
+    _refuse_without_dockerfile({name: build for name, build in builds.items() if not images[name]}, directory)
+    for name, build in builds.items():
+        image = images[name]
+        if not image:
+            context.out.show(said(f"building {name}"))
+            await make_image(context, name, build, directory)
+            image = await image_id(context.place.environment, build.image)
+        for user, spec in file.services.items():  # a worker often names the image that the web service builds
+            if _image_of(spec) == _tagged(build.image):
+                services[user] = _with_label(spec, image)
+    return attrs.evolve(file, services=services)
+
+
+def _image_of(spec: ServiceSpec) -> str:
+    return _tagged(spec.task_template.container_spec.image) if spec.task_template.is_container else ""
+
+
+def _tagged(image: str) -> str:
+    return image if ":" in posixpath.basename(image) else f"{image}:latest"
+
+
+def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> None:
+    """All of them at once, and before minutes go into the others."""
+    missing = []
+    for name, build in builds.items():
+        if build.dockerfile_inline or ":" in build.context:
+            continue
+        if not os.path.exists(BuildContext.of(build, directory).dockerfile):
+            missing.append(f"{name} (no {Path(build.context, build.dockerfile or DOCKERFILES[0])})")
+    if missing:
+        raise CommandFailed(
+            f"cannot be built: {', '.join(missing)}; correct `build`, or make a process of it with x-swarmtui: {{command: …}}"
+        )
+
+
+async def make_image(context: Context, name: str, build: Build, directory: Path) -> None:
+    shell = {**build.variables, **context.place.environment}
+    stdin: IO[bytes] | bytes = b""
+    with ExitStack() as stack:
+        try:
+            scratch = Path(stack.enter_context(TemporaryDirectory(prefix="swarmtui-build-")))
+            if build.dockerfile_inline:
+                build = _with_dockerfile(build, scratch / "inline" / DOCKERFILES[0])
+            files = BuildContext.of(build, directory)
+            if not _holds_a_cluster(files.top, directory):
+                named = ("--file", posixpath.join(build.context, build.dockerfile)) if build.dockerfile else ()
+                source = (*named, build.context)
+            elif await _has_buildkit(shell):
+                shell[BUILDKIT_VARIABLE] = "1"  # before Docker 23 it is not the default
+                source = ("--file", str(files.copy_dockerfile(scratch)), build.context)
+            else:
+                source = ("--file", files.pack(scratch / "context.tar"), "-")
+                directory = scratch  # podman would prefer a Dockerfile of that name beside it
+                stdin = stack.enter_context((scratch / "context.tar").open("rb"))
+        except (OSError, ValueError) as error:
+            raise CommandFailed(f"{name} cannot be built: {error}; mend that, or the .dockerignore") from None
+        command = (*docker_of(shell), "build", *build.options, *source)
+        done = await run_docker(shell, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
+    if done.returncode:
+        raise CommandFailed(f"{name} cannot be built: {command[0]} build ended with {done.returncode}")
+
+
+def _with_dockerfile(build: Build, file: Path) -> Build:
+    file.parent.mkdir()
+    file.write_text(build.dockerfile_inline, "utf-8")
+    return attrs.evolve(build, dockerfile=str(file))
+
+
+def _holds_a_cluster(top: Path, project: Path) -> bool:
+    bases = (project.resolve(), *project.resolve().parents, top)
+    return any(base.is_relative_to(top) and os.path.exists(base / DIRECTORY_NAME) for base in bases)
+
+
+async def _has_buildkit(shell: Mapping[str, str]) -> bool:
+    """Podman answers to `buildx` too, as buildah."""
+    is_allowed = shell.get(BUILDKIT_VARIABLE, "").lower() not in ("0", "f", "false")
+    return is_allowed and "buildx" in await ask_docker(shell, "buildx", "version")
+
+
+def _with_label(spec: ServiceSpec, image: str) -> ServiceSpec:
+    container = spec.task_template.container_spec
+    labels = {**container.labels, IMAGE_LABEL: image}
+    template = attrs.evolve(spec.task_template, container_spec=attrs.evolve(container, labels=labels))
+    return attrs.evolve(spec, task_template=template)

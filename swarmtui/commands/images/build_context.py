@@ -1,0 +1,90 @@
+"""A build never sees `.swarmtui/`, whose keys and secrets `COPY .` would put into the image. No file of the user's is changed for that.
+
+BuildKit reads the ignore file that lies beside a Dockerfile: it gets a copy of both, with one more pattern. Other builders read only the
+context's own, so they get the context as an archive, which they would have made themselves.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tarfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.images.dockerignore import DockerIgnore
+from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.project.compose.build import Build
+
+DOCKERFILES = ("Dockerfile", "dockerfile", "Containerfile")
+IGNORE_FILE = ".dockerignore"
+OUTSIDE_NAME = ".dockerfile.outside"  # in an archive, of a Dockerfile that is not in the context
+
+
+@attrs.frozen
+class BuildContext:
+    """A directory of this machine to build from. Its methods raise OSError and ValueError."""
+
+    top: Path
+    dockerfile: Path
+
+    @classmethod
+    def of(cls, build: Build, directory: Path) -> BuildContext:
+        """`directory` is the project's. The Dockerfile may be missing."""
+        top = (directory / build.context).resolve()
+        files = [top / name for name in ((build.dockerfile,) if build.dockerfile else DOCKERFILES)]
+        return cls(top, next(filter(os.path.exists, files), files[0]))
+
+    def ignore_lines(self) -> list[str]:
+        """As BuildKit finds them."""
+        own = Path(f"{self.dockerfile}{IGNORE_FILE}")
+        return _lines(own if own.exists() else self.top / IGNORE_FILE)
+
+    def copy_dockerfile(self, scratch: Path) -> Path:
+        """For BuildKit."""
+        copy = scratch / self.dockerfile.name
+        shutil.copyfile(self.dockerfile, copy)
+        _write(Path(f"{copy}{IGNORE_FILE}"), [*self.ignore_lines(), f"**/{DIRECTORY_NAME}"])
+        return copy
+
+    def pack(self, archive: Path) -> str:
+        """Returns the Dockerfile's name in it. The builder needs that and the ignore file, and drops them if they are ignored."""
+        lines, dockerfile = _lines(self.top / IGNORE_FILE), self.dockerfile.resolve()
+        files = {name: self.top / name for name in self._walk("", DockerIgnore(lines))}
+        if lines:
+            files[IGNORE_FILE] = (self.top / IGNORE_FILE).resolve()
+        if dockerfile.is_relative_to(self.top):
+            inside = dockerfile.relative_to(self.top).as_posix()
+        else:
+            inside, files[IGNORE_FILE] = OUTSIDE_NAME, archive.with_name(IGNORE_FILE)
+            _write(files[IGNORE_FILE], [*(lines or [IGNORE_FILE]), OUTSIDE_NAME])
+        # Docker recognises an archive by its first kilobyte, where a PAX header would leave no room for an entry.
+        with tarfile.open(archive, "w", format=tarfile.GNU_FORMAT) as tar:
+            for name, path in {**files, inside: dockerfile}.items():
+                tar.add(path, name, recursive=False, filter=_as_root)
+        return inside
+
+    def _walk(self, below: str, ignore: DockerIgnore) -> Iterator[str]:
+        for entry in sorted(os.scandir(self.top / below), key=lambda entry: entry.name):
+            name = below + entry.name
+            if entry.name == DIRECTORY_NAME:
+                continue
+            if not ignore.ignores(name):
+                yield name
+            if entry.is_dir(follow_symlinks=False) and ignore.enters(name):
+                yield from self._walk(f"{name}/", ignore)
+
+
+def _as_root(entry: tarfile.TarInfo) -> tarfile.TarInfo:
+    entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, "", ""
+    return entry
+
+
+def _lines(file: Path) -> list[str]:
+    return file.read_text("utf-8-sig", "surrogateescape").splitlines() if file.exists() else []
+
+
+def _write(file: Path, lines: list[str]) -> None:
+    file.write_text("".join(f"{line}\n" for line in lines), "utf-8", "surrogateescape")

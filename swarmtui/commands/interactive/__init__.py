@@ -1,0 +1,1 @@
+"""Runs programs in the user's terminal for `run`, `exec` and `attach`."""

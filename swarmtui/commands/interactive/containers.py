@@ -1,0 +1,154 @@
+"""What commands ask of a container engine themselves: a container's terminal, what it uses, the cluster's volumes.
+
+Imported by those alone that meet a container.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from collections.abc import AsyncIterator, Mapping
+from pathlib import Path
+from typing import Any
+
+import attrs
+import trio
+
+from swarmtui.agent.processes.usage import Usage
+from swarmtui.commands.interactive.attach import NotReached, relay_terminal
+from swarmtui.engine.adopted_volumes import adopted_volumes
+from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
+from swarmtui.engine.hosts_file import BRIDGE_NAME, file_of
+from swarmtui.engine.labels import CLUSTER, network_labels
+from swarmtui.engine.leftovers import node_engines
+from swarmtui.engine.volume_engines import VOLUME_ENGINES_NAME, volume_engines
+
+USAGE_LIMIT_S = 5.0
+SIZES_LIMIT_S = 10.0  # an engine measures all that it has, not our volumes alone
+
+
+@contextlib.asynccontextmanager
+async def engine_at(address: str) -> AsyncIterator[Engine]:
+    """Raises NotReached for whatever the engine does not do."""
+    try:
+        async with contextlib.aclosing(Engine(address)) as engine:
+            yield engine
+    except EngineAway as error:
+        raise NotReached(f"the container engine does not answer ({error}); start it") from None
+    except EngineRefused as error:
+        raise NotReached(str(error)) from None
+
+
+async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> None:
+    """Of a stack whose tasks have ended: an engine has addresses for some thirty networks. Raises NotReached."""
+    for address in node_engines(directory):
+        async with engine_at(address) as engine:
+            for network in await engine.networks(network_labels(cluster_id, stack)):
+                await engine.remove_network(network)
+    file_of(directory, BRIDGE_NAME, stack).unlink(missing_ok=True)
+
+
+# -------------------------------------------------------------------------------------------------------------- attach
+
+
+@attrs.frozen
+class _Container:
+    """Implements `attached.OtherEnd`."""
+
+    _engine: Engine
+    _id: str
+    _attachment: Attachment
+
+    async def tell(self, **frame: Any) -> None:
+        with contextlib.suppress(EngineAway, EngineRefused):  # it has ended, which `frames` tells
+            if "type" in frame:
+                await self._attachment.write(frame["type"].encode("latin-1"))
+            elif "size" in frame:
+                await self._engine.resize(self._id, *frame["size"])
+
+    async def frames(self) -> AsyncIterator[dict[str, Any]]:
+        with contextlib.suppress(EngineAway):  # which is told in the place of its exit code
+            async for _, data in self._attachment:
+                yield {"shown": data.decode("latin-1")}
+        yield {"exit": 1}
+
+
+async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None) -> int:
+    """As `attach_terminal`. The exit code is asked for beforehand: a node removes a container as soon as it has ended."""
+    async with (
+        engine_at(address) as engine,
+        engine.awaiting(id) as exit_code,
+        contextlib.aclosing(await engine.attach(id, is_terminal=is_terminal)) as attachment,
+    ):
+        has_ended = await relay_terminal(_Container(engine, id, attachment), is_terminal=is_terminal, keys=keys)
+        return await exit_code() if has_ended else 0
+
+
+# --------------------------------------------------------------------------------------------------------------- usage
+
+
+async def usage_of_container(address: str, id: str) -> Usage | None:
+    """None if it has ended, or its engine does not say."""
+    with trio.move_on_after(USAGE_LIMIT_S), contextlib.suppress(NotReached):
+        async with engine_at(address) as engine:
+            return read_usage(await engine.stats(id))
+    return None
+
+
+def read_usage(stats: Mapping[str, Any]) -> Usage:
+    """As `docker stats` counts: memory without the cached files that can be dropped, under either version of cgroups."""
+    memory = stats.get("memory_stats") or {}
+    details = memory.get("stats") or {}
+    disk = (stats.get("blkio_stats") or {}).get("io_service_bytes_recursive") or ()
+    networks = (stats.get("networks") or {}).values()
+    return Usage(
+        time.monotonic(),
+        cpu_s=(stats.get("cpu_stats") or {}).get("cpu_usage", {}).get("total_usage", 0) / 1e9,
+        memory_bytes=max(
+            0, memory.get("usage", 0) - details.get("total_inactive_file", details.get("inactive_file", 0))
+        ),
+        read_bytes=sum(one["value"] for one in disk if one["op"].lower() == "read"),
+        written_bytes=sum(one["value"] for one in disk if one["op"].lower() == "write"),
+        processes=(stats.get("pids_stats") or {}).get("current", 0),
+        network_bytes=(sum(one["rx_bytes"] for one in networks), sum(one["tx_bytes"] for one in networks)),
+    )
+
+
+# ------------------------------------------------------------------------------------------------------------- volumes
+
+
+async def _own_volumes(engine: Engine, directory: Path, cluster_id: str) -> list[str]:
+    adopted = [name for name in sorted(adopted_volumes(directory)) if await engine.volume(name)]
+    return [*await engine.volumes({CLUSTER: cluster_id}), *adopted]
+
+
+async def volume_sizes(directory: Path, cluster_id: str) -> dict[str, int | None]:
+    """This cluster's volumes, and their bytes where the engine tells them in time. Raises NotReached."""
+    found: dict[str, int | None] = {}
+    for address in volume_engines(directory):
+        async with _keeper(address, directory) as engine:
+            names, sizes = await _own_volumes(engine, directory, cluster_id), {}
+            with trio.move_on_after(SIZES_LIMIT_S), contextlib.suppress(EngineRefused):
+                sizes = await engine.volume_sizes() if names else {}
+            found |= {name: sizes.get(name) for name in names}
+    return found
+
+
+async def remove_volumes(directory: Path, cluster_id: str) -> None:
+    """Of a cluster that is down. Raises NotReached."""
+    for address in volume_engines(directory):
+        async with _keeper(address, directory) as engine:
+            for name in await _own_volumes(engine, directory, cluster_id):
+                await engine.remove_volume(name)
+
+
+@contextlib.asynccontextmanager
+async def _keeper(address: str, directory: Path) -> AsyncIterator[Engine]:
+    try:
+        async with engine_at(address) as engine:
+            yield engine
+    except NotReached as error:
+        raise NotReached(
+            f"the containers' volumes cannot be deleted, so the cluster's data stays: {error}. "
+            f"To leave them behind, delete {directory / VOLUME_ENGINES_NAME}"
+        ) from None

@@ -1,0 +1,108 @@
+"""A container like those of a service that is none of its tasks: what `run` starts.
+
+It has their image, variables and named volumes, and where the cluster runs their network. With the service's own command it stands in for
+a service that was stopped: it takes the published ports that are free, and then its name. It is removed when `run` ends, even by SIGKILL.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import subprocess
+import tempfile
+from collections.abc import AsyncIterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import attrs
+import trio
+
+from swarmtui.agent.containers.cleanup import join_network, note_engine, removal_command
+from swarmtui.agent.containers.create import Made, add_secrets, make_config, on_network
+from swarmtui.agent.containers.executor import have_image
+from swarmtui.agent.containers.lifecycle import REMOVE_LIMIT_S
+from swarmtui.agent.containers.volumes import check_volumes, is_own_volume
+from swarmtui.agent.task.executor import TaskRejected, Tell
+from swarmtui.agent.task.ports import is_free
+from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
+from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.containers import engine_at
+from swarmtui.commands.interactive.one_off import NO_VOLUMES_YET, CannotRun, Project
+from swarmtui.datadir.host_info import running_host
+from swarmtui.engine.address import NoEngine, find_engine
+from swarmtui.engine.labels import CLUSTER, NODE, TASK
+from swarmtui.engine.removal import remove_containers
+from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import ServiceSpec
+
+
+@attrs.frozen
+class Request:
+    """What is otherwise than in the service. `command` () is its own."""
+
+    command: Sequence[str]
+    variables: Mapping[str, str]
+    is_terminal: bool
+
+
+@contextlib.asynccontextmanager
+async def one_off_container(
+    service: ServiceSpec, request: Request, project: Project, shell: Mapping[str, str], tell: Tell
+) -> AsyncIterator[tuple[str, str]]:
+    """The engine's address and the id of a container that is made and not yet started. Raises CannotRun."""
+    around = project.surroundings(shell)
+    task = Task(id=new_id(), service_id=new_id(), service_name=service.name, spec=service.task_template)
+    if project.manifest is None and any(is_own_volume(mount) for mount in task.spec.container_spec.mounts):
+        raise CannotRun(NO_VOLUMES_YET)
+    labels = {CLUSTER: around.manifest.id or task.id, TASK: task.id}
+    ports = () if request.command else tuple(one for one in service.endpoint_spec.ports if is_free(one.published_port))
+    try:
+        with tempfile.TemporaryDirectory(prefix="swarmtui-run-") as private:
+            async with engine_at(find_engine(shell)) as engine:
+                image = await have_image(engine, task.spec.container_spec.image, shell, tell)
+                config = _as_requested(make_config(task, around, "", ports, image), request, labels)
+                write_files(Path(private, SECRETS_NAME), project.files)
+                add_secrets(config, task, Path(private), image)
+                name = f"{around.manifest.name or 'swarmtui'}.{service.name}.run.{task.id}"
+                if project.manifest is not None:
+                    note_engine(engine, around, config)
+                await check_volumes(engine, task, config)
+                if running_host(around.state_directory) is not None:
+                    made = Made(task, name, config, Path(private), ports, None)
+                    config = on_network(made, *await join_network(engine, around, made), by_name=bool(ports))
+                async with _removed_afterwards(engine.address, labels):
+                    yield engine.address, await engine.create(name, config)
+    except (NoEngine, NotReached, TaskRejected, OSError) as error:
+        raise CannotRun(str(error)) from None
+
+
+def _as_requested(config: dict[str, Any], request: Request, labels: Mapping[str, str]) -> dict[str, Any]:
+    variables = dict(entry.split("=", 1) for entry in config["Env"]) | dict(request.variables)
+    return {
+        **config,
+        **({"Cmd": list(request.command)} if request.command else {}),
+        **dict.fromkeys(("OpenStdin", "StdinOnce", "AttachStdin", "AttachStdout", "AttachStderr"), True),
+        "Tty": request.is_terminal,
+        "Env": [f"{key}={value}" for key, value in variables.items()],
+        "Labels": {**config["Labels"], **labels, NODE: ""},  # no node's death ends it
+    }
+
+
+@contextlib.asynccontextmanager
+async def _removed_afterwards(address: str, labels: Mapping[str, str]) -> AsyncIterator[None]:
+    """By us, or by a shell that reads the end of its input when we are gone."""
+    guard = await trio.lowlevel.open_process(
+        ["/bin/sh", "-c", 'read -r _; exec "$@"', "sh", *removal_command(address, labels)],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+        cwd="/",
+        start_new_session=True,
+    )
+    try:
+        yield
+    finally:
+        with trio.move_on_after(REMOVE_LIMIT_S, shield=True):
+            await remove_containers(address, labels)
+            guard.kill()
+            await guard.wait()

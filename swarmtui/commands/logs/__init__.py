@@ -1,0 +1,1 @@
+"""Reads and merges the output of tasks."""

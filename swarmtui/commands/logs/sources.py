@@ -1,0 +1,75 @@
+"""Whose output is wanted: from the words of `logs` to tasks, and what stands in front of their lines."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+import attrs
+
+from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.effects import View
+from swarmtui.commands.query.listings import shown_name
+from swarmtui.commands.query.targets import EVERY_KIND, Kind, NodeTarget, ServiceTarget, resolve
+from swarmtui.objects.records import Task
+from swarmtui.objects.states import TaskState
+
+
+@attrs.frozen
+class Source:
+    """A task whose output is wanted, where it lies, and what is written in front of its lines. `since`: what it wrote before is left
+    out, in seconds since the epoch."""
+
+    task: Task
+    name: str
+    node_name: str
+    prefix: str
+    since: float = 0.0
+
+
+def sources_of(
+    words: Sequence[str], view: View, arguments: Arguments, kinds: Collection[Kind] = EVERY_KIND, since: float = 0.0
+) -> list[Source]:
+    """The tasks that ran or run and are meant by these words (all tasks without a word), oldest first. `since` is when the cluster
+    started, before which only a task that is named itself is meant."""
+    names = {node.id: node.name for node in view.status.nodes}
+    if not words:
+        return as_sources(view.tasks, names, arguments, since)
+    wanted: list[Task] = []
+    named: list[Task] = []
+    for word in words:
+        target = resolve(word, view, kinds)
+        if isinstance(target, ServiceTarget):
+            wanted += [task for task in view.tasks if task.service_id == target.id]
+        elif isinstance(target, NodeTarget):
+            wanted += [task for task in view.tasks if task.node_id == target.id]
+        else:
+            named.append(target.task)
+    found = {source.task.id: source for source in as_sources(wanted, names, arguments, since)}
+    found |= {source.task.id: source for source in as_sources(named, names, arguments)}
+    return sorted(found.values(), key=_age)
+
+
+def _age(source: Source) -> tuple[int, str]:
+    return source.task.spec_version, source.task.id
+
+
+def as_sources(
+    tasks: Iterable[Task], names: Mapping[str, str], arguments: Arguments, since: float = 0.0
+) -> list[Source]:
+    """Those of these tasks that ran since then or run, oldest first. `names` of nodes, by id."""
+    shown_names = {} if arguments.flag("no_resolve") else names
+    with_id = arguments.flag("no_trunc") and not arguments.flag("no_task_ids")
+
+    def source(task: Task) -> Source:
+        name = shown_name(task, shown_names) + (f".{task.id}" if with_id else "")
+        prefix = f"{name}@{shown_names.get(task.node_id, task.node_id)}"
+        return Source(task, shown_name(task, names), names.get(task.node_id, task.node_id), prefix, since)
+
+    ran = {
+        task.id: task
+        for task in tasks
+        if task.node_id
+        and task.status.state >= TaskState.STARTING
+        and not (task.status.state.is_terminal and task.status.timestamp < since)
+    }
+    return sorted(map(source, ran.values()), key=_age)

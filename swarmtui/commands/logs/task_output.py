@@ -1,0 +1,408 @@
+"""The output of tasks, merged: `logs` and `service logs`, each line with `web.2@n3` in front.
+
+Output lies with the node that ran the task. Every task's lines are gathered and shown in the order of their times; with
+`-f` what comes later is shown as it comes, in order as far as it comes within a moment; tasks that replace others are followed
+as they appear.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from collections.abc import AsyncIterator, Callable, Collection, Sequence
+from datetime import UTC, datetime
+
+import attrs
+import trio
+
+from swarmtui.commands.framework.command import Arguments, Context, flag, option
+from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.errors import CommandFailed, TryLater, exit_code_of
+from swarmtui.commands.framework.output import Document, Note
+from swarmtui.commands.logs.merging import Live, Past, Show
+from swarmtui.commands.logs.sources import Source, as_sources, sources_of
+from swarmtui.commands.query.listing_options import NO_RESOLVE
+from swarmtui.commands.query.targets import EVERY_KIND, Kind
+from swarmtui.commands.query.time_span import SINCE, UNTIL, Span, asked_span
+from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
+from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
+
+NEW_TASKS_POLL_S = 0.25
+PAST_PATIENCE_S = 2.0  # for what was written before to come from every node; a paused one says nothing
+FOLLOWED_PATIENCE_S = 0.5  # the same where it is shown later if it comes later
+LATE_S = 0.25  # for a line that was written before --until to arrive
+RETRY_S = 0.5  # after the connection to a node has ended
+PREVIEW_S = 0.25  # how long an unfinished line must stay unchanged before `-f` shows it
+JOINED_CHARACTERS_MAX = 1024 * 1024  # of a long line, whose pieces are shown as one
+
+
+def parse_tail(text: str) -> int:
+    if text == "all":
+        return OUTPUT_TAIL_MAX
+    if not text.isdecimal():
+        raise ValueError(f'{text!r} is no number of lines; write "all" or a whole number')
+    return min(int(text), OUTPUT_TAIL_MAX)
+
+
+LOG_OPTIONS = (
+    flag("-f --follow", "Go on with new lines, and with tasks that replace these"),
+    SINCE,
+    UNTIL,
+    option("-n --tail", "Lines from the end of each task's output", metavar="N", default="all", reader=parse_tail),
+    flag("-t --timestamps", "Show the time of each line"),
+    flag("--raw", "The lines alone, without the task in front"),
+    flag("--no-trunc", "Show each task's id in front as well, uncut"),
+    flag("--no-task-ids", "No ids of tasks in front, whatever else is written"),
+    NO_RESOLVE,
+)
+LOG_FOREIGN = {
+    "--details": "no log driver adds anything to a line; --no-trunc shows its task's id, --format json all that is known",
+    "--no-color": "set NO_COLOR=1",
+    "--no-log-prefix": "--raw shows the lines alone",
+}
+
+
+async def show_logs(
+    context: Context,
+    arguments: Arguments,
+    words: Sequence[str],
+    kinds: Collection[Kind] = EVERY_KIND,
+    *,
+    as_docker: bool = False,
+) -> None:
+    """Shows the output of these targets since the last start of the cluster, once or following it. `as_docker`: all that there is,
+    and what was written to standard error on standard error."""
+    wanted = _Wanted.of(arguments, context.wall(), as_docker)
+    lines = _Lines(context, wanted)
+    is_all = as_docker or arguments.flag("all") or wanted.span.since is not None
+    started_at = 0.0 if is_all else await _started_at(context)
+
+    def find(now: View) -> list[Source]:
+        return sources_of(words, now, arguments, kinds, started_at)
+
+    if wanted.follow:
+        view = await fetch_view(context, "node", "service", "task")
+        await _follow(context, wanted, view, find(view), find, lines)
+    elif words:
+        await _show_once(context, wanted, find(await fetch_view(context, "node", "service", "task")), lines.show)
+    else:  # no word is to be understood, for which every node would be asked
+        tables = await fetch(context, "node", "task")
+        await _show_once(
+            context, wanted, as_sources(tables.tasks, tables.node_names, arguments, started_at), lines.show
+        )
+    lines.finish()
+    if started_at and wanted.tail and not lines.any:
+        context.out.show(Note("nothing was written since the cluster started; what was before, shows: logs --all"))
+
+
+async def _started_at(context: Context) -> float:
+    """When the cluster was started last, in seconds since the epoch; 0 if nobody can say, or the clock was put back since."""
+    try:
+        started_at = (await context.cluster.host.report()).started_at
+    except Exception as error:
+        if exit_code_of(error) is None:
+            raise
+        return 0.0
+    return started_at if started_at <= context.wall() else 0.0
+
+
+async def _show_once(context: Context, wanted: _Wanted, sources: Sequence[Source], show: Show) -> None:
+    paused = await paused_nodes(context.cluster)
+    skipped = {source.prefix: source.node_name for source in sources if source.task.node_id in paused}
+    sources = [source for source in sources if source.task.node_id not in paused]
+    past, notes = Past(show, sources), _Notes(context)
+
+    async def read(source: Source) -> None:
+        if wanted.last_before_end:
+            last: deque[OutputLine] = deque(maxlen=wanted.tail)
+            async for said in _answers(context, notes, wanted, source):
+                last.extend(said.lines)
+            await past.hold(source, last)
+        else:
+            async for said in _answers(context, notes, wanted, source):
+                await past.hold(source, said.lines)
+        past.is_here(source)
+
+    async with trio.open_nursery() as nursery:
+        for source in sources:
+            nursery.start_soon(read, source)
+        for source in await past.show_all(PAST_PATIENCE_S):
+            text = f"{source.node_name} says nothing; what it holds is not shown"
+            context.out.show(Note(f"{source.prefix}: {text}"))
+        for prefix, node in skipped.items():
+            context.out.show(Note(f"{prefix}: {node} is paused, so its output is not shown"))
+        await notes.past_is_over()
+        nursery.cancel_scope.cancel()
+
+
+@attrs.frozen
+class _Wanted:
+    """Which lines, and how they are shown."""
+
+    span: Span
+    tail: int
+    follow: bool
+    with_time: bool
+    raw: bool
+    apart: bool  # the two streams of a task
+
+    @classmethod
+    def of(cls, arguments: Arguments, now: float, apart: bool) -> _Wanted:
+        span = asked_span(arguments, now)
+        tail = arguments.get("tail")
+        return cls(
+            span,
+            OUTPUT_TAIL_MAX if tail in (None, "all") else int(tail),
+            arguments.flag("follow") and (span.until is None or span.until > now),
+            arguments.flag("timestamps"),
+            arguments.flag("raw"),
+            apart,
+        )
+
+    @property
+    def last_before_end(self) -> bool:
+        """The last lines before an end that is over: not those that the node holds last."""
+        return not self.follow and self.span.until is not None and self.tail < OUTPUT_TAIL_MAX
+
+
+async def _follow(
+    context: Context,
+    wanted: _Wanted,
+    view: View,
+    sources: Sequence[Source],
+    find: Callable[[View], list[Source]],
+    lines: _Lines,
+) -> None:
+    seen = {source.task.id for source in sources}
+    past, live, notes = Past(lines.show, sources), Live(lines.show), _Notes(context)
+    limit_s = math.inf if wanted.span.until is None else wanted.span.until - context.wall() + LATE_S
+
+    async def follow_one(source: Source) -> None:
+        async for said in _answers(context, notes, wanted, source):
+            if not past.holds_up(source):
+                live.hold(source, said.lines)
+                continue
+            await past.hold(source, said.lines)
+            if said.caught_up:
+                past.is_here(source)
+                await past.until_shown()
+        past.is_here(source)  # it has ended, or cannot be read
+
+    async def look_for_new() -> None:
+        while True:
+            await trio.sleep(NEW_TASKS_POLL_S)
+            for source in await _sources_now(context, view, find):
+                if source.task.id not in seen:
+                    seen.add(source.task.id)
+                    nursery.start_soon(follow_one, source)
+
+    with trio.move_on_after(max(0.0, limit_s)):
+        async with trio.open_nursery() as nursery:
+            for source in sources:
+                nursery.start_soon(follow_one, source)
+            await past.show_all(FOLLOWED_PATIENCE_S)
+            nursery.start_soon(live.run)
+            if not wanted.raw:  # programs that parse raw output need whole lines
+                nursery.start_soon(lines.preview)
+            await notes.past_is_over()
+            nursery.start_soon(look_for_new)
+    past.show_held()  # what of it was here when the time was over
+
+
+async def _sources_now(context: Context, before: View, find: Callable[[View], list[Source]]) -> list[Source]:
+    """The tasks meant now. What cannot be asked now is asked again; what was named and is gone leaves nothing to follow.
+    Raises NoHost or NoCluster when nothing runs any more."""
+    try:
+        tables = await fetch(context, "node", "service", "task")
+        return find(attrs.evolve(before, nodes=tables.nodes, services=tables.services, tasks=tables.tasks))
+    except CommandFailed:
+        return []
+    except Exception as error:
+        if exit_code_of(error) is None or isinstance(error, _never_again()):
+            raise
+        return []
+
+
+def _never_again() -> tuple[type[Exception], ...]:
+    """What the client raises when the cluster was taken down or deleted."""
+    from swarmtui.client.errors import NoCluster, NoHost  # of what is loaded by then
+
+    return NoCluster, NoHost
+
+
+@attrs.define
+class _Notes:
+    """Why there is no output: once for all the tasks that fail alike in one place, one after the other. Of the past that is not worth a
+    word where others of the same service have said something."""
+
+    _context: Context
+    _said: set[str] = attrs.field(factory=set)
+    _heard: set[str] = attrs.field(factory=set)  # ids of tasks and services that wrote something
+    _held: list[tuple[Source, str]] | None = attrs.field(factory=list)  # None: what is told now is new
+
+    def hear(self, source: Source) -> None:
+        self._heard.update((source.task.id, source.task.service_id))
+
+    async def say(self, source: Source, missing: str) -> None:
+        if self._held is None or source.task.id in self._heard:
+            await self._say([(source, missing)])
+        else:
+            self._held.append((source, missing))
+
+    async def past_is_over(self) -> None:
+        held, self._held = self._held or (), None
+        await self._say([(source, missing) for source, missing in held if source.task.service_id not in self._heard])
+
+    async def _say(self, silent: Sequence[tuple[Source, str]]) -> None:
+        errors = await self._errors({source.task.service_id for source, _ in silent if not source.task.status.error})
+        for source, missing in silent:
+            cause = source.task.status.error or errors.get(source.task.id)
+            text = f"{source.prefix}: {cause}; {missing}" if cause else f"{source.prefix}: {missing}"
+            if text not in self._said:
+                self._said.add(text)
+                self._context.out.show(Note(text))
+
+    async def _errors(self, services: set[str]) -> dict[str, str]:
+        """By task, in one question: they may have failed since they were found."""
+        if not services:
+            return {}
+        try:
+            tables = await fetch(self._context, "task", service_id=min(services) if len(services) == 1 else "")
+        except Exception as error:
+            if exit_code_of(error) is None:
+                raise
+            return {}
+        return {task.id: task.status.error for task in tables.tasks}
+
+
+async def _answers(context: Context, notes: _Notes, wanted: _Wanted, source: Source) -> AsyncIterator[OutputLines]:
+    """What one task wrote, with the lines that are wanted; what is missing becomes one note. Where a connection ends while a
+    task is followed, the next goes on behind the last line that came."""
+    place = _Place(source.since if wanted.span.since is None else wanted.span.since)
+    tail = OUTPUT_TAIL_MAX if wanted.last_before_end else wanted.tail
+    trouble = ""
+    while True:
+        call = TaskOutput(source.task.id, follow=wanted.follow, tail=tail, since=place.time)
+        try:
+            async for answer in context.cluster.stream(source.node_name, call):
+                trouble = ""
+                lines = place.pass_over(answer.lines)
+                if lines:
+                    notes.hear(source)
+                if answer.missing:
+                    await notes.say(source, answer.missing)
+                yield attrs.evolve(answer, lines=tuple(line for line in lines if line.time in wanted.span))
+            return
+        except Exception as error:
+            code = exit_code_of(error)
+            if code is None:
+                raise
+            if not trouble:
+                trouble = f"output cannot be read: {error}"
+                context.out.show(Note(f"{source.prefix}: {trouble}"))
+            if not wanted.follow or code != TryLater.exit_code:
+                return
+        if place.told:
+            tail = OUTPUT_TAIL_MAX
+            place.begin_again()
+        await trio.sleep(RETRY_S)
+
+
+@attrs.define
+class _Place:
+    """How far the output of one task was told: the time of its last line, and how many were written at that time."""
+
+    time: float  # also from where on it is wanted
+    told: int = 0
+    _passed: int = 0  # of those that come again
+
+    def begin_again(self) -> None:
+        self._passed = self.told
+
+    def pass_over(self, lines: Sequence[OutputLine]) -> list[OutputLine]:
+        """Without those that were told before."""
+        fresh = []
+        for line in lines:
+            if self._passed and line.time == self.time:
+                self._passed -= 1
+                continue
+            self._passed = 0
+            self.told = self.told + 1 if line.time == self.time else 1
+            self.time = line.time
+            fresh.append(line)
+        return fresh
+
+
+@attrs.define
+class _Lines:
+    """Shows lines, and the pieces of a long one to people as one."""
+
+    _context: Context
+    _wanted: _Wanted
+    _begun: dict[tuple[str, str], tuple[Source, OutputLine]] = attrs.field(factory=dict)  # by task and stream
+    _previewed: dict[tuple[str, str], int] = attrs.field(factory=dict)  # characters of `_begun`
+    _shades: dict[str, int] = attrs.field(factory=dict)  # by service
+    any: bool = False
+
+    def show(self, source: Source, line: OutputLine) -> None:
+        self.any = True
+        key = (source.task.id, line.stream)
+        _, before = self._begun.pop(key, (source, None))
+        whole = line if before is None else _joined(before, line)
+        goes_on = line.partial and len(whole.text) < JOINED_CHARACTERS_MAX
+        if goes_on:
+            self._begun[key] = (source, whole)
+        else:
+            self._previewed.pop(key, None)
+        shade = self._shades.setdefault(source.task.service_id, len(self._shades))
+        shown = _document(source, line, whole, self._wanted, goes_on=goes_on)
+        self._context.out.show(attrs.evolve(shown, shade=shade))
+
+    async def preview(self) -> None:
+        """Shows people what is new in unfinished lines, such as a prompt. The whole line still follows when it ends."""
+        while True:
+            before = dict(self._begun)
+            await trio.sleep(PREVIEW_S)
+            for key, (source, line) in before.items():
+                if self._begun.get(key) is before[key] and (new := line.text[self._previewed.get(key, 0) :]):
+                    self._previewed[key] = len(line.text)
+                    shown = _document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._wanted)
+                    self._context.out.show(attrs.evolve(shown, value={}, shade=self._shades[source.task.service_id]))
+
+    def finish(self) -> None:
+        """What never came to its end."""
+        for source, line in self._begun.values():
+            known = _document(source, line, line, self._wanted)
+            self._context.out.show(attrs.evolve(known, value={}))  # programs have read its pieces
+        self._begun.clear()
+
+
+def _joined(before: OutputLine, line: OutputLine) -> OutputLine:
+    raw = before.written + line.written if before.raw or line.raw else b""
+    return attrs.evolve(line, text=before.text + line.text, raw=raw)
+
+
+def _document(
+    source: Source, line: OutputLine, whole: OutputLine, wanted: _Wanted, *, goes_on: bool = False
+) -> Document:
+    head = "" if wanted.raw else f"{source.prefix}    | "
+    if wanted.with_time:
+        moment = datetime.fromtimestamp(line.time, UTC).isoformat(timespec="microseconds").replace("+00:00", "Z")
+        head = f"{moment} {head}"
+    value = {
+        "time": line.time,
+        "task": source.name,
+        "task_id": source.task.id,
+        "node": source.node_name,
+        "stream": line.stream,
+        "text": line.text,
+        "partial": line.partial,
+    }
+    return Document(
+        value,
+        head + whole.text,
+        data=head.encode() + whole.raw + b"\n" if whole.raw else None,
+        own=len(head),
+        to_error=wanted.apart and line.stream == "stderr",
+        goes_on=goes_on,
+    )

@@ -1,0 +1,73 @@
+"""`run`, `attach` and `stats` where the service is a container. Imported only then: it brings an HTTP client."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+
+import trio
+
+from swarmtui.agent.processes.usage import Usage
+from swarmtui.commands.framework.cluster_api import ClusterPort
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_code_of
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.interactive import containers
+from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.one_off import CannotRun, Project
+from swarmtui.commands.interactive.one_off_container import Request, one_off_container
+from swarmtui.commands.machine.docker_command import docker_at
+from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
+
+CANNOT_RUN = 125  # as `docker run`
+ASKED_AT_ONCE = 32
+
+
+async def run_container(
+    context: Context, service: ServiceSpec, command: Sequence[str], variables: Mapping[str, str], project: Project
+) -> int:
+    """Its exit code. The docker command brings it together with our streams and signals."""
+
+    def tell(text: str, trouble: str = "") -> None:
+        context.out.show(Note(text))
+
+    shell, request = context.place.environment, Request(command, variables, os.isatty(0) and os.isatty(1))
+    grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
+    try:
+        async with one_off_container(service, request, project, shell, tell) as (engine, id):
+            argv = (*docker_at(engine, shell), "start", "--attach", "--interactive", id)
+            return await context.machine.run_program(argv, shell, grace_s)
+    except CannotRun as error:
+        raise FailedWith(str(error), CANNOT_RUN) from None
+
+
+async def attach_container(found: TaskSurroundings, *, is_terminal: bool, keys: bytes | None) -> int:
+    try:
+        return await containers.attach(found.engine, found.container, is_terminal=is_terminal, keys=keys)
+    except NotReached as error:
+        raise CommandFailed(str(error)) from None
+
+
+async def container_usage(cluster: ClusterPort, tasks: Sequence[Task], nodes: Mapping[str, str]) -> dict[str, Usage]:
+    """By task id, without those that have ended or whose node or engine is silent. `nodes` are names by id."""
+    used: dict[str, Usage] = {}
+    limiter = trio.CapacityLimiter(ASKED_AT_ONCE)
+
+    async def ask(task: Task) -> None:
+        async with limiter:
+            try:
+                found = await cluster.ask(nodes.get(task.node_id, ""), EnterTask(task.id, False))
+            except Exception as error:
+                if exit_code_of(error) is None:
+                    raise
+                return
+            if found.container and (usage := await containers.usage_of_container(found.engine, found.container)):
+                used[task.id] = usage
+
+    async with trio.open_nursery() as nursery:
+        for task in tasks:
+            nursery.start_soon(ask, task)
+    return used

@@ -1,0 +1,54 @@
+"""The docker command, or podman where only that is installed, aimed at the engine that runs the tasks."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+from collections.abc import Mapping
+from typing import Any
+
+import trio
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.engine.address import PODMAN_SOCKET, NoEngine, find_engine
+
+
+def docker_at(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
+    """The command for the engine of this address."""
+    address, path = engine.replace("http://", "tcp://"), shell.get("PATH")
+    if shutil.which("docker", path=path) is None and shutil.which("podman", path=path):
+        return ("podman", "--url", address)
+    return ("docker", "--host", address)
+
+
+def docker_of(shell: Mapping[str, str]) -> tuple[str, ...]:
+    """The command for this shell's engine. It names none that docker finds by itself, or the context's builder would be lost."""
+    try:
+        engine = find_engine(shell)
+    except NoEngine as error:
+        raise CommandFailed(str(error)) from None
+    command = docker_at(engine, shell)
+    return command if command[0] == "podman" or engine.endswith(PODMAN_SOCKET) else command[:1]
+
+
+async def run_docker(
+    shell: Mapping[str, str], command: tuple[str, ...], **how: Any
+) -> subprocess.CompletedProcess[bytes]:
+    """`how` as for `trio.run_process`."""
+    try:
+        return await trio.run_process(command, env=dict(shell), check=False, **how)
+    except FileNotFoundError:
+        raise CommandFailed("images are built and files copied by the docker command, which is not installed") from None
+    except OSError as error:
+        raise CommandFailed(f"{command[0]} cannot be run: {error.strerror}") from None
+
+
+async def ask_docker(shell: Mapping[str, str], *words: str) -> str:
+    """What it prints; nothing if it fails."""
+    done = await run_docker(shell, (*docker_of(shell), *words), capture_stdout=True, stderr=subprocess.DEVNULL)
+    return "" if done.returncode else done.stdout.decode(errors="replace").strip()
+
+
+async def image_id(shell: Mapping[str, str], image: str) -> str:
+    """Empty if there is no such image."""
+    return await ask_docker(shell, "image", "inspect", "--format", "{{.Id}}", image)

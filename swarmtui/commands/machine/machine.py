@@ -1,0 +1,291 @@
+"""What `up`, `down` and `ls` need of this machine: directories, files, and the host that powers a cluster's nodes.
+
+No other module of this package calls `host/`. It imports it only when needed, for most commands concern a cluster that runs already.
+"""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager, contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith, TryLater
+from swarmtui.datadir.layout import CLUSTER_FILE_NAME as CLUSTER_FILE
+from swarmtui.datadir.layout import DIRECTORY_NAME as CLUSTER_DIRECTORY
+
+if TYPE_CHECKING:
+    from swarmtui.agent.processes.usage import Usage
+    from swarmtui.client.discovery import FoundCluster
+    from swarmtui.commands.framework.cluster_api import ClusterPort
+    from swarmtui.commands.interactive.one_off import Program, Project
+    from swarmtui.host.provision.recovery import Epoch
+    from swarmtui.host.provision.restore import Backup
+    from swarmtui.host.provision.survey import Survey
+    from swarmtui.objects.manifest import Manifest
+    from swarmtui.objects.specs import ServiceSpec
+    from swarmtui.project.cluster_file import ClusterFile
+
+__all__ = ["CLUSTER_DIRECTORY", "CLUSTER_FILE", "ThisMachine"]
+
+
+def permit(directory: Path) -> str:
+    """What to do about a cluster's directory that we may not change."""
+    return f"give back the permission with: chmod -R u+w {shlex.quote(str(directory))}"
+
+
+class ThisMachine:
+    """Implements `machine_port.Machine`."""
+
+    def find(self, selector: str | None, start: Path, *, stopped_default: bool = False) -> Path:
+        from swarmtui.client.discovery import find_cluster
+
+        return find_cluster(selector, start, stopped_default=stopped_default)
+
+    def clusters(self) -> Sequence[FoundCluster]:
+        from swarmtui.client.discovery import list_clusters
+
+        return list_clusters()
+
+    def default_base(self) -> Path:
+        from swarmtui.client.discovery import default_base
+
+        return default_base()
+
+    def default_text(self) -> str:
+        from swarmtui.demo import default_cluster_file
+
+        try:
+            return default_cluster_file().read_text(encoding="utf-8")
+        except OSError:
+            raise CommandFailed(
+                "the packaged default cluster is missing; write a cluster.toml, or use --managers"
+            ) from None
+
+    def create(
+        self, cluster_file: ClusterFile, base: Path, files: Sequence[Path], backup: Backup | None = None
+    ) -> Manifest | None:
+        from swarmtui.host.provision.create import ClusterExists, CreationFailed, create_cluster
+
+        plant = None
+        is_copy = backup is not None and backup.is_copy
+        if backup is not None:
+            from swarmtui.host.provision.copied_paths import with_relative_paths
+            from swarmtui.host.provision.restore import Planter
+
+            plant = Planter(with_relative_paths(backup))
+
+        def may_replace(directory: Path) -> bool:
+            return is_copy and self.original_of(directory) is not None  # what it held is in `backup`
+
+        try:
+            return create_cluster(cluster_file, base, files=files, plant=plant, may_replace=may_replace)
+        except ClusterExists as error:
+            if backup is not None and not is_copy:
+                raise CommandFailed(str(error)) from None
+            return None
+        except CreationFailed as error:
+            raise CommandFailed(str(error)) from None
+
+    def original_of(self, directory: Path) -> Path | None:
+        from swarmtui.client.discovery import original_of
+
+        return original_of(directory)
+
+    def read_backup(self, path: Path) -> Backup:
+        from swarmtui.host.provision.create import CreationFailed
+        from swarmtui.host.provision.restore import read_backup, read_copy
+
+        try:
+            return read_copy(path) if path.is_dir() else read_backup(path)
+        except CreationFailed as error:
+            raise CommandFailed(str(error)) from None
+
+    def file_of_backup(self, backup: Backup) -> ClusterFile:
+        from swarmtui.host.provision.restore import cluster_file_of
+
+        return cluster_file_of(backup.head)
+
+    def manifest(self, directory: Path) -> Manifest:
+        from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
+
+        try:
+            return read_manifest(directory)
+        except UnreadableCluster as error:
+            raise CommandFailed(str(error)) from None
+
+    def is_running(self, directory: Path) -> bool:
+        from swarmtui.datadir.host_info import running_host
+
+        return running_host(directory) is not None
+
+    async def ensure_host(self, directory: Path) -> None:
+        from swarmtui.commands.machine.start_host import HostFailed, ensure_host
+
+        try:
+            await ensure_host(directory)
+        except HostFailed as error:
+            raise CommandFailed(str(error)) from None
+
+    def register(self, directory: Path) -> str:
+        from swarmtui.client.discovery import register_cluster, state_directory
+
+        try:
+            register_cluster(directory)
+        except OSError as error:
+            return (
+                f"{state_directory()} cannot be written ({error.strerror}): from elsewhere this cluster is found by its "
+                f"directory alone, --cluster {shlex.quote(str(directory.parent))}"
+            )
+        return ""
+
+    async def wake_host(self, directory: Path) -> bool:
+        from swarmtui.commands.machine.force_down import wake_host
+        from swarmtui.commands.machine.start_host import HostFailed
+
+        try:
+            return await wake_host(directory) is not None
+        except HostFailed as error:
+            raise CommandFailed(str(error)) from None
+
+    def force_shutdown(self, directory: Path) -> None:
+        from swarmtui.commands.machine.force_down import signal_shutdown
+        from swarmtui.datadir.host_info import running_host
+
+        info = running_host(directory)
+        if info is not None:
+            signal_shutdown(info)
+
+    async def end_leftovers(self, directory: Path) -> Sequence[str]:
+        from swarmtui.commands.machine.force_down import clear
+        from swarmtui.commands.machine.start_host import HostFailed
+
+        try:
+            return await clear(directory, self.manifest(directory).id)
+        except HostFailed as error:
+            raise CommandFailed(str(error)) from None
+        except PermissionError:
+            return ()  # nothing can have been started here either
+
+    async def wait_gone(self, directory: Path, limit_s: float) -> bool:
+        from swarmtui.commands.machine.start_host import wait_gone
+
+        return await wait_gone(directory, limit_s)
+
+    def remove(self, directory: Path) -> None:
+        from swarmtui.client.discovery import holds_cluster
+        from swarmtui.datadir.host_info import is_held
+
+        if is_held(directory):
+            raise CommandFailed(f"something runs in {directory.parent} yet, and its data stays; try again in a moment")
+        if not holds_cluster(directory):
+            return
+        try:
+            shutil.rmtree(directory)
+        except PermissionError as error:
+            raise CommandFailed(f"{directory} cannot be deleted: {error.strerror}; {permit(directory)}") from None
+        except OSError as error:
+            raise CommandFailed(f"{directory} cannot be deleted: {error.strerror}") from None
+
+    def survey(self, directory: Path) -> Sequence[Survey]:
+        from swarmtui.datadir.manifest_file import UnreadableCluster
+        from swarmtui.host.provision.recovery import survey
+
+        try:
+            return survey(directory)
+        except UnreadableCluster as error:
+            raise CommandFailed(str(error)) from None
+
+    def force_new_cluster(self, directory: Path, node: str) -> Epoch:
+        from swarmtui.host.provision.recovery import RecoveryRefused, force_new_cluster
+
+        try:
+            return force_new_cluster(directory, node)
+        except RecoveryRefused as error:
+            raise CommandFailed(str(error)) from None
+
+    def connect(self, directory: Path) -> AbstractAsyncContextManager[ClusterPort]:
+        from swarmtui.client.cluster import connect_to
+        from swarmtui.datadir.host_info import is_held, running_host
+        from swarmtui.datadir.layout import Layout
+
+        is_task = not Layout(directory).nodes.is_dir()  # its way to the cluster, which knows nothing of a host
+        if not is_task and running_host(directory) is None and not is_held(directory):
+            # Nodes live as long as their host, so whoever answers at their addresses is another cluster's, if only of a copy
+            # of this directory: in a container, say, that shares the network.
+            raise TryLater(f"the cluster {self.manifest(directory).name} does not run; start it with swarmtui up")
+        return connect_to(directory, prefers_socket=True)
+
+    async def accepts(self, port: int) -> bool:
+        from swarmtui.commands.machine.silent_tasks import accepts
+
+        return await accepts(port)
+
+    def cluster_at_port(self, port: int) -> Path | None:
+        from swarmtui.commands.machine.port_holders import cluster_at_port
+
+        return cluster_at_port(port)
+
+    def holder_of(self, port: int) -> str:
+        from swarmtui.commands.machine.port_holders import holder_of
+
+        return holder_of(port)
+
+    async def run_program(
+        self,
+        argv: Sequence[str],
+        environment: Mapping[str, str],
+        grace_s: float,
+        left_s: Callable[[], float] | None = None,
+        directory: str = "",
+    ) -> int:
+        from swarmtui.commands.machine.child import run_program
+
+        return await run_program(argv, environment, grace_s, left_s, directory)
+
+    async def process_ended(self, pid: int) -> None:
+        from swarmtui.commands.machine.child import process_ended
+
+        await process_ended(pid)
+
+    async def usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
+        from swarmtui.agent.processes.usage import usage_of
+        from swarmtui.util.threads import run_in_thread
+
+        return await run_in_thread(usage_of, pids)
+
+    def memory_bytes(self) -> int:
+        from swarmtui.agent.processes.usage import memory_bytes_of_machine
+
+        return memory_bytes_of_machine()
+
+    async def attach(self, socket: str, *, is_terminal: bool, keys: bytes | None) -> int:
+        from swarmtui.commands.interactive.attach import NotReached, attach_terminal
+
+        try:
+            return await attach_terminal(socket, is_terminal=is_terminal, keys=keys)
+        except NotReached as error:
+            raise CommandFailed(str(error)) from None
+
+    def as_user(self, user: str, command: Sequence[str]) -> tuple[str, ...]:
+        from swarmtui.commands.interactive.one_off import CannotRun, as_user
+
+        try:
+            return as_user(user, command)
+        except CannotRun as error:
+            raise CommandFailed(str(error)) from None
+
+    @contextmanager
+    def one_off(
+        self, service: ServiceSpec, command: Sequence[str], project: Project, shell: Mapping[str, str]
+    ) -> Iterator[Program]:
+        from swarmtui.commands.interactive.one_off import CannotRun, one_off
+        from swarmtui.commands.machine.child import NOT_FOUND
+
+        try:
+            with one_off(service, command, project, shell) as program:
+                yield program
+        except CannotRun as error:
+            raise FailedWith(str(error), NOT_FOUND) from None

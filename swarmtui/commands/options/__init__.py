@@ -1,0 +1,1 @@
+"""The options of `service create` and `service update`."""

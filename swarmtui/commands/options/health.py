@@ -1,0 +1,54 @@
+"""The options of `service create` and `service update` that say how it is found out whether a task is healthy. Docker's."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.commands.framework.command import Arguments, Parameter, flag, option
+from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.objects.health import parse_retries, parse_test
+from swarmtui.objects.quantities import parse_duration_ns
+from swarmtui.objects.specs import ContainerSpec, HealthConfig
+
+HEALTH: tuple[Parameter, ...] = (
+    option("--health-cmd", "Command that tells whether a task is healthy", metavar="COMMAND", reader=parse_test),
+    option("--health-interval", "Time between two checks; default 30s", metavar="DURATION", reader=parse_duration_ns),
+    option("--health-timeout", "Most that a check may take; default 30s", metavar="DURATION", reader=parse_duration_ns),
+    option(
+        "--health-retries", "Failures in a row that make it unhealthy; default 3", metavar="N", reader=parse_retries
+    ),
+    option(
+        "--health-start-period", "Time in which failures do not count", metavar="DURATION", reader=parse_duration_ns
+    ),
+    option(
+        "--health-start-interval",
+        "Time between two checks until it is healthy; default 1s",
+        metavar="DURATION",
+        reader=parse_duration_ns,
+    ),
+    flag("--no-healthcheck", "No health check: a task runs as soon as it is started"),
+)
+
+_FIELDS = {
+    "test": "health_cmd",
+    "interval_ns": "health_interval",
+    "timeout_ns": "health_timeout",
+    "retries": "health_retries",
+    "start_period_ns": "health_start_period",
+    "start_interval_ns": "health_start_interval",
+}
+
+
+def with_health(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
+    """`container` with the health check that was written; what was not stays. Raises WrongUsage."""
+    written = {field: arguments.get(name) for field, name in _FIELDS.items() if arguments.get(name) is not None}
+    if arguments.flag("no_healthcheck"):
+        if written:
+            raise WrongUsage("--no-healthcheck goes with no other option of health checks")
+        return attrs.evolve(container, healthcheck=None)
+    if not written:
+        return container
+    health = attrs.evolve(container.healthcheck or HealthConfig(), **written)
+    if not health.test:
+        raise WrongUsage("there is no health check yet: write its command with --health-cmd")
+    return attrs.evolve(container, healthcheck=health)

@@ -1,0 +1,55 @@
+"""The options that say how many tasks a service has, whether they end, and when they run."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.commands.framework.command import Arguments, Parameter, option
+from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.objects.jobs import check_job
+from swarmtui.objects.notations import parse_replicas
+from swarmtui.objects.schedules import check_schedule, check_timezone
+from swarmtui.objects.specs import JobMode, ReplicatedMode, ServiceMode, ServiceSpec, replicas_of
+from swarmtui.project.compose.modes import MODES, check_mode, new_mode, with_setting
+
+MODE = option(
+    "--mode",
+    "A number of tasks, or one on every node; a job's run to their end",
+    metavar="|".join(MODES),
+    reader=check_mode,
+)
+
+JOB: tuple[Parameter, ...] = (
+    option("--max-concurrent", "Most tasks of a job at once, 0 for all", metavar="N", reader=parse_replicas),
+    option("--schedule", 'Run it as a job at these times: "0 3 * * *", @hourly', metavar="CRON", reader=check_schedule),
+    option("--timezone", "Time zone of the schedule; default: this machine's", metavar="ZONE", reader=check_timezone),
+)
+
+
+def created_mode(arguments: Arguments) -> ServiceMode:
+    """Without its settings. Raises WrongUsage."""
+    if arguments.get("schedule") == "":
+        raise WrongUsage('--schedule is empty; write one such as "0 3 * * *", or leave it out')
+    mode = new_mode(arguments.text("mode") or ReplicatedMode.WORD, has_schedule=bool(arguments.get("schedule")))
+    if replicas_of(mode) is None and arguments.get("replicas") is not None:
+        raise WrongUsage("--replicas is for replicated mode; a global service runs one task on every node that fits")
+    return mode
+
+
+def with_job_options(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
+    """Raises WrongUsage, also for what other options have asked of a job."""
+    mode = spec.mode
+    if isinstance(mode, JobMode) and arguments.get("schedule") == "":
+        mode = with_setting(mode, "timezone", "")
+    for one in JOB:
+        if (value := arguments.get(one.name)) is not None:
+            try:
+                mode = with_setting(mode, one.name, value)
+            except ValueError as error:
+                raise WrongUsage(f"{one.flags[0]} {error}; {spec.name} is {mode.WORD}") from None
+    spec = attrs.evolve(spec, mode=mode)
+    try:
+        check_job(spec)
+    except ValueError as error:
+        raise WrongUsage(str(error)) from None
+    return spec

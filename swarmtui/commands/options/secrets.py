@@ -1,0 +1,70 @@
+"""`--secret` and `--config` of `service create`, and their `-add` and `-rm` of `service update`, as Docker has them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import attrs
+
+from swarmtui.commands.framework.command import Arguments, Completes, Context, Parameter, option
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.objects.secret_references import CONFIG, KINDS, SECRET, reference_faults
+from swarmtui.objects.specs import ContainerSpec, FileReference, ServiceSpec
+from swarmtui.parsing.tables import Problems, Table
+from swarmtui.project.compose.secrets import REFERENCE_KEYS, read_reference
+
+
+def parse_reference(text: str) -> FileReference:
+    """`NAME`, or `source=NAME,target=FILE,uid=0,gid=0,mode=0400`."""
+    pairs = [pair.partition("=")[::2] for pair in text.split(",")] if "=" in text else [("source", text)]
+    fields = {"source" if key == "src" else key: value for key, value in pairs}
+    problems = Problems()
+    with problems.collecting():
+        reference = read_reference(Table(fields, "", REFERENCE_KEYS, problems))
+    if problems.found:
+        raise ValueError(str(problems.found[0]))
+    return reference
+
+
+def _adding(kind: str, flag: str) -> Parameter:
+    text = f"Give its tasks a {kind}: NAME, or source=NAME,target=FILE,mode=0400"
+    return option(flag, text, metavar=kind.upper(), repeated=True, reader=parse_reference, completes=Completes(kind))
+
+
+def _removing(kind: str) -> Parameter:
+    return option(f"--{kind}-rm", f"Take a {kind} away", metavar="NAME", repeated=True, completes=Completes(kind))
+
+
+CREATE_FILES = tuple(_adding(kind, f"--{kind}") for kind in KINDS)
+UPDATE_FILES = tuple(one for kind in KINDS for one in (_adding(kind, f"--{kind}-add"), _removing(kind)))
+
+
+def with_files(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
+    """What is added has no id yet (`binding`). Raises WrongUsage, CommandFailed."""
+    secrets, configs = _edited(container.secrets, SECRET, arguments), _edited(container.configs, CONFIG, arguments)
+    changed = attrs.evolve(container, secrets=secrets, configs=configs)
+    if fault := next(reference_faults(changed), ""):
+        raise WrongUsage(fault)
+    return changed
+
+
+async def binding(context: Context, arguments: Arguments) -> Callable[[ServiceSpec], ServiceSpec]:
+    """A function that finds what these options have added to a spec."""
+    if not any(_added(kind, arguments) for kind in KINDS):
+        return lambda spec: spec
+    from swarmtui.client.secrets import binder
+
+    return await binder(context.cluster)
+
+
+def _added(kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
+    return tuple(arguments.get(kind) or arguments.get(f"{kind}_add") or ())
+
+
+def _edited(present: tuple[FileReference, ...], kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
+    removed, added = arguments.texts(f"{kind}_rm"), _added(kind, arguments)
+    for name in removed:
+        if all(one.name != name for one in present):
+            raise CommandFailed(f"the service has no {kind} {name!r} to remove")
+    kept = [one for one in present if one.name not in removed]
+    return tuple({(one.name, one.target): one for one in (*kept, *added)}.values())

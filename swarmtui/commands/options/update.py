@@ -1,0 +1,97 @@
+"""The options of `service create` and `service update` that say how an update goes on, and how the way back. Docker's."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.commands.framework.command import Arguments, Parameter, option
+from swarmtui.objects.notations import parse_replicas
+from swarmtui.objects.quantities import parse_duration_ns
+from swarmtui.objects.specs import ServiceSpec, UpdateConfig
+from swarmtui.objects.states import FailureAction, UpdateOrder
+from swarmtui.parsing.tables import as_choice
+
+
+def parse_ratio(text: str) -> float:
+    """`0.25`."""
+    try:
+        ratio = float(text)
+    except ValueError:
+        ratio = -1.0
+    if not 0 <= ratio <= 1:
+        raise ValueError(f"{text!r} must be a number from 0 to 1")
+    return ratio
+
+
+def parse_action(text: str) -> FailureAction:
+    return as_choice(text, FailureAction)
+
+
+def parse_action_of_rollback(text: str) -> FailureAction:
+    action = parse_action(text)
+    if action is FailureAction.ROLLBACK:
+        raise ValueError(f"{text!r} must be pause or continue: a rollback is not rolled back")
+    return action
+
+
+def parse_order(text: str) -> UpdateOrder:
+    return as_choice(text, UpdateOrder)
+
+
+POLICIES: tuple[Parameter, ...] = (
+    option("--update-parallelism", "Tasks updated at once, 0 for all; default 1", metavar="N", reader=parse_replicas),
+    option("--update-delay", "Time between two updated tasks", metavar="DURATION", reader=parse_duration_ns),
+    option(
+        "--update-monitor",
+        "How long a new task must run; default 5s",
+        metavar="DURATION",
+        reader=parse_duration_ns,
+    ),
+    option(
+        "--update-failure-action",
+        "What follows when new tasks fail; default pause",
+        metavar="pause|continue|rollback",
+        reader=parse_action,
+    ),
+    option("--update-max-failure-ratio", "Share of tasks that may fail", metavar="RATIO", reader=parse_ratio),
+    option(
+        "--update-order",
+        "Whether the old task stops before the new one starts; default stop-first",
+        metavar="stop-first|start-first",
+        reader=parse_order,
+    ),
+    option("--rollback-parallelism", "As --update-parallelism, on the way back", metavar="N", reader=parse_replicas),
+    option("--rollback-delay", "As --update-delay", metavar="DURATION", reader=parse_duration_ns),
+    option("--rollback-monitor", "As --update-monitor", metavar="DURATION", reader=parse_duration_ns),
+    option(
+        "--rollback-failure-action",
+        "What follows when the old version fails too; default pause",
+        metavar="pause|continue",
+        reader=parse_action_of_rollback,
+    ),
+    option("--rollback-max-failure-ratio", "As --update-max-failure-ratio", metavar="RATIO", reader=parse_ratio),
+    option("--rollback-order", "As --update-order", metavar="stop-first|start-first", reader=parse_order),
+)
+
+_FIELDS = {
+    "parallelism": "parallelism",
+    "delay_ns": "delay",
+    "monitor_ns": "monitor",
+    "failure_action": "failure_action",
+    "max_failure_ratio": "max_failure_ratio",
+    "order": "order",
+}
+
+
+def with_policies(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
+    """`spec` with what was written of both; what was not stays."""
+    return attrs.evolve(
+        spec,
+        update_config=_written(spec.update_config, arguments, "update"),
+        rollback_config=_written(spec.rollback_config, arguments, "rollback"),
+    )
+
+
+def _written(config: UpdateConfig, arguments: Arguments, of: str) -> UpdateConfig:
+    written = {field: arguments.get(f"{of}_{name}") for field, name in _FIELDS.items()}
+    return attrs.evolve(config, **{field: value for field, value in written.items() if value is not None})

@@ -1,0 +1,1 @@
+"""Reads the cluster for commands: resolves targets, judges health, and builds listings."""

@@ -1,0 +1,221 @@
+"""How far a service is from what is wanted of it. Pure; `service_wait` waits for it.
+
+A slot is there when a task of the *wanted* spec runs in it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+import attrs
+
+from swarmtui.commands.framework.output import SlotMark, SlotProgress
+from swarmtui.commands.query.listings import natural
+from swarmtui.objects.constraints import satisfies
+from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.crashing import where_to_look
+from swarmtui.objects.jobs import run_of
+from swarmtui.objects.matching import is_clean, is_revived
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
+
+
+@attrs.frozen
+class Convergence:
+    """Where a service stands. `stuck` are the reasons of the `unplaceable` slots, which no node fits; `failures` those of
+    the `ended` slots, whose task ended and is not restarted, if it failed. `outdated` slots run what was wanted before; `updating`:
+    such are being replaced, or have just been."""
+
+    service: str
+    slots: tuple[SlotProgress, ...]
+    running: int
+    wanted: int
+    surplus: int  # tasks that still run and are wanted no more
+    unplaceable: int = 0
+    stuck: tuple[str, ...] = ()
+    ended: int = 0
+    failures: tuple[str, ...] = ()
+    outdated: int = 0
+    updating: bool = False
+    queued: int = 0  # slots of a job that is at work, whose turn is to come
+    kept: int = 0  # unplaceable slots whose old task runs on
+
+    @property
+    def serving(self) -> int:
+        """How many slots do their work, the old way or the new."""
+        return self.running + self.outdated + self.kept
+
+    @property
+    def is_reached(self) -> bool:
+        return self.running == self.wanted and not self.surplus
+
+    @property
+    def is_over(self) -> bool:
+        """Nothing more will come: what does not run has ended, and the restart policy wants no other."""
+        return self.ended > 0 and not self.surplus and self.running + self.ended >= self.wanted
+
+    @property
+    def is_settled(self) -> bool:
+        """Reached, or as far as it can come: whatever is missing has no node that fits, has ended for good, or is updated
+        only after a slot that no node fits."""
+        accounted = self.running + self.unplaceable + self.ended + (self.outdated if self.unplaceable else 0)
+        return self.is_reached or (not self.surplus and accounted + self.queued >= self.wanted)
+
+    @property
+    def what_failed(self) -> str:
+        """`2 of 3 tasks failed and are not restarted: task: non-zero exit (1)`; "" if none did."""
+        if not self.failures:
+            return ""
+        reasons = "; ".join(dict.fromkeys(self.failures))
+        return f"{len(self.failures)} of {self.wanted} tasks failed and are not restarted: {reasons}"
+
+
+def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> Convergence:
+    """Where `service` stands, from its tasks. Those on a node that is down are as good as gone."""
+    if service.is_job and not service.stopped:
+        return _of_job(service, tasks)
+    nodes = list(nodes)
+    down = down_nodes(nodes)
+    by_id = {node.id: node for node in nodes}
+    own = [_with_loss(task, by_id.get(task.node_id)) for task in tasks if task.service_id == service.id]
+    own = [task for task in own if task.node_id not in down or _is_over(task, service, by_id.get(task.node_id))]
+    by_slot: dict[str, list[Task]] = {}
+    for task in own:
+        by_slot.setdefault(_slot_name(task, by_id), []).append(task)
+    progress: list[SlotProgress] = []
+    running, outdated, surplus, stuck = 0, 0, 0, []
+    ended: list[Task] = []
+    kept = 0
+    for name in sorted(by_slot, key=natural):
+        wanted_here = [task for task in by_slot[name] if task.desired_state <= TaskState.RUNNING]
+        surplus += sum(
+            task.status.state is TaskState.RUNNING and task.desired_state > TaskState.RUNNING for task in by_slot[name]
+        )
+        if not wanted_here:
+            newest = max(by_slot[name], key=lambda task: task.spec_version)  # the log's order, not a clock's
+            is_over = _is_over(newest, service, by_id.get(newest.node_id))
+            if is_over and is_revived(newest, service):
+                progress.append(SlotProgress(name, SlotMark.WAITING, "new"))
+            elif is_over:
+                ended.append(newest)
+                progress.append(_slot_that_ended(name, newest))
+            continue
+        slot = _slot_progress(name, service, wanted_here, by_id)
+        progress.append(slot)
+        running += slot.mark is SlotMark.RUNNING
+        outdated += slot.mark in (SlotMark.MOVING, SlotMark.WAITING) and any(map(_runs, wanted_here))
+        if slot.mark is SlotMark.FAILED:
+            stuck.append(slot.text)
+            kept += any(map(_runs, wanted_here))
+    if service.stopped:
+        return Convergence(service.name, (), 0, 0, running + surplus)
+    wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(progress)
+    return Convergence(
+        service.name,
+        tuple(progress),
+        running,
+        wanted,
+        surplus,
+        len(stuck),
+        tuple(dict.fromkeys(stuck)),
+        len(ended),
+        tuple(task.status.error or task.status.state.word for task in ended if _has_failed(task)),
+        outdated,
+        outdated > 0 or (service.update_status is not None and service.update_status.state.is_under_way),
+        kept=kept,
+    )
+
+
+def _with_loss(task: Task, node: Node | None) -> Task:
+    """A replica that is never restarted has ended with its node, though no agent reports that."""
+    is_final = task.desired_state is TaskState.SHUTDOWN and task.spec.restart_policy.condition is RestartCondition.NONE
+    if node is None or not task.slot or not is_final:
+        return task
+    if node.status.state is NodeState.DOWN and not task.status.state.is_terminal:
+        why = f"{node.name} is down"
+    elif node.spec.availability is Availability.DRAIN and task.status.state is TaskState.SHUTDOWN:
+        why = f"{node.name} is drained"
+    else:
+        return task
+    return attrs.evolve(task, status=attrs.evolve(task.status, state=TaskState.SHUTDOWN, error=why))
+
+
+def _of_job(service: Service, tasks: Iterable[Task]) -> Convergence:
+    """It is settled as soon as it is at work."""
+    run = run_of(service, tasks)
+    wanted = run.total if run.is_over else max(1, run.total)  # a global one has no slots at first
+    running, ended = sum(map(_runs, run.active)), wanted if run.is_over else run.completed + run.failed
+    accounted = running + ended + len(run.stuck)
+    return Convergence(
+        service.name,
+        slots=(),
+        running=running,
+        wanted=wanted,
+        surplus=0,
+        unplaceable=len(run.stuck),
+        stuck=tuple(dict.fromkeys(run.stuck)),
+        ended=ended,
+        failures=(run.error,) * run.failed,
+        queued=wanted - accounted if accounted else 0,
+    )
+
+
+def _slot_name(task: Task, nodes: Mapping[str, Node]) -> str:
+    """Its number, or the node that a global service's task stands for."""
+    node = nodes.get(task.node_id)
+    return str(task.slot or (node.name if node is not None else "") or task.node_id)
+
+
+def _runs(task: Task) -> bool:
+    return task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING
+
+
+def _is_over(task: Task, service: Service, node: Node | None) -> bool:
+    """It ended, and stays in its slot as the last one until an update replaces it: the managers restart no other there."""
+    stays = task.status.state.is_terminal and task.desired_state is TaskState.SHUTDOWN
+    return stays and is_clean(task, service, node) and bool(task.slot or _takes_global_task(node, service))
+
+
+def _takes_global_task(node: Node | None, service: Service) -> bool:
+    if node is None or node.status.state is NodeState.DOWN or node.spec.availability is not Availability.ACTIVE:
+        return False
+    return satisfies(node, service.spec.task_template.placement)
+
+
+def _has_failed(task: Task) -> bool:
+    return task.status.state is not TaskState.COMPLETE
+
+
+def _slot_that_ended(name: str, task: Task) -> SlotProgress:
+    word = task.status.state.name.lower()
+    if not _has_failed(task):
+        return SlotProgress(name, SlotMark.WAITING, f"{word}, not restarted")
+    text = f"{word}, not restarted" + (f": {task.status.error}" if task.status.error else "")
+    return SlotProgress(name, SlotMark.FAILED, text, trouble=True)
+
+
+def _slot_progress(name: str, service: Service, tasks: Sequence[Task], nodes: Mapping[str, Node]) -> SlotProgress:
+    clean = [task for task in tasks if is_clean(task, service, nodes.get(task.node_id))]
+    task = max(
+        clean or tasks, key=lambda task: (task.desired_state, task.status.state <= TaskState.RUNNING, task.spec_version)
+    )
+    state = task.status.state
+    if clean and _runs(task):
+        return SlotProgress(name, SlotMark.RUNNING, "running")
+    if state <= TaskState.PENDING and task.status.error:
+        return SlotProgress(name, SlotMark.FAILED, task.status.error, trouble=True)
+    if state.is_terminal:
+        text = f"{state.name.lower()}: {task.status.error or 'to be replaced'}"
+        return SlotProgress(name, SlotMark.MOVING, text, trouble=bool(task.status.error))
+    mark = SlotMark.WAITING if state < TaskState.ASSIGNED else SlotMark.MOVING
+    return SlotProgress(name, mark, state.name.lower())
+
+
+def ways_on(service: Service, own: Sequence[Task], standing: Convergence) -> str:
+    """What to do with an update that has paused."""
+    back = f"go back with: swarmtui service rollback {service.name}, or " if service.previous_spec is not None else ""
+    if standing.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
+        # Resuming would leave the failed tasks as they are if no outdated task is left.
+        return f"{where_to_look(service, own)}; {back}try again with: swarmtui service update --force {service.name}"
+    return f"{back}go on with: swarmtui service update {service.name}"

@@ -1,0 +1,63 @@
+"""The state of the cluster and its services in a word or two, for `status` and the console alike. Pure."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Collection, Iterable, Sequence
+
+import attrs
+
+from swarmtui.commands.framework.quorum import Health, Quorum
+from swarmtui.commands.query.service_health import Trouble
+
+
+@attrs.frozen
+class Replicas:
+    """How many of a service's tasks run. `completed` have done their work and are not to run again."""
+
+    service: str
+    running: int
+    wanted: int
+    completed: int = 0
+    is_job: bool = False  # then nothing is missing between two of its tasks
+
+    @property
+    def is_short(self) -> bool:
+        return not self.is_job and self.running + self.completed < self.wanted
+
+
+class Cause(enum.Enum):
+    """What a headline is about."""
+
+    QUORUM = enum.auto()
+    TROUBLE = enum.auto()
+    MISSING_TASKS = enum.auto()
+
+
+@attrs.frozen
+class Headline:
+    """`HEALTHY`, `web CRASHING`, `2 SERVICES INCOMPLETE`."""
+
+    cause: Cause
+    word: str
+    subject: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.subject} {self.word}".lstrip()
+
+
+def headline(quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Replicas]) -> Headline:
+    """Picks what needs the user first: no writes, a service in trouble, missing managers, missing tasks.
+    `troubles` come worst first."""
+    if troubles and quorum.health.takes_writes:
+        kind = troubles[0].kind
+        names = {trouble.service for trouble in troubles if trouble.kind is kind}
+        return Headline(Cause.TROUBLE, kind.value.upper(), _subject(names))
+    if quorum.health is Health.HEALTHY and (short := [one for one in replicas if one.is_short]):
+        word = f"{short[0].running}/{short[0].wanted}" if len(short) == 1 else "INCOMPLETE"
+        return Headline(Cause.MISSING_TASKS, word, _subject([one.service for one in short]))
+    return Headline(Cause.QUORUM, quorum.word)
+
+
+def _subject(names: Collection[str]) -> str:
+    return next(iter(names)) if len(names) == 1 else f"{len(names)} SERVICES"

@@ -1,0 +1,40 @@
+"""Published ports that nobody listens to, or where connections wait, from what the host reports of them: said by whoever
+waits for a service."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.framework.output import Note
+from swarmtui.wire.host_calls import HostReport, PublishedPort
+
+
+def ports_not_yet(report: HostReport) -> list[int]:
+    """Those that are about to listen."""
+    return [one.port for one in report.published if not one.listening and not one.trouble]
+
+
+def ports_in_trouble(report: HostReport, ports: Collection[int] | None = None) -> list[str]:
+    """One sentence for each port that is not as it should be; of `ports` alone, if they are given."""
+    return [port_words(one) for one in report.published if one.trouble and (ports is None or one.port in ports)]
+
+
+def port_words(port: PublishedPort) -> str:
+    """`port 8080 of web does not listen: Address already in use`."""
+    return f"port {port.port} of {port.service}{'' if port.listening else ' does not listen'}: {port.trouble}"
+
+
+async def say_ports_in_trouble(context: Context, ports: Collection[int]) -> None:
+    """A note for each of these ports that has trouble. Without a host nothing is known of them, and nothing said."""
+    if not ports:
+        return
+    try:
+        report = await context.cluster.host.report()
+    except Exception as error:
+        if exit_code_of(error) is None:
+            raise
+        return
+    for text in ports_in_trouble(report, ports):
+        context.out.show(Note(text))

@@ -1,0 +1,143 @@
+"""`inspect --pretty`: what a person wants to know of a service or a node, in docker's words."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterable, Mapping
+
+from swarmtui.commands.framework.docker_text import one_line, port_words
+from swarmtui.commands.query.inspect_json import engine_time
+from swarmtui.objects.health import pace_of
+from swarmtui.objects.quantities import format_duration_ns
+from swarmtui.objects.records import Config, Node, Secret, Service
+from swarmtui.objects.secret_references import references, target_of
+from swarmtui.objects.specs import (
+    HealthConfig,
+    JobMode,
+    ReplicatedJobMode,
+    Resources,
+    UpdateConfig,
+    replicas_of,
+)
+
+
+def pretty_service(service: Service) -> str:
+    spec, template = service.spec, service.spec.task_template
+    container, restart, placement = template.container_spec, template.restart_policy, template.placement
+    lines = [("ID", service.id), ("Name", service.name), *_labels(spec.labels), ("Service Mode", spec.mode.WORD)]
+    if (replicas := replicas_of(spec.mode)) is not None:
+        lines.append((" Replicas", str(replicas)))
+    if isinstance(spec.mode, ReplicatedJobMode):
+        lines.append((" Max Concurrent", str(spec.mode.at_once)))
+    if isinstance(spec.mode, JobMode) and spec.mode.schedule:
+        lines.append((" Schedule", f"{spec.mode.schedule} {spec.mode.timezone}".strip()))
+    if service.update_status is not None:
+        lines += [("UpdateStatus", ""), (" State", service.update_status.state)]
+        lines += [(" Message", service.update_status.message)] if service.update_status.message else []
+    if placement.constraints or placement.preferences or placement.max_replicas:
+        lines.append(("Placement", ""))
+        lines += [(" Constraints", ", ".join(placement.constraints))] if placement.constraints else []
+        lines += (
+            [(" Preferences", ", ".join(f"spread={key}" for key in placement.preferences))]
+            if placement.preferences
+            else []
+        )
+        lines += [(" Max Replicas Per Node", str(placement.max_replicas))] if placement.max_replicas else []
+    if not service.is_job:
+        lines += [*_update("UpdateConfig", spec.update_config), *_update("RollbackConfig", spec.rollback_config)]
+    lines += [("ContainerSpec", ""), (" Image", container.image), (" Args", shlex.join(container.args))]
+    lines += [(" Env", " ".join(container.env))] if container.env else []
+    lines += [(" Dir", container.dir)] if container.dir else []
+    lines += [(f" {kind.title()}", f"{one.name} at {target_of(kind, one)}") for kind, one in references(container)]
+    lines += [(" StopSignal", container.stop_signal or "the image's")]
+    lines += [(" StopGracePeriod", format_duration_ns(container.stop_grace_period_ns))]
+    lines += _health(container.healthcheck)
+    delay = "the profile's" if restart.delay_ns is None else format_duration_ns(restart.delay_ns)
+    lines += [("RestartPolicy", ""), (" Condition", restart.condition.value), (" Delay", delay)]
+    lines += [(" MaxAttempts", str(restart.max_attempts))] if restart.max_attempts else []
+    lines += [("DependsOn", "")] if spec.depends_on else []
+    lines += [(f" {one.service}", one.condition.value) for one in spec.depends_on]
+    lines += [("Resources", "")]
+    lines += _resources(" Reservations", template.resources.reservations)
+    lines += _resources(" Limits", template.resources.limits)
+    lines += [("Ports", port_words(spec.endpoint_spec))] if spec.endpoint_spec.ports else []
+    return _aligned(lines)
+
+
+def pretty_value(value: Secret | Config) -> str:
+    lines = [("ID", value.id), ("Name", value.name), *_labels(value.labels)]
+    text = _aligned(
+        [*lines, ("Created at", engine_time(value.created_at)), ("Updated at", engine_time(value.updated_at))]
+    )
+    return text if isinstance(value, Secret) else f"{text}\nData:\n{value.data.decode(errors='replace').rstrip()}"
+
+
+def pretty_node(node: Node, manager_status: str) -> str:
+    description = node.description
+    lines = [
+        ("ID", node.id),
+        *_labels(node.spec.labels),
+        ("Hostname", node.name),
+        ("Joined at", engine_time(node.created_at)),
+        ("Status", ""),
+        (" State", node.status.state.value.capitalize()),
+        (" Availability", node.spec.availability.value.capitalize()),
+        (" Address", node.status.address),
+        *([(" Message", node.status.message)] if node.status.message else []),
+    ]
+    lines += [("Manager Status", ""), (" Reachability", manager_status)] if manager_status else []
+    lines += [("Platform", ""), (" Operating System", description.os), (" Architecture", description.architecture)]
+    lines += _resources("Resources", description.resources)
+    if description.limits_by:
+        lines += [("Limits held by", ""), *((f" {name}", how) for name, how in description.limits_by.items())]
+    lines += [("Engine Version", description.engine_version)]
+    return _aligned(lines)
+
+
+def _labels(labels: Mapping[str, str]) -> list[tuple[str, str]]:
+    return [("Labels", ""), *((f" {key}", value) for key, value in sorted(labels.items()))] if labels else []
+
+
+def _health(health: HealthConfig | None) -> list[tuple[str, str]]:
+    """As it is carried out, defaults and all."""
+    if health is None:
+        return []
+    pace = pace_of(health)
+    return [
+        ("Healthcheck", ""),
+        (" Test", shlex.join(health.test)),
+        (" Interval", f"{pace.interval_s:g}s"),
+        (" Timeout", f"{pace.timeout_s:g}s"),
+        (" Retries", str(pace.retries)),
+        *([(" StartPeriod", f"{pace.start_period_s:g}s")] if pace.start_period_s else []),
+    ]
+
+
+def _update(title: str, config: UpdateConfig) -> list[tuple[str, str]]:
+    return [
+        (title, ""),
+        (" Parallelism", str(config.parallelism)),
+        *([(" Delay", format_duration_ns(config.delay_ns))] if config.delay_ns else []),
+        (" On failure", config.failure_action.value),
+        (" Monitoring Period", format_duration_ns(config.monitor_ns)),
+        (" Max failure ratio", f"{config.max_failure_ratio:g}"),
+        (" Update order", config.order.value),
+    ]
+
+
+def _resources(title: str, resources: Resources) -> list[tuple[str, str]]:
+    words = []
+    if resources.nano_cpus:
+        words.append(f"{resources.nano_cpus / 1e9:g} CPUs")
+    if resources.memory_bytes:
+        mebibytes = resources.memory_bytes / 1024**2
+        words.append(f"{mebibytes:.4g} MiB" if mebibytes < 1024 else f"{mebibytes / 1024:.4g} GiB")
+    if resources.pids:
+        words.append(f"{resources.pids} PIDs")
+    return [(title, ", ".join(words))] if words else []
+
+
+def _aligned(lines: Iterable[tuple[str, str]]) -> str:
+    shown = [(f"{title}:", one_line(text)) for title, text in lines]
+    width = max(len(title) for title, _ in shown) + 1
+    return "\n".join(f"{title:<{width}}{text}".rstrip() for title, text in shown)

@@ -1,0 +1,165 @@
+"""What is wrong with a service: the one judgement that `up`, `status`, `service ls` and the console show.
+
+    update paused an update has paused, for its tasks failed
+    crashing      it ends and is started again and again (`objects.crashing`)
+    not starting  the same, and its program never runs
+    unreachable   a port that it publishes is not listened to, and will not be by itself
+    unhealthy     its health check finds it wanting, and it is not restarted
+    stuck         no node fits some of its tasks
+    failed        tasks failed and are not restarted
+    rolled back   its update failed, and the version before has come back: told only to whoever waits for that update
+
+A service that is merely on its way, or stopped, has no trouble.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING
+
+import attrs
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.query.convergence import Convergence, convergence_of, ways_on
+from swarmtui.commands.query.port_notes import port_words
+from swarmtui.objects.crashing import CrashLoop, crash_loop, ends_of, reason_of, where_to_look
+from swarmtui.objects.health import is_unhealthy
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import BY_HAND, current_update
+from swarmtui.wire.host_calls import HostReport
+
+if TYPE_CHECKING:  # it loads trio, which the console's first frame does not wait for
+    from swarmtui.commands.query.views import Tables
+
+Standing = tuple[Service, Sequence[Task], Convergence]
+"""A service, its tasks, and how far it is."""
+
+
+class Kind(enum.Enum):
+    """The worst first."""
+
+    PAUSED = "update paused"
+    CRASHING = "crashing"
+    NOT_STARTING = "not starting"
+    UNREACHABLE = "unreachable"
+    UNHEALTHY = "unhealthy"
+    STUCK = "stuck"
+    FAILED = "failed"
+    ROLLED_BACK = "rolled back"
+
+
+@attrs.frozen
+class Trouble:
+    """`text` is the whole of it: which service, what, and why. `see` says what to do next."""
+
+    service: str
+    kind: Kind
+    text: str
+    see: str
+
+    @property
+    def reason(self) -> str:
+        """The text for a place that names the service already."""
+        return self.text.removeprefix(f"{self.service} is ").removeprefix(f"{self.service}: ")
+
+    def __str__(self) -> str:
+        return f"{self.text}; {self.see}"
+
+
+def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now: float) -> Trouble | None:
+    """What a service's own tasks tell of it, and how far it is. `now` in seconds since the epoch."""
+    name = service.name
+    if service.stopped:
+        return None
+    if (update := current_update(service)) is not None and update.state.is_paused:
+        return Trouble(name, Kind.PAUSED, f"{name}: {update.message}", ways_on(service, own, standing))
+    loop = crash_loop_of(service, own, now) if standing.wanted else None
+    if loop is not None and loop.failed:
+        kind = Kind.CRASHING if loop.ran else Kind.NOT_STARTING
+        return Trouble(name, kind, f"{name} is {loop.text(now)}", where_to_look(service, own))
+    if sick := next((task for task in own if task.desired_state <= TaskState.RUNNING and is_unhealthy(task)), None):
+        return Trouble(name, Kind.UNHEALTHY, f"{name} is {sick.status.error}", f"see: swarmtui logs {name}")
+    if standing.stuck:
+        return Trouble(name, Kind.STUCK, f"{name}: {'; '.join(standing.stuck)}", f"see: swarmtui service ps {name}")
+    if standing.failures:
+        return Trouble(name, Kind.FAILED, f"{name}: {standing.what_failed}", where_to_look(service, own))
+    return None
+
+
+def rolled_back_since(service: Service, when: float) -> Trouble | None:
+    """Its update failed after `when` (seconds since the epoch), and it is on its way back or there: well, and not what was wanted."""
+    status = service.update_status
+    if status is None or not status.state.is_rollback or status.started_at < when or BY_HAND in status.message:
+        return None
+    name = service.name
+    return Trouble(name, Kind.ROLLED_BACK, f"{name}: {status.message}", f"see: swarmtui logs {name}")
+
+
+def crash_loop_of(service: Service, tasks: Iterable[Task], now: float) -> CrashLoop | None:
+    """Whether it ends again and again, be it well or not."""
+    return crash_loop(ends_of(service, tasks), now)
+
+
+def why_behind(service: Service, own: Iterable[Task], standing: Convergence) -> str:
+    """Why not all tasks of a service run yet, as far as anybody knows; "" if nothing went wrong."""
+    update = current_update(service)
+    since = (
+        update.started_at if update is not None else 0.0
+    )  # the same spec may have failed before, with another program
+    ends = [end for end in ends_of(service, own) if end.failed and end.at >= since]
+    last = reason_of(max(ends, key=lambda end: end.at).why) if ends else ""
+    return "; ".join(filter(None, [*standing.stuck, last]))
+
+
+def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Trouble]:
+    """One for each port that is to be listened to and cannot be. What is never listened to, as UDP, is no trouble."""
+    forwarded = {
+        (service.name, port.published_port)
+        for service in services
+        for port in service.spec.endpoint_spec.ports
+        if port.protocol == "tcp"
+    }
+    return [
+        Trouble(one.service, Kind.UNREACHABLE, port_words(one), "free it, or publish another one")
+        for one in report.published
+        if one.trouble and not one.listening and (one.service, one.port) in forwarded
+    ]
+
+
+async def find_troubles(context: Context, tables: Tables) -> tuple[Trouble, ...]:
+    try:
+        host = await context.cluster.host.report()
+    except Exception as error:
+        if exit_code_of(error) is None:
+            raise
+        host = None
+    return troubles_in(tables, host, context.wall())
+
+
+def troubles_in(tables: Tables, host: HostReport | None, now: float) -> tuple[Trouble, ...]:
+    return troubles_of(standings_of(tables.services, tables.tasks, tables.nodes), host, now)
+
+
+def standings_of(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[Standing]:
+    """The costly part of the judgement. It does not depend on the time, so the console keeps it between frames."""
+    own: defaultdict[str, list[Task]] = defaultdict(list)
+    for task in tasks:
+        own[task.service_id].append(task)
+    return [(one, own[one.id], convergence_of(one, own[one.id], nodes)) for one in services]
+
+
+def troubles_of(standings: Sequence[Standing], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
+    """The troubles of all services, the worst first. Without a host nothing is known about ports."""
+    troubles = [trouble for standing in standings if (trouble := trouble_of(*standing, now))]
+    if host is not None:
+        troubles += port_troubles(host, (service for service, _, _ in standings))
+    return worst_first(troubles)
+
+
+def worst_first(troubles: Iterable[Trouble]) -> tuple[Trouble, ...]:
+    order = list(Kind)
+    return tuple(sorted(troubles, key=lambda trouble: (order.index(trouble.kind), trouble.service)))

@@ -1,0 +1,129 @@
+"""What orders would do, worked out from their words: `kill web.2`, `service rm web`, `node demote n2`."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+import attrs
+
+from swarmtui.commands.framework.command import YES, Arguments, Command
+from swarmtui.commands.framework.effects import Effect, View, draining, ending_services, leaving, losing_nodes, removing
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.query.targets import (
+    NodeTarget,
+    ServiceTarget,
+    TaskTarget,
+    current_tasks,
+    find_service,
+    resolve,
+    resolve_node,
+)
+from swarmtui.objects.states import Availability, NodeRole
+
+
+def effect_of(command: Command, view: View, arguments: Arguments) -> Effect:
+    """What this order would do now, for whoever may have to ask; nothing if --yes says not to. An order goes on after a target
+    that is not there, so what the others cost counts."""
+    effect = command.effect
+    if effect is None or arguments.flag(YES.name):
+        return Effect()
+    with suppress(CommandFailed):
+        return effect(view, arguments)
+    targets = next((one for one in command.parameters if one.repeated and not one.flags), None)
+    if targets is None:
+        return Effect()
+
+    def alone(*words: object) -> Arguments:
+        return Arguments({**arguments.values, targets.name: words})
+
+    found = []
+    for word in arguments.values[targets.name]:
+        with suppress(CommandFailed):
+            effect(view, alone(word))
+            found.append(word)
+    with suppress(CommandFailed):  # each is there, and together they are refused, as a node on both sides of a cut
+        return effect(view, alone(*found))
+    return Effect()
+
+
+def switch_effect(view: View, arguments: Arguments) -> Effect:
+    """What the quorum and last replicas lose if these targets (nodes, tasks, services) end or stand still."""
+    targets = [resolve(word, view) for word in arguments.texts("targets")]
+    tasks = {target.task.id for target in targets if isinstance(target, TaskTarget)}
+    for target in targets:
+        if isinstance(target, ServiceTarget):
+            tasks.update(task.id for task in current_tasks(view, target.service))
+    return losing_nodes(view, [target.name for target in targets if isinstance(target, NodeTarget)], tasks)
+
+
+def restart_effect(view: View, arguments: Arguments) -> Effect:
+    """As `switch_effect`, but that a service is restarted by a rolling update, one task after the other."""
+    words = [word for word in arguments.texts("targets") if not isinstance(resolve(word, view), ServiceTarget)]
+    return switch_effect(view, Arguments({"targets": words}))
+
+
+def stop_effect(view: View, arguments: Arguments) -> Effect:
+    """As `switch_effect`, but that a service stays stopped, whatever its mode."""
+    targets = [resolve(word, view) for word in arguments.texts("targets")]
+    stopped = ending_services(
+        view, [target.service for target in targets if isinstance(target, ServiceTarget)], "until it is started again"
+    )
+    rest = restart_effect(view, arguments)
+    others = tuple(ending for ending in rest.endings if ending.service not in stopped.last_replicas)
+    return attrs.evolve(rest, text="; ".join(filter(None, (rest.text, stopped.text))), endings=stopped.endings + others)
+
+
+def removal_effect(view: View, arguments: Arguments) -> Effect:
+    """`service rm`: everything that runs of them ends, and nothing brings it back."""
+    return ending_services(view, [find_service(word, view.services) for word in arguments.texts("services")])
+
+
+def scale_effect(view: View, arguments: Arguments) -> Effect:
+    """`service scale`: of what is scaled to nothing, everything ends."""
+    replicas_of = dict(arguments.values["services"])
+    return ending_services(
+        view, [find_service(word, view.services) for word, count in replicas_of.items() if not count]
+    )
+
+
+def update_effect(view: View, arguments: Arguments) -> Effect:
+    """`service update --replicas 0`, which is `service scale` to nothing."""
+    if arguments.flag("rollback"):
+        return rollback_effect(view, arguments)
+    if arguments.get("replicas") != 0:
+        return Effect()
+    return ending_services(view, [find_service(arguments.text("service"), view.services)])
+
+
+def rollback_effect(view: View, arguments: Arguments) -> Effect:
+    """`service rollback`, which may be back to nothing."""
+    service = find_service(arguments.text("service"), view.services)
+    before = service.previous_spec
+    if before is None or not attrs.evolve(service, spec=before).wants_none:
+        return Effect()
+    return ending_services(view, [service])
+
+
+def _nodes_named(view: View, arguments: Arguments) -> set[str]:
+    return {resolve_node(word, view).name for word in arguments.texts("nodes")}
+
+
+def drain_effect(view: View, arguments: Arguments) -> Effect:
+    return draining(view, _nodes_named(view, arguments))
+
+
+def demote_effect(view: View, arguments: Arguments) -> Effect:
+    return leaving(view, _nodes_named(view, arguments))
+
+
+def node_removal_effect(view: View, arguments: Arguments) -> Effect:
+    """`node rm`, `swarm leave`."""
+    return removing(view, _nodes_named(view, arguments))
+
+
+def node_update_effect(view: View, arguments: Arguments) -> Effect:
+    """`node update`, which may be a drain or a demotion, and both."""
+    names = {resolve_node(arguments.text("node"), view).name}
+    demotion = leaving(view, names) if arguments.get("role") is NodeRole.WORKER else Effect()
+    drain = draining(view, names) if arguments.get("availability") is Availability.DRAIN else Effect()
+    return demotion if demotion.needs_confirmation else drain

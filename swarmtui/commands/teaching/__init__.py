@@ -1,0 +1,1 @@
+"""Finds lessons and plays them on a temporary cluster."""

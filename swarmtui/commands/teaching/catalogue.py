@@ -1,0 +1,56 @@
+"""The packaged lessons, and which lesson a word means: a number, a name or a file."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.lessons.lesson import Lesson
+from swarmtui.lessons.lesson_file import CheckCommand, parse_lesson
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.parsing.tables import InvalidClusterFile, nearest
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
+
+
+def packaged() -> dict[str, Path]:
+    """By name, in their order."""
+    return {path.stem.partition("-")[2]: path for path in sorted(Path(__file__).with_name("packaged").glob("*.toml"))}
+
+
+def lesson_text(word: str, start: Path) -> tuple[int, str, str]:
+    """Its number (0 unless it is packaged), name and text. Raises CommandFailed."""
+    for number, (name, path) in enumerate(packaged().items(), 1):
+        if word in (str(number), name):
+            return number, name, path.read_text(encoding="utf-8")
+    try:
+        return 0, Path(word).stem, decode_text(read_user_file(start / word))
+    except OSError as error:
+        if "." in word or "/" in word:
+            raise CommandFailed(f"{word} cannot be read: {error.strerror}") from None
+        raise CommandFailed(f"there is no lesson {word!r}; {nearest(word, packaged())}") from None
+
+
+def find_lesson(word: str, start: Path, check_command: CheckCommand = lambda words: None) -> Lesson:
+    """Raises CommandFailed, with a line for each mistake."""
+    number, name, text = lesson_text(word, start)
+    try:
+        lesson = attrs.evolve(parse_lesson(text, name, check_command), number=number)
+    except InvalidClusterFile as error:
+        raise CommandFailed("\n".join(f"{word}: {line}" for line in str(error).splitlines())) from None
+    if number:
+        return lesson
+    beside = (start / word).absolute().parent
+    services = {name: _started_from(beside, spec) for name, spec in lesson.cluster.services.items()}
+    return attrs.evolve(lesson, cluster=attrs.evolve(lesson.cluster, services=services))
+
+
+def _started_from(directory: Path, spec: ServiceSpec) -> ServiceSpec:
+    """A process would start in its cluster's directory, and that of a lesson is empty."""
+    template, program = spec.task_template, spec.task_template.container_spec
+    if template.is_container or program.dir.startswith(("~", "$", "{{")):
+        return spec
+    program = attrs.evolve(program, dir=str(directory / program.dir))
+    return attrs.evolve(spec, task_template=attrs.evolve(template, container_spec=program))

@@ -1,0 +1,103 @@
+"""A cluster for one lesson: made before it, deleted after it, so that a lesson breaks nothing that anybody needs.
+
+Its directory is locked while the lesson runs. One that nobody has locked is left of a lesson that was killed, and the next
+lesson clears it away.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import shutil
+import tempfile
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.client.cluster import connect_to
+from swarmtui.client.discovery import state_directory
+from swarmtui.commands.deploy.apply_file import apply_services
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Failure, Item
+from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
+from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.commands.teaching.player import Player
+from swarmtui.lessons.figures import Condition
+from swarmtui.lessons.lesson import Lesson, Step
+from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.project.cluster_file import ClusterFile
+
+
+class _Quiet:
+    def show(self, item: Item) -> None:
+        if isinstance(item, Failure):
+            raise CommandFailed(item.text)
+
+
+def with_check_timings(file: ClusterFile) -> ClusterFile:
+    """As quick as a busy machine bears without an election of its own making."""
+    raft = attrs.evolve(file.raft, heartbeat_s=0.1, election_timeout_s=1.0)
+    return attrs.evolve(file, raft=raft, agent_heartbeat_s=0.4, node_timeout_s=2.0)
+
+
+@contextmanager
+def own_cluster(context: Context, lesson: Lesson, player: Player) -> Iterator[Path]:
+    """Its `.swarmtui/`, once the first manager leads, the services run and the lesson's setup is done."""
+    context, root = attrs.evolve(context, out=_Quiet()), state_directory() / "lessons"
+    with ExitStack() as stack:
+        try:
+            root.mkdir(parents=True, exist_ok=True)
+            base = Path(tempfile.mkdtemp(dir=root, prefix=""))
+        except OSError as error:
+            raise CommandFailed(f"the lesson's cluster cannot be made in {root}: {error.strerror}") from None
+        stack.enter_context(_locked(base))
+        stack.callback(trio.run, _delete, context, base)
+        for left in list(root.glob(f"*/{CLUSTER_DIRECTORY}")):
+            with suppress(OSError, CommandFailed), _locked(left.parent):
+                trio.run(_delete, context, left.parent)
+        context.machine.create(lesson.cluster, base, ())
+        trio.run(_start, context, base / CLUSTER_DIRECTORY, lesson, player)
+        yield base / CLUSTER_DIRECTORY
+
+
+@contextmanager
+def _locked(directory: Path) -> Iterator[None]:
+    descriptor = os.open(directory / "lesson.lock", os.O_RDWR | os.O_CREAT, 0o600)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        yield
+    finally:
+        os.close(descriptor)
+
+
+async def _start(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
+    file, first = lesson.cluster, lesson.cluster.managers[0].name
+    ready = [Condition(f"{node.name}.status", "==", "ready") for node in file.nodes]
+    running = [
+        Condition(f"{name}.running", "==", str(spec.mode.replicas))
+        for name, spec in file.services.items()
+        if isinstance(spec.mode, ReplicatedMode)
+    ]
+    await context.machine.ensure_host(directory)
+    context.machine.register(directory)
+    async with connect_to(directory) as cluster:
+        await player.play(Step(until=(Condition("leader", "!=", "none"), *ready)), cluster)
+        await apply_services(attrs.evolve(context, found=cluster), file.services)
+        await player.play(
+            Step(run=(f"raft transfer {first}",), until=(Condition("leader", "==", first), *running)), cluster
+        )
+        await player.play(lesson.setup, cluster)
+
+
+async def _delete(context: Context, base: Path) -> None:
+    directory = base / CLUSTER_DIRECTORY
+    if directory.exists():
+        if await context.machine.wake_host(directory):
+            await shut_down(context, directory, "the lesson's cluster")
+        else:
+            await context.machine.end_leftovers(directory)
+    shutil.rmtree(base, ignore_errors=True)

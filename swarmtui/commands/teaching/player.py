@@ -1,0 +1,79 @@
+"""Carries out a lesson's steps on its cluster: the same code under the console and in `--check`."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Awaitable, Callable, Sequence
+
+import trio
+
+from swarmtui.client import Cluster
+from swarmtui.client.errors import ClientError
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.lessons.figures import NONE, Condition, Figures, figures_of, filled
+from swarmtui.lessons.lesson import Step
+from swarmtui.wire.node_calls import Consistency, ListRecords
+
+LOOK_S = 0.1
+REPORT_S = 1.0
+REQUIRE_LOOKS = 5  # a node that is slow to answer once does not end a lesson
+EVERYTHING = ListRecords(("node", "service", "task", "kv"), Consistency.STALE)
+
+RunCommand = Callable[[Cluster, Sequence[str]], Awaitable[str]]
+"""Runs a command of the registry; why it failed, or ""."""
+
+
+class Player:
+    """`figures` are those of the last look, with all that was remembered. `doing`: what is run or awaited now."""
+
+    def __init__(self, run_command: RunCommand) -> None:
+        self.figures: Figures = {}
+        self.doing = ""
+        self._run_command = run_command
+        self._remembered: dict[str, str] = {}
+
+    async def look(self, cluster: Cluster) -> Figures:
+        """It needs no quorum: records are those of the manager that has applied most."""
+        reports = await cluster.reports(timeout_s=REPORT_S)
+        best = max(reports, key=lambda report: report.applied, default=None)
+        found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None
+        faults = (await cluster.host.report()).faults
+        self.figures = {**figures_of(reports, found.records if found is not None else (), faults), **self._remembered}
+        return self.figures
+
+    async def play(self, step: Step, cluster: Cluster) -> None:
+        """Its time limit is stretched by slow motion. Raises CommandFailed."""
+        self.doing = "checking the cluster"
+        try:
+            with cluster.clock.move_on_after(step.within_s):
+                figures = await self._require(step.requires, cluster)
+                self._remembered |= {name: figures.get(figure, NONE) for name, figure in step.remember}
+                for command in step.run:
+                    words = [filled(word, {**figures, **self._remembered}) for word in shlex.split(command)]
+                    self.doing = f"running {shlex.join(words)}"
+                    if why := await self._run_command(cluster, words):
+                        raise CommandFailed(why)
+                if step.run or step.until:
+                    await self._wait(step, cluster)
+                return
+        except (ClientError, CommandFailed) as error:
+            raise CommandFailed(f"{self.doing}: {error}") from None
+        raise CommandFailed(f"after {step.within_s:g} s still {self.doing}")
+
+    async def _wait(self, step: Step, cluster: Cluster) -> None:
+        while True:
+            figures = await self.look(cluster)
+            unmet = next((condition for condition in step.until if not condition.holds(figures)), None)
+            if unmet is None:
+                return
+            self.doing = f"waiting for {unmet.told(figures)}"
+            await trio.sleep(LOOK_S)
+
+    async def _require(self, conditions: Sequence[Condition], cluster: Cluster) -> Figures:
+        for _ in range(REQUIRE_LOOKS):
+            figures = await self.look(cluster)
+            unmet = [condition for condition in conditions if not condition.holds(figures)]
+            if not unmet:
+                return figures
+            await trio.sleep(LOOK_S)
+        raise CommandFailed(f"expected {unmet[0].told(figures)}")

@@ -1,0 +1,1 @@
+"""The steps of `up`, from a project's files to a healthy cluster."""

@@ -1,0 +1,153 @@
+"""The second half of `up`, once the host runs: wait for a leader, apply the file, wait until all is healthy."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Collection, Mapping
+from functools import partial
+
+import trio
+
+from swarmtui.commands.deploy.apply_file import apply_file, differing_nodes, differing_settings
+from swarmtui.commands.deploy.plan import UpPlan
+from swarmtui.commands.framework.cluster_api import StatusView
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.output import Failure, Line, Note
+from swarmtui.commands.query.quorum_advice import only_way, way_back
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.up.free_ports import apply_with_free_port
+from swarmtui.commands.waiting.cluster import OFF, POLL_S, HealthWait, once_it_answers, status_now, summary, why_off
+from swarmtui.commands.waiting.stop_start import release_held, start_lost, start_or_say
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.matching import is_clean
+from swarmtui.objects.specs import with_tasks_anew
+from swarmtui.objects.states import TaskState
+from swarmtui.wire.codec import prepare
+from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
+
+FIRST_POLL_S = 0.01  # a single manager leads as soon as it listens
+
+
+async def apply_and_wait(
+    context: Context,
+    plan: UpPlan,
+    manifest: Manifest,
+    limit_s: float,
+    by_name: bool,
+    reset: Collection[str],
+    programs: Mapping[str, str],
+    patience_s: float,
+    on_applied: Callable[[], None],
+) -> int:
+    """Applies the file once there is a leader and waits until all is well, but no longer than `patience_s` once it is
+    applied, and gives up when nothing has moved for `limit_s`. Returns how many parts were refused. `by_name`: services that were
+    named are started again if they were stopped. `programs`: see `bring_shell`."""
+    missing: list[str] = ["no answer from any node"]
+    applied, refused = False, 0
+    with trio.move_on_after(limit_s) as waiting:
+
+        def moved(since: float) -> None:
+            waiting.deadline = max(waiting.deadline, since + limit_s)
+
+        await once_it_answers(context, missing, partial(_start_all, context))
+        prepare(NodeReport, Records, Propose, Proposed)  # while the nodes start
+        await once_it_answers(context, missing, partial(_wait_for_leader, context, missing))
+        file = plan.file_to_apply
+        counted = file.services if file is not None else None
+        health = HealthWait(
+            context, missing, plan.env_file, counted, moved
+        )  # from now on: some fail before all is applied
+        if file is not None:
+            nodes = (await once_it_answers(context, missing, partial(fetch, context, "node"))).nodes
+            for line in differing_nodes(file, manifest, nodes):
+                context.out.show(Note(line))
+            lines = differing_settings(file, manifest)
+            for line in lines:
+                context.out.show(Failure(line))
+            if plan.is_packaged:
+                refused = len(lines) + await apply_with_free_port(context, file.services, reset)
+            else:
+                refused = len(lines) + await apply_file(context, file, reset, rerun=not plan.is_restore)
+            await _restart_for(context, programs)
+            await start_or_say(context, file.services, by_name)
+        await release_held(context)
+        applied = True
+        on_applied()
+        with trio.move_on_after(patience_s):
+            outcome = await health.wait()
+            untried = set(counted or ())
+            while outcome.troubles and (lost := await start_lost(context, untried)):
+                untried -= lost
+                outcome = await health.wait()
+            for text in outcome.failures:
+                context.out.show(Failure(text))
+            context.out.show(Line(await summary(context, outcome)))
+            return refused + len(outcome.failures)
+    if applied and patience_s < math.inf:
+        context.out.show(Note(f"not healthy yet: {'; '.join(missing)}"))
+        return refused
+    if not applied and (way := await way_back(context.cluster)):
+        missing.append(way)
+    raise CommandFailed(
+        f"not healthy after {limit_s:g} s: {'; '.join(missing)}. It goes on; look with: swarmtui status"
+    )
+
+
+async def _start_all(context: Context) -> None:
+    """`up` on a running cluster starts what was killed or stopped; what is paused or refused stays, and is named."""
+    report = await context.cluster.host.report()
+    for node in report.nodes:
+        if node.power in OFF:
+            try:
+                await context.cluster.host.power(node.name, "start")
+            except Exception as error:
+                if exit_code_of(error) is None:
+                    raise
+                continue  # it is refused from now on, and named with what helps
+
+
+async def _wait_for_leader(context: Context, missing: list[str]) -> None:
+    pause_s = FIRST_POLL_S
+    while True:
+        status = await status_now(context)
+        if status is not None and status.leader is not None and status.quorum.held:
+            return
+        if status is not None:
+            quorum = status.quorum
+            leader = "no leader" if quorum.known else "not known who leads"
+            missing[:] = [f"{leader}, {quorum.reachable} of {quorum.voters} managers answer, {quorum.needed} needed"]
+            await _give_up_on_lost(context, status, needed=quorum.needed)
+        await trio.sleep(pause_s)
+        pause_s = min(1.2 * pause_s, POLL_S)
+
+
+async def _give_up_on_lost(context: Context, status: StatusView, needed: int) -> None:
+    """So many managers are refused for good, have ended by themselves since they were started here (as on a full disk), or are
+    paused, that there can be no quorum: no use in waiting. How many are needed is known once one of them has
+    said who votes; some of those refused may have been put out."""
+    report = await context.cluster.host.report()
+    managers = [node for node in report.nodes if node.role == "manager"]
+    off = [why for node in managers if (why := why_off(node, report))]
+    can_run = len(managers) - len(off)
+    if managers and can_run < (needed if status.term else 1):
+        way = await only_way(context.cluster)  # what each node says of itself takes a quorum
+        raise CommandFailed(way or "; ".join(off))
+
+
+async def _restart_for(context: Context, programs: Mapping[str, str]) -> None:
+    """Those of `bring_shell`, but for what is being replaced anyway."""
+    if not programs:
+        return
+    from swarmtui.commands.deploy.spec_change import change_spec
+
+    tables = await fetch(context, "service", "task", consistent=True)
+    by_service = tables.tasks_by_service()
+    for service in tables.services:
+        runs = any(
+            TaskState.STARTING <= task.status.state <= TaskState.RUNNING and is_clean(task, service)
+            for task in by_service[service.id]
+        )
+        if service.name in programs and runs and not service.is_job:
+            await change_spec(context, service.name, with_tasks_anew)
+            context.out.show(Line(f"restarted {service.name}: PATH leads to {programs[service.name]} now"))

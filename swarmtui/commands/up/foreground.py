@@ -1,0 +1,137 @@
+"""`up --foreground`: all output, until Ctrl-C or the end of the terminal, which are `down`. With `--exit-code-from` the end of a
+service is that too."""
+
+from __future__ import annotations
+
+import signal
+from collections.abc import AsyncIterator, Awaitable, Callable
+from functools import partial
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.concurrently import leading_error
+from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, exit_code_of
+from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output
+from swarmtui.commands.logs.task_output import show_logs
+from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.commands.waiting.task_exits import Endings
+
+AGAIN_S = 1.0  # before output that could not be followed is followed again
+
+Step = Callable[[Context], Awaitable[object]]
+
+
+class _WhileSeen:
+    """An output that is shown nothing more once it fails: a terminal that was closed takes nothing, often before a signal says
+    so."""
+
+    def __init__(self, out: Output, when_lost: Callable[[], None]) -> None:
+        self._out, self._when_lost, self._lost = out, when_lost, False
+
+    def show(self, item: Item) -> None:
+        if self._lost:
+            return
+        try:
+            self._out.show(item)
+        except (OSError, CommandFailed) as error:
+            if not isinstance(error, OSError) and not isinstance(error.__cause__, OSError):
+                raise
+            self._lost = True
+            self._when_lost()
+
+
+class _TillItStops:
+    """Once the cluster stops, only the last words of its tasks are shown: that nobody answers is no news then."""
+
+    def __init__(self, out: Output, over: trio.Event) -> None:
+        self._out, self._over = out, over
+
+    def show(self, item: Item) -> None:
+        if isinstance(item, Document) or not self._over.is_set():
+            self._out.show(item)
+
+
+async def stay(context: Context, directory: Path, name: str, start: Step, bring_up: Step, until: str = "") -> None:
+    """Starts the cluster of this directory, brings it up and shows all output until it is to end, whenever that comes. `until` names
+    a service: its end is the end then, and raised with its exit code unless that is 0."""
+    over, code = trio.Event(), 0
+    seen = attrs.evolve(context, out=_WhileSeen(context.out, over.set))
+    watched = attrs.evolve(seen, out=_TillItStops(seen.out, over))
+    endings = Endings(context.wall(), until)
+
+    async def show_all() -> None:
+        await _unless(over, start, watched)
+        if over.is_set():
+            return
+        async with context.machine.connect(directory) as cluster, trio.open_nursery() as nursery:
+            inner = attrs.evolve(watched, found=cluster)
+            nursery.start_soon(watch_endings, inner)
+            endings.cannot_start = not await _unless(over, partial(_goes_well, bring_up), inner)
+            while True:
+                await _goes_well(_follow_output, inner)
+                await trio.sleep(AGAIN_S)
+
+    async def watch_endings(inner: Context) -> None:
+        nonlocal code
+        ended_with = await endings.watch(inner)
+        if not over.is_set():
+            code = ended_with
+            over.set()
+
+    outlives_terminal = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN  # as under nohup
+    with trio.open_signal_receiver(signal.SIGHUP) as hangups:  # to the very end: a terminal may say twice that it goes
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(show_all)
+            with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as interruptions:
+                async with trio.open_nursery() as signals:
+                    signals.start_soon(_at_the_first, interruptions, over)
+                    if not outlives_terminal:
+                        signals.start_soon(_at_the_first, hangups, over)
+                    await over.wait()
+                    signals.cancel_scope.cancel()
+            await context.machine.ensure_host(directory)  # it may have been starting just now, and would be left behind
+            seen.out.show(Note(f"stopping {name} …"))
+            context.interrupted = f"{name} goes on stopping"
+            await shut_down(seen, directory, name)
+            nursery.cancel_scope.cancel()
+    if code:
+        raise SomeFailed(code)
+
+
+async def _at_the_first(signals: AsyncIterator[int], over: trio.Event) -> None:
+    async for _ in signals:
+        over.set()
+
+
+async def _unless(over: trio.Event, step: Step, context: Context) -> object:
+    """What this step returns; it is left where it is, for None, once all is over."""
+
+    async def leave() -> None:
+        await over.wait()
+        nursery.cancel_scope.cancel()
+
+    result: object = None
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(leave)
+        result = await step(context)
+        nursery.cancel_scope.cancel()
+    return result
+
+
+async def _goes_well(act: Step, context: Context) -> bool:
+    """Whether it did so without a failure. What goes wrong is said, and then it goes on: in the foreground a person is there to see it."""
+    try:
+        return not await act(context)
+    except Exception as group:
+        error = leading_error(group)
+        if exit_code_of(error) is None:
+            raise
+        context.out.show(Failure(str(error)))
+        return False
+
+
+async def _follow_output(context: Context) -> None:
+    await show_logs(context, Arguments({"follow": True, "tail": "all"}), ())

@@ -1,0 +1,67 @@
+"""The packaged cluster moves on to the next free port where its own is taken, so that a class can share one machine.
+
+Whether a port could be had is known only once the host has tried: others may find the same one free at the same moment.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+
+import attrs
+import trio
+
+from swarmtui.commands.deploy.apply_file import apply_services
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.cluster import IN_USE, POLL_S
+from swarmtui.objects.specs import EndpointSpec, ServiceSpec
+
+PORTS_TRIED_MAX = 200
+LISTEN_LIMIT_S = 5.0  # for the host to try a port
+
+
+async def apply_with_free_port(context: Context, services: Mapping[str, ServiceSpec], reset: Collection[str]) -> int:
+    """`apply_services` for a file that publishes one port. A port that was chosen before is kept while it can be had."""
+    spec = next((spec for spec in services.values() if spec.endpoint_spec.ports), None)
+    if spec is None:
+        return await apply_services(context, services, reset=reset)
+    config = spec.endpoint_spec.ports[0]
+    usual, last = config.published_port, config.published_port + PORTS_TRIED_MAX
+    before = [
+        port.published_port
+        for service in (await fetch(context, "service")).services
+        if service.name == spec.name
+        for port in (service.file_spec or service.spec).endpoint_spec.ports
+    ]
+    port = before[0] if before else await _next_free(context, usual, last)
+    while True:
+        moved = attrs.evolve(spec, endpoint_spec=EndpointSpec((attrs.evolve(config, published_port=port),)))
+        refused = await apply_services(context, {**services, spec.name: moved}, reset=reset)
+        if refused or port >= last:
+            return refused
+        if not await _is_taken(context, port):
+            break
+        port = await _next_free(context, port + 1, last)
+    if port != usual:
+        context.out.show(Note(f"port {usual} was taken: {spec.name} is at http://127.0.0.1:{port}"))
+    return 0
+
+
+async def _next_free(context: Context, port: int, last: int) -> int:
+    while port < last and await context.machine.accepts(port):
+        port += 1
+    return port
+
+
+async def _is_taken(context: Context, port: int) -> bool:
+    services = (await fetch(context, "service")).services
+    if not any(one.published_port == port for service in services for one in service.spec.endpoint_spec.ports):
+        return False  # it was changed by hand
+    with trio.move_on_after(LISTEN_LIMIT_S):
+        while True:
+            for one in (await context.cluster.host.report()).published:
+                if one.port == port and (one.listening or one.trouble):
+                    return not one.listening and IN_USE in one.trouble.lower()
+            await trio.sleep(POLL_S)
+    return False

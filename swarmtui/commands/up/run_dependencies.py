@@ -1,0 +1,151 @@
+"""What a service depends on is up while `run` runs its command.
+
+A cluster that was started for that alone has the file `for-run`. Each `run` holds a shared lock on it, and the last one to leave takes the
+cluster down. An `up` deletes the file, and so keeps the cluster.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import signal
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import ExitStack, asynccontextmanager, suppress
+from functools import partial
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
+from swarmtui.commands.framework.output import Item, Line, Note, Output
+from swarmtui.commands.machine.child import SIGNALED
+from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.service_health import trouble_of
+from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.up.bring_up import bring_up
+from swarmtui.commands.waiting.progress import POLL_S, STILL_S
+from swarmtui.commands.waiting.stop_start import say_stopped
+from swarmtui.datadir.layout import Layout
+from swarmtui.objects.dependencies import known_from, unmet, waits_for
+from swarmtui.objects.specs import Dependency, ServiceSpec
+from swarmtui.project.selection import chosen
+
+
+@attrs.frozen
+class _Aside:
+    """Standard output belongs to the command."""
+
+    _out: Output
+
+    def show(self, item: Item) -> None:
+        self._out.show(Note(item.text) if isinstance(item, Line) else item)
+
+
+@asynccontextmanager
+async def dependencies_up(
+    context: Context, arguments: Arguments, directory: Path, services: Mapping[str, ServiceSpec]
+) -> AsyncIterator[None]:
+    """`arguments` are those of `run`, `services` the project's. Raises CommandFailed if a required one does not come up."""
+    name, marker = arguments.text("service"), Layout(directory).for_run
+    context = attrs.evolve(context, out=_Aside(context.out))
+    needs = _Needs(context, directory, services, name)
+    try:
+        with ExitStack() as locks:
+            _lock(marker, fcntl.LOCK_SH, locks)
+            if not await needs.are_met():
+                await _unless_signalled(partial(needs.start, arguments))
+                _lock(marker, fcntl.LOCK_SH, locks)  # it may be new
+                await _unless_signalled(needs.wait)
+            yield
+    finally:
+        with ExitStack() as locks, trio.CancelScope(shield=True):
+            if _lock(marker, fcntl.LOCK_EX, locks) and context.machine.is_running(directory):
+                await shut_down(context, directory, context.machine.manifest(directory).name)
+
+
+async def _unless_signalled(step: Callable[[], Awaitable[None]]) -> None:
+    """SIGTERM, or the end of the terminal, would end us at once and leave the cluster behind."""
+    heard = [one for one in (signal.SIGTERM, signal.SIGHUP) if signal.getsignal(one) is not signal.SIG_IGN]
+    listening = trio.CancelScope()
+
+    async def listen() -> None:
+        if heard:
+            with listening, trio.open_signal_receiver(*heard) as signals:
+                raise FailedWith("", SIGNALED + await anext(signals))
+
+    async def work() -> None:
+        await step()
+        listening.cancel()
+
+    await together(listen, work)
+
+
+def _lock(path: Path, kind: int, held: ExitStack) -> bool:
+    """False if the file is not there, or another's lock is in the way."""
+    with suppress(OSError):
+        fcntl.flock(held.enter_context(path.open("r+b")), kind | fcntl.LOCK_NB)
+        return True
+    return False
+
+
+class _Needs:
+    """The dependencies of one service. One that was stopped by an order stays so: somebody may be running it by hand."""
+
+    def __init__(self, context: Context, directory: Path, services: Mapping[str, ServiceSpec], name: str) -> None:
+        self._context, self._directory, self._services, self._name = context, directory, services, name
+        self._direct = tuple(one for one in services[name].depends_on if one.service in services)
+        self._way_out = f"run it alone with: swarmtui run --no-deps {name}"
+
+    async def are_met(self) -> bool:
+        machine, names = self._context.machine, self._with_theirs(self._direct)
+        if not names or not machine.is_running(self._directory):
+            return not names
+        async with machine.connect(self._directory) as cluster:
+            tables = await fetch(attrs.evolve(self._context, found=cluster), "service", "task", "node")
+        there = [one for one in tables.services if one.name in names and not one.left_out]
+        if len(there) < len(names) or self._unmet(tables) or self._trouble(tables, self._direct):
+            return False
+        say_stopped(self._context, there)
+        return True
+
+    async def start(self, arguments: Arguments) -> None:
+        names = tuple(one.service for one in self._direct)
+        up = Arguments({**arguments.values, "names": names, "detach": True, "wait_timeout": STILL_S})
+        try:
+            await bring_up(self._context, up, for_run=True)
+        except SomeFailed:
+            if all(one.required for one in self._direct):
+                raise CommandFailed(f"what {self._name} depends on has not come up; {self._way_out}") from None
+
+    async def wait(self) -> None:
+        """`up` is content with a migration that is at work."""
+        said = ""
+        async with self._context.machine.connect(self._directory) as cluster:
+            context = attrs.evolve(self._context, found=cluster)
+            while missing := self._unmet(tables := await fetch(context, "service", "task", "node", consistent=True)):
+                if trouble := self._trouble(tables, missing):
+                    raise CommandFailed(f"{trouble}\n{self._name} depends on it; {self._way_out}")
+                if said != (said := f"{self._name} {waits_for(missing)}"):
+                    context.out.show(Note(said))
+                await trio.sleep(POLL_S)
+
+    def _with_theirs(self, dependencies: tuple[Dependency, ...]) -> set[str]:
+        return set(chosen(self._services, [one.service for one in dependencies]))
+
+    def _unmet(self, tables: Tables) -> tuple[Dependency, ...]:
+        return unmet(self._direct, known_from(tables.services, tables.tasks, tables.nodes, self._context.wall()))
+
+    def _trouble(self, tables: Tables, dependencies: tuple[Dependency, ...]) -> str:
+        """Why one of these will not be there by itself; "" if all may."""
+        names, tasks = self._with_theirs(dependencies), tables.tasks_by_service()
+        missing = {one.service for one in self._unmet(tables)}
+        for service in (one for one in tables.services if one.name in names):
+            standing = convergence_of(service, tasks[service.id], tables.nodes)
+            if trouble := trouble_of(service, tasks[service.id], standing, self._context.wall()):
+                return str(trouble)
+            if service.name in missing and standing.is_over and not standing.running:
+                return f"{service.name} has ended and will not be healthy"
+        return ""

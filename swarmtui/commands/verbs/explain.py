@@ -1,0 +1,170 @@
+"""`explain`: gathers the facts from the nodes and shows what `swarmtui.explain` makes of them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+
+import attrs
+import trio
+
+from swarmtui.client.errors import ClientError
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, positional
+from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.output import Document
+from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, TaskTarget, node_names, resolve
+from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.verbs.events import event_line
+from swarmtui.explain.cluster import explain_cluster
+from swarmtui.explain.elections import explain_term
+from swarmtui.explain.entries import Copy, explain_entry
+from swarmtui.explain.events import explain_event
+from swarmtui.explain.explanation import Explanation
+from swarmtui.explain.facts import Facts, Standing
+from swarmtui.explain.nodes import explain_node
+from swarmtui.explain.services import explain_service
+from swarmtui.explain.tasks import explain_task
+from swarmtui.objects.events import Event
+from swarmtui.wire.node_calls import LogRange, NodeReport
+
+WIDTH = 74  # characters: fits a page of the console at 80 columns, and prose is not read well much wider
+ANSWER_S = 2.0
+DIGITS_MAX = 18
+
+
+async def run_explain(context: Context, arguments: Arguments) -> None:
+    explanation = await _explanation(context, arguments.texts("what"))
+    headings = [heading.lower().replace(" ", "_") for heading in explanation.headings]
+    value = {
+        "title": explanation.title,
+        "answer": explanation.paragraphs,
+        "rows": [dict(zip(headings, row, strict=True)) for row in explanation.rows],
+        "rules": [attrs.asdict(rule) for rule in dict.fromkeys(explanation.rules)],
+    }
+    context.out.show(Document(value, "\n".join(explanation.lines(WIDTH))))
+
+
+async def _explanation(context: Context, words: Sequence[str]) -> Explanation:
+    facts, view = await _gather(context)
+    match words:
+        case ():
+            return explain_cluster(facts)
+        case ("term", number):
+            return explain_term(_number(number, "term"), facts)
+        case ("entry", number):
+            return await _entry(context, _number(number, "entry"), facts)
+        case ("event", _, *_):
+            return explain_event(_find_event(words[1:], facts.events), facts)
+        case (word,) if word.isdecimal():
+            return await _entry(context, _number(word, "entry"), facts)
+        case (word,) if word not in ("term", "entry", "event") or any(one.name == word for one in view.services):
+            match resolve(word, view):
+                case NodeTarget(name=name):
+                    return explain_node(name, facts)
+                case ServiceTarget(service):
+                    return explain_service(service, facts)
+                case TaskTarget(task):
+                    return explain_task(task, facts)
+    raise WrongUsage("name one thing, as in: explain web, web.2, n3, 41, term 7, event n4 refused")
+
+
+def _number(word: str, what: str) -> int:
+    if not word.isdecimal() or len(word) > DIGITS_MAX or not int(word):
+        raise WrongUsage(f"{word!r} is no {what}; write a whole number from 1, as swarmtui raft log shows them")
+    return int(word)
+
+
+def _find_event(words: Sequence[str], events: Sequence[Event]) -> Event:
+    for event in reversed(events):
+        line = event_line(event).lower()
+        if all(word.lower() in line for word in words):
+            return event
+    raise CommandFailed(f"no event that is kept holds {' '.join(words)!r}; see swarmtui events --no-follow")
+
+
+async def _gather(context: Context) -> tuple[Facts, View]:
+    cluster = context.cluster
+    reports: list[NodeReport] = []
+
+    async def tables_now() -> Tables:
+        try:
+            return await fetch(context, "cluster", "node", "service", "task", quiet=False)
+        except ClientError:  # with every manager dead, their events still tell what happened
+            return Tables(0, stale=True)
+
+    async def report(name: str) -> None:
+        if (answer := await cluster.report(name)) is not None:
+            reports.append(answer)
+
+    async def kept_events() -> list[Event]:
+        async with trio.open_nursery() as nursery:
+            for node in cluster.manifest.nodes:
+                nursery.start_soon(report, node.name)
+        return [event async for event in cluster.events(since=0.0, follow=False)]
+
+    (status, tables), events = await together(lambda: together(cluster.status, tables_now), kept_events)
+    view = View(status, tables.nodes, tables.services, tables.tasks, tables.stale)
+    names = node_names(view)
+    standings = {
+        one.name: Standing(
+            one.raft_role,
+            one.term,
+            names.get(one.vote, one.vote),
+            names.get(one.leader_id, ""),
+            one.first,
+            one.last,
+            one.commit,
+        )
+        for one in reports
+    }
+    best = max((one for one in reports if one.voters), key=lambda one: one.commit, default=None)
+    facts = Facts(
+        now=context.wall(),
+        records=(*tables.clusters, *tables.nodes, *tables.services, *tables.tasks),
+        events=events,
+        pace=best.pace if best else 1.0,
+        standings=standings,
+        voters=[name for _, name in best.voters] if best else [node.name for node in cluster.manifest.managers],
+        leader=status.leader if status.leader and status.leader in standings else "",
+    )
+    return facts, view
+
+
+async def _entry(context: Context, index: int, facts: Facts) -> Explanation:
+    copies: dict[str, Copy] = {}
+
+    async def ask(name: str) -> None:
+        with trio.move_on_after(ANSWER_S), suppress(ClientError):
+            for line in (await context.cluster.ask(name, LogRange(index, index))).lines:
+                copies[name] = Copy(
+                    line.term, line.kind, line.text, line.holders, line.counted_index, line.counted_term
+                )
+
+    async with trio.open_nursery() as nursery:
+        for name, standing in facts.standings.items():
+            if standing.role:
+                nursery.start_soon(ask, name)
+    return explain_entry(index, copies, facts)
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("explain",),
+        summary="Say why: of a service, task, node, entry, term or event",
+        detail="The rule and its numbers, as `e` gives them in the console. A service: every node, and why it was or was not "
+        "taken. A number is an entry of the log. `event WORD…` is the newest event whose line in `events` holds all these "
+        "words, such as its time. Without WHAT: who leads, and what came of the last fault.",
+        parameters=(positional("what", required=False, repeated=True, completes=Completes.TARGET),),
+        run=run_explain,
+        examples=(
+            "explain web",
+            "explain web.2",
+            "explain n3",
+            "explain 41",
+            "explain term 7",
+            "explain event n4 refused",
+        ),
+    ),
+)

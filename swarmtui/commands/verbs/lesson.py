@@ -1,0 +1,111 @@
+"""`lesson ls`, `show`, `run` and `check`. The last two need the grammar of commands, so the shell does them (`cli/lesson`)."""
+
+from __future__ import annotations
+
+import textwrap
+
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, flag, positional
+from swarmtui.commands.framework.follow_ups import OpenLesson
+from swarmtui.commands.framework.output import Column, Document, Listing, Note, Row
+
+COLUMNS = (Column("NO", "Number"), Column("NAME", "Name"), Column("TITLE", "Title"), Column("STEPS", "Steps"))
+SCRIPT_WIDTH = 78
+
+
+async def run_ls(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.teaching.catalogue import find_lesson, packaged  # reads cluster files
+
+    lessons = [find_lesson(name, context.place.start) for name in packaged()]
+    rows = [
+        Row({"Number": one.number, "Name": one.name, "Title": one.title, "Steps": len(one.steps)}) for one in lessons
+    ]
+    context.out.show(Listing(COLUMNS, rows, quiet="Name"))
+    if context.place.is_terminal:
+        context.out.show(Note("begin with: swarmtui lesson run 1"))
+
+
+async def run_show(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.teaching.catalogue import find_lesson, lesson_text
+
+    if arguments.flag("toml"):
+        text = lesson_text(arguments.text("lesson"), context.place.start)[2].rstrip()
+    else:
+        lesson = find_lesson(arguments.text("lesson"), context.place.start)
+        asked = lesson.prediction
+        parts = [
+            {"Lesson": lesson.title, "goal": lesson.goal, "notes": lesson.notes},
+            {"Predict": asked.question, "answer": f"{asked.answers[0]}. {asked.because}"},
+            *(
+                {
+                    f"Step {at}": step.text,
+                    "keeps": ", ".join(f"{{{figure}}} as {{{name}}}" for name, figure in step.remember),
+                    "runs": "; ".join(step.run),
+                    "answer": step.read and f"{{{step.read}}}",
+                    "then": step.then,
+                    "notes": step.notes,
+                }
+                for at, step in enumerate(lesson.steps, 1)
+            ),
+            {"{...}": "is filled in from the cluster while the lesson runs."},
+        ]
+        text = "\n\n".join("\n".join(_labelled(*pair) for pair in part.items() if pair[1]) for part in parts)
+    context.out.show(Document({"Text": text}, text))
+
+
+def _labelled(label: str, text: str) -> str:
+    return textwrap.fill(text, SCRIPT_WIDTH, initial_indent=f"{label:9}", subsequent_indent=" " * 9)
+
+
+async def run_run(context: Context, arguments: Arguments) -> None:
+    context.follow_up = OpenLesson(
+        arguments.text("lesson"), check=arguments.flag("check"), notes=arguments.flag("notes")
+    )
+
+
+async def run_check(context: Context, arguments: Arguments) -> None:
+    context.follow_up = OpenLesson(arguments.text("file"), only_read=True)
+
+
+LESSON = positional("lesson", "A number or name of lesson ls, or a file", completes=Completes.FILE)
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("lesson", "ls"),
+        summary="List the packaged lessons",
+        parameters=(flag("-q --quiet", "Only names"),),
+        run=run_ls,
+        needs=Needs.NOTHING,
+    ),
+    Command(
+        name=("lesson", "run"),
+        summary="Go through a lesson in the console, on a cluster of its own",
+        detail="Page Down or . goes on, Page Up reads back, q leaves and deletes the lesson's cluster. A lesson's file starts "
+        "programs as you, as a cluster file does.",
+        parameters=(
+            flag("--check", "Play it without a terminal, with quick timings; fail at the first step that does"),
+            flag("--notes", "Show the speaker's notes as well"),
+            LESSON,
+        ),
+        run=run_run,
+        needs=Needs.NOTHING,
+        in_console=False,
+        examples=("lesson run 1", "lesson run split-vote --notes", "lesson run mine.toml --check"),
+    ),
+    Command(
+        name=("lesson", "show"),
+        summary="Print a lesson with its answers and speaker's notes",
+        parameters=(flag("--toml", "Print its file, to begin your own with"), LESSON),
+        run=run_show,
+        needs=Needs.NOTHING,
+        in_console=False,
+        examples=("lesson show 4", "lesson show 2 --toml > mine.toml"),
+    ),
+    Command(
+        name=("lesson", "check"),
+        summary="Name the wrong lines of a lesson's file; nothing is run",
+        parameters=(positional("file", completes=Completes.FILE),),
+        run=run_check,
+        needs=Needs.NOTHING,
+        in_console=False,
+    ),
+)

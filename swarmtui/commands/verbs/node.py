@@ -1,0 +1,267 @@
+"""`node ls | inspect | ps | update`, and the two short orders `drain` and `activate`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+
+import attrs
+
+from swarmtui.commands.framework.command import (
+    YES,
+    Arguments,
+    Command,
+    Completes,
+    Context,
+    Risk,
+    flag,
+    option,
+    positional,
+)
+from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.output import Inspection, Line, Note
+from swarmtui.commands.options.service import choice, parse_label
+from swarmtui.commands.query.filters import NODE_FILTERS, filtered
+from swarmtui.commands.query.inspect_json import to_engine
+from swarmtui.commands.query.listing_options import (
+    CONSISTENT,
+    FILTER,
+    NO_RESOLVE,
+    NO_TRUNC,
+    QUIET,
+    fail_for,
+    look_up,
+    show_tasks,
+)
+from swarmtui.commands.query.listings import STALE, manager_status, node_listing
+from swarmtui.commands.query.pretty import pretty_node
+from swarmtui.commands.query.target_effects import drain_effect, node_update_effect
+from swarmtui.commands.query.targets import find_node, resolve_node
+from swarmtui.commands.query.views import Tables, fetch, fetch_view, show_tables
+from swarmtui.commands.verbs.members import DETACH, notes, parse_address
+from swarmtui.commands.verbs.rebalance import TABLES, TIMEOUT, await_drain, losses_by_drain
+from swarmtui.objects.records import Node
+from swarmtui.objects.specs import NodeSpec, with_availability
+from swarmtui.objects.states import Availability, NodeRole, UpdateOrder
+
+SELF = "self"
+NODE = positional("node", completes=Completes.NODE)
+NODES = positional("nodes", repeated=True, completes=Completes.NODE, metavar="NODE")
+
+
+async def run_ls(context: Context, arguments: Arguments) -> None:
+    async def tables_now() -> Tables:
+        return await show_tables(context, arguments, "node")
+
+    tables, status = await together(tables_now, context.cluster.status)
+    nodes = filtered(tables.nodes, arguments.values.get("filter") or (), NODE_FILTERS)
+    context.out.show(node_listing(nodes, status, tables.shown(context, arguments), tables.answering))
+
+
+async def run_inspect(context: Context, arguments: Arguments) -> None:
+    async def tables_now() -> Tables:
+        return await show_tables(context, arguments, "node")
+
+    tables, status = await together(tables_now, context.cluster.status)
+    view = View(status, tables.nodes)
+    found, missing = look_up(arguments.texts("nodes"), lambda word: find_node(_id_of(word, tables, view), tables.nodes))
+    objects, pretties = [], []
+    for node in found:
+        reachability = manager_status(node, status)
+        managing: Mapping[str, object] = {
+            "ManagerStatus": {
+                **({"Leader": True} if reachability == "Leader" else {}),
+                "Reachability": "unreachable" if reachability == "Unreachable" else "reachable",
+                "Addr": node.status.address,
+            }
+        }
+        objects.append({**to_engine(node), **(managing if reachability else {}), **(STALE if tables.stale else {})})
+        pretties.append(pretty_node(node, reachability))
+    context.out.show(Inspection(objects, "\n\n".join(pretties) if arguments.flag("pretty") else ""))
+    fail_for(context, missing)
+
+
+def _id_of(word: str, tables: Tables, view: View) -> str:
+    """docker's `self` is the node that answers."""
+    return tables.answering if word == SELF and tables.answering else resolve_node(word, view).id
+
+
+async def run_ps(context: Context, arguments: Arguments) -> None:
+    """docker's default is `self`; outside of every node, it is all of them."""
+    tables = await show_tables(context, arguments, "task", "node")
+    view = View(await context.cluster.status(), tables.nodes)
+    ids = {_id_of(word, tables, view) for word in arguments.texts("nodes")}
+    show_tasks(context, arguments, tables, [task for task in tables.tasks if task.node_id in ids or not ids])
+
+
+async def run_update(context: Context, arguments: Arguments) -> None:
+    word = arguments.text("node")
+    if arguments.get("address") is not None:
+        await _move(context, word, arguments.text("address"))
+        if not any(arguments.get(key) for key in ("availability", "label_add", "label_rm", "role")):
+            context.out.show(Line(word))
+            return
+    tables = await fetch(context, "node")
+    node = find_node(word, tables.nodes)
+    if (role := arguments.get("role")) is not None:
+        change = context.cluster.nodes.promote if role is NodeRole.MANAGER else context.cluster.nodes.demote
+        await change(node.id, say=notes(context))
+        node = await context.cluster.nodes.inspect(node.id)
+    losses = await losses_by_drain(context, node.id) if arguments.get("availability") is Availability.DRAIN else []
+    await change_node(context, node, lambda spec: _updated_spec(spec, arguments))
+    context.out.show(Line(word))
+    for loss in losses:
+        context.out.show(loss)
+
+
+async def _move(context: Context, word: str, address: str) -> None:
+    """The host alone does it, so that managers whose ports are taken can be moved while there is no quorum."""
+    here = context.cluster.manifest.node(word)
+    name = here.name if here is not None else find_node(word, (await fetch(context, "node")).nodes).name
+    moved = await context.cluster.nodes.move(name, address)
+    context.out.show(Note(f"{name} listens on {moved} once it is started: swarmtui start {name}"))
+
+
+def _updated_spec(spec: NodeSpec, arguments: Arguments) -> NodeSpec:
+    labels = dict(spec.labels)
+    for key in arguments.texts("label_rm"):
+        if key not in labels:
+            raise CommandFailed(f"key {key!r} doesn't exist in node's labels")
+        del labels[key]
+    labels |= dict(arguments.values.get("label_add") or ())
+    if availability := arguments.get("availability"):
+        spec = with_availability(spec, availability)
+    return attrs.evolve(spec, labels=labels)
+
+
+async def change_node(context: Context, node: Node, change: Callable[[NodeSpec], NodeSpec]) -> None:
+    """Writes the changed spec unless it is so already; refused if somebody else set the same thing since it was read."""
+    from swarmtui.client.changes import change_spec
+
+    written = await change_spec(context.cluster, node, change, lambda node, spec: attrs.evolve(node, spec=spec))
+    if written.spec == node.spec:
+        await fetch(context, "node", consistent=True)  # nothing to write: refused without a quorum all the same
+
+
+async def run_drain(context: Context, arguments: Arguments) -> None:
+    before = await fetch(context, *TABLES) if arguments.get("order") is UpdateOrder.START_FIRST else None
+    node_ids = await _make_available(context, arguments, Availability.DRAIN)
+    if before is not None:
+        await await_drain(context, arguments, before, node_ids)
+
+
+async def run_activate(context: Context, arguments: Arguments) -> None:
+    await _make_available(context, arguments, Availability.ACTIVE)
+
+
+async def _make_available(context: Context, arguments: Arguments, availability: Availability) -> list[str]:
+    """Returns the ids of the nodes."""
+    view = await fetch_view(context, "node")
+    order = arguments.get("order") or UpdateOrder.STOP_FIRST
+    stops_tasks = availability is Availability.DRAIN and order is UpdateOrder.STOP_FIRST
+    node_ids: list[str] = []
+
+    async def change(word: str) -> None:
+        node = find_node(resolve_node(word, view).id, view.nodes)
+        losses = await losses_by_drain(context, node.id) if stops_tasks else []
+        await change_node(context, node, lambda spec: with_availability(spec, availability, order))
+        node_ids.append(node.id)
+        context.out.show(Line(node.name))
+        for loss in losses:
+            context.out.show(loss)
+
+    await for_each(context, arguments.texts("nodes"), change)
+    return node_ids
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("node", "ls"),
+        summary="List nodes",
+        parameters=(FILTER, QUIET, CONSISTENT),
+        run=run_ls,
+        brief=True,
+    ),
+    Command(
+        name=("node", "inspect"),
+        summary="Show everything about one or more nodes",
+        detail="`self` is the manager that answers, which `node ls` marks with an asterisk.",
+        parameters=(flag("--pretty", "For people instead of JSON"), CONSISTENT, NODES),
+        run=run_inspect,
+        brief=True,
+    ),
+    Command(
+        name=("node", "ps"),
+        summary="List the tasks on one or more nodes (without NODE: on all)",
+        parameters=(
+            FILTER,
+            QUIET,
+            NO_TRUNC,
+            NO_RESOLVE,
+            CONSISTENT,
+            attrs.evolve(NODES, required=False),
+        ),
+        run=run_ps,
+        brief=True,
+    ),
+    Command(
+        name=("node", "update"),
+        summary="Change a node's availability, labels, role or address",
+        parameters=(
+            option(
+                "--availability",
+                "Whether it gets and keeps tasks",
+                metavar="active|pause|drain",
+                reader=choice(Availability),
+            ),
+            option("--label-add", "Add or change a label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
+            option("--label-rm", "Remove a label", metavar="KEY", repeated=True),
+            option("--role", "As promote and demote", metavar="manager|worker", reader=choice(NodeRole)),
+            option(
+                "--address",
+                "Where a stopped node listens from its next start on; auto: a free port",
+                metavar="HOST:PORT",
+                reader=parse_address,
+            ),
+            YES,
+            NODE,
+        ),
+        run=run_update,
+        risk=Risk.CHANGE,
+        undo="node update with the values before",
+        effect=node_update_effect,
+    ),
+    Command(
+        name=("drain",),
+        summary="Move every task off nodes and give them no more",
+        detail="As in Docker, tasks stop before their successors start, and the command returns at once. With --order "
+        "start-first each runs on until its successor is healthy, and the command waits until the nodes are empty.",
+        parameters=(
+            option(
+                "--order",
+                "Whether the old task stops first (the default) or the new one starts first",
+                metavar="stop-first|start-first",
+                reader=choice(UpdateOrder),
+            ),
+            DETACH,
+            TIMEOUT,
+            YES,
+            NODES,
+        ),
+        examples=("drain n3", "drain --order start-first n3"),
+        run=run_drain,
+        risk=Risk.CHANGE,
+        undo="activate NODE",
+        effect=drain_effect,
+    ),
+    Command(
+        name=("activate",),
+        summary="Let nodes have tasks again",
+        parameters=(NODES,),
+        run=run_activate,
+        risk=Risk.CHANGE,
+        undo="drain NODE",
+    ),
+)

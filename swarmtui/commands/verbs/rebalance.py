@@ -1,0 +1,217 @@
+"""`service rebalance`, and waiting for tasks that move. The leader does the moving, so a command may be interrupted."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Sequence
+
+import attrs
+import trio
+
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
+from swarmtui.commands.framework.docker_text import counted
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith
+from swarmtui.commands.framework.output import Column, Listing, Note, Progress, Row, SlotMark, SlotProgress
+from swarmtui.commands.query.targets import find_service
+from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.verbs.members import DETACH
+from swarmtui.commands.waiting.progress import Movement
+from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.dependencies import known_from, why_not_running
+from swarmtui.objects.fixed_ports import fixed_port
+from swarmtui.objects.operations import Transaction, Update
+from swarmtui.objects.quantities import SECOND_NS, parse_duration_s
+from swarmtui.objects.records import Move, Service, Task
+from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.objects.states import Availability, RestartCondition, TaskState
+from swarmtui.placement.rebalance import MOVES_MAX, plan_moves, why_no_rebalance
+
+LOOK_S = 0.1
+EXIT_UNKNOWN = 3
+TABLES = ("node", "service", "task")
+MOVE_COLUMNS = (Column("TASK", "Name"), Column("FROM", "From"), Column("TO", "To"), Column("WHY", "Why", shrinks=True))
+TIMEOUT = option(
+    "--timeout",
+    "Stop waiting when nothing has moved for so long",
+    metavar="DURATION",
+    default="30s",
+    reader=parse_duration_s,
+)
+
+
+def _parse_move_count(text: str) -> int:
+    if not text.isdecimal() or not 1 <= int(text) <= MOVES_MAX:
+        raise ValueError(f"{text!r} is no number of moves; write one from 1 to {MOVES_MAX}")
+    return int(text)
+
+
+async def run_rebalance(context: Context, arguments: Arguments) -> None:
+    dry_run = arguments.flag("dry_run")
+    tables = await fetch(context, *TABLES, quiet=False, consistent=not dry_run)
+    service = find_service(arguments.text("service"), tables.services)
+    name = service.name
+    if refusal := why_no_rebalance(service):
+        raise CommandFailed(refusal)
+    if service.moves and not service.stopped:
+        raise CommandFailed(f"{name} is being rebalanced already; see swarmtui service ps {name}")
+    moves = plan_moves(service, tables.nodes, tables.tasks, context.wall(), arguments.get("max_moves") or MOVES_MAX)
+    if not moves:
+        context.out.show(Note(f"{name} is spread as evenly as it can be; see swarmtui explain {name}"))
+        return
+    if not dry_run:
+        ordered = Update(attrs.evolve(service, moves=moves), version=service.version)
+        await context.cluster.transact(Transaction((ordered,)))
+    context.out.show(Listing(MOVE_COLUMNS, _move_rows(service, moves, tables), quiet="Name"))
+    if dry_run or arguments.flag("detach"):
+        return
+
+    def is_over(now: Tables, _slots: Sequence[SlotProgress]) -> bool:
+        return not now.stale and not any(one.id == service.id and one.moves for one in now.services)
+
+    tasks = {task.id: task for task in tables.tasks}
+    patience_s = arguments.get("timeout") + service.spec.update_config.delay_ns / SECOND_NS
+    slots = await _follow(context, name, tables, [tasks[move.task_id] for move in moves], is_over, patience_s)
+    if left := [slot for slot in slots if slot.mark is not SlotMark.RUNNING]:
+        moved = f"{len(slots) - len(left)} of {counted(len(slots), 'move')}"
+        raise CommandFailed(f"the rebalance of {name} ended after {moved}: {_first_trouble(left)}")
+
+
+def _move_rows(service: Service, moves: Sequence[Move], tables: Tables) -> list[Row]:
+    names = tables.node_names
+    own = {task.id: task for task in tables.tasks if task.service_id == service.id}
+    held = Counter(names.get(task.node_id) for task in own.values() if task.desired_state <= TaskState.RUNNING)
+    over = " and ".join(one.rpartition(".")[2] for one in service.spec.task_template.placement.preferences)
+    rows = []
+    for move in moves:
+        task = own[move.task_id]
+        source, target = names[task.node_id], names[move.node_id]
+        why = f"{source} has {held[source]}, {target} has {held[target]}" + (f"; spread by {over}" if over else "")
+        rows.append(Row({"Name": task.name, "ID": task.id, "From": source, "To": target, "Why": why}))
+        held.update({source: -1, target: 1})
+    return rows
+
+
+async def losses_by_drain(context: Context, node_id: str) -> list[Note]:
+    """A plain drain replaces no task whose restart condition is none, which is the default of a Compose file."""
+    before = await fetch(context, "service", "task", node_id=node_id)
+    replicated = {service.id for service in before.services if isinstance(service.mode, ReplicatedMode)}
+    lost = Counter(
+        task.service_name
+        for task in before.tasks
+        if task.node_id == node_id
+        and task.service_id in replicated
+        and task.desired_state is TaskState.RUNNING
+        and task.spec.restart_policy.condition is RestartCondition.NONE
+    )
+    return [
+        Note(
+            f"{name} loses {counted(count, 'task')}, as it is set not to restart; start it anew with: swarmtui restart {name}"
+        )
+        for name, count in sorted(lost.items())
+    ]
+
+
+async def await_drain(context: Context, arguments: Arguments, before: Tables, node_ids: Collection[str]) -> None:
+    """Until nothing runs on these nodes any more and what ran there `before` runs elsewhere, unless it is to return at once."""
+    running = [
+        task
+        for task in before.tasks
+        if task.node_id in node_ids and task.status.state is task.desired_state is TaskState.RUNNING
+    ]
+    moving: list[Task] = []
+    for service in before.services:
+        own = sorted((task for task in running if task.service_id == service.id), key=lambda task: task.slot)
+        if not own or not isinstance(service.mode, ReplicatedMode):
+            continue
+        if port := fixed_port(service.spec):
+            context.out.show(Note(f"{service.name} stops first: two of its tasks cannot listen on port {port}"))
+        moving += own
+    if arguments.flag("detach"):
+        return
+
+    def is_over(now: Tables, slots: Sequence[SlotProgress]) -> bool:
+        for node in now.nodes:
+            if node.id in node_ids and node.spec.availability is not Availability.DRAIN and not now.stale:
+                raise CommandFailed(f"the drain was called off: {node.name} is set to {node.spec.availability}")
+        up = set(node_ids) - down_nodes(now.nodes)
+        return all(slot.mark is SlotMark.RUNNING for slot in slots) and not any(
+            task.node_id in up and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING for task in now.tasks
+        )
+
+    names = " ".join(before.node_names[node_id] for node_id in node_ids)
+    await _follow(context, names, before, moving, is_over, arguments.get("timeout"))
+    context.out.show(Note(f"nothing runs on {names} any more"))
+
+
+async def _follow(
+    context: Context,
+    title: str,
+    before: Tables,
+    moving: Sequence[Task],
+    is_over: Callable[[Tables, Sequence[SlotProgress]], bool],
+    patience_s: float,
+) -> Sequence[SlotProgress]:
+    """Shows how far each of these tasks has moved until it `is_over`, and returns that."""
+    context.interrupted = "the tasks go on moving, look with: swarmtui ps"
+    movement = Movement()
+    history = {task.id for task in before.tasks if task.desired_state > TaskState.RUNNING}
+    while True:
+        tables = await fetch(context, *TABLES)
+        successors: dict[tuple[str, int], list[Task]] = {}
+        for task in sorted(tables.tasks, key=lambda task: task.spec_version):
+            if task.desired_state < TaskState.REMOVE and task.id not in history:
+                successors.setdefault((task.service_id, task.slot), []).append(task)
+        found = [(old, tasks) for old in moving if (tasks := successors.get((old.service_id, old.slot)))]
+        slots = tuple(_progress(old, tasks, tables, context.wall()) for old, tasks in found)
+        moved = sum(slot.mark is SlotMark.RUNNING for slot in slots)
+        movement.look((tasks[-1] for _, tasks in found if not tasks[-1].failures), moved)  # a crash loop is no progress
+        over = is_over(tables, slots)
+        gives_up = trio.current_time() > movement.since + patience_s
+        context.out.show(Progress(title, slots, moved, len(slots), done=over or gives_up, word="moved"))
+        if over:
+            return slots
+        if gives_up:
+            why = "there is no quorum" if tables.stale else _first_trouble(slots)
+            raise FailedWith(f"nothing has moved for {patience_s:g} s: {why}; the order still stands", EXIT_UNKNOWN)
+        await trio.sleep(LOOK_S)
+
+
+def _progress(old: Task, in_slot: Sequence[Task], tables: Tables, now: float) -> SlotProgress:
+    names, new = tables.node_names, in_slot[-1]
+    source = names.get(old.node_id, "its node")
+    if new.spec_version <= old.spec_version:
+        return SlotProgress(old.name, SlotMark.WAITING, f"still on {source}")
+    stays = any(task.id == old.id and task.desired_state is TaskState.RUNNING for task in in_slot)
+    text = new.status.state.word.lower() + (f" on {names[new.node_id]}" if new.node_id in names else "")
+    if new.status.state is TaskState.RUNNING and not stays and not new.status.error:
+        return SlotProgress(old.name, SlotMark.RUNNING, text)
+    errors = [task.status.error for task in in_slot if task.spec_version > old.spec_version and task.status.error]
+    why = errors[-1] if errors else why_not_running(new, known_from(tables.services, tables.tasks, tables.nodes, now))
+    text += (f": {why}" if why else "") + (f"; the old task still runs on {source}" if stays else "")
+    return SlotProgress(old.name, SlotMark.FAILED if errors else SlotMark.MOVING, text, trouble=bool(errors))
+
+
+def _first_trouble(slots: Sequence[SlotProgress]) -> str:
+    left = sorted((slot for slot in slots if slot.mark is not SlotMark.RUNNING), key=lambda slot: not slot.trouble)
+    return f"{left[0].name} {left[0].text}" if left else "tasks are still stopping"
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("service", "rebalance"),
+        summary="Move as few tasks as it takes to spread a service evenly",
+        detail="Tasks never move to a node that joins or comes back unless you ask. They move by the order, parallelism and "
+        "delay of the service's updates; the first one that fails ends the rebalance.",
+        parameters=(
+            flag("--dry-run", "Show the moves and make none"),
+            option("--max-moves", "At most so many", metavar="N", reader=_parse_move_count),
+            DETACH,
+            TIMEOUT,
+            positional("service", completes=Completes.SERVICE),
+        ),
+        run=run_rebalance,
+        risk=Risk.CHANGE,
+        undo="drain NODE moves tasks off a node again",
+        examples=("service rebalance --dry-run web", "service rebalance web"),
+    ),
+)

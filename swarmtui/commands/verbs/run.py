@@ -1,0 +1,178 @@
+"""`run SERVICE [-- COMMAND…]`: a program in this terminal, with the variables and the directory of a service.
+
+The project's file alone is enough. Where its cluster runs, a service that the file says nothing new about is taken as it is there, with
+what was changed by hand, and the program reaches the cluster's keys and locks.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import attrs
+
+from swarmtui.commands.deploy.apply_secrets import local_files
+from swarmtui.commands.framework.command import (
+    Arguments,
+    Command,
+    Completes,
+    Context,
+    Needs,
+    Parameter,
+    Risk,
+    flag,
+    option,
+    positional,
+)
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_code_of
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.verbs.cluster import FILE_OPTIONS
+from swarmtui.objects.addresses import addresses_of
+from swarmtui.objects.quantities import SECOND_NS
+
+if TYPE_CHECKING:
+    from swarmtui.commands.deploy.plan import UpPlan
+    from swarmtui.objects.specs import ServiceSpec
+
+
+VARIABLES = option(
+    "-e --env", "Set a variable for it (KEY=VALUE; KEY alone: as here)", metavar="KEY=VALUE", repeated=True
+)
+OWN_TERMINAL = "leave it out; the command has a terminal where swarmtui has one, and reads its input"
+RUN_FOREIGN = {
+    **dict.fromkeys(("-T", "-i", "-t"), OWN_TERMINAL),
+    "--build": "a missing image is built; to build it again: swarmtui up -d --build SERVICE",
+    "--service-ports": "leave it out; the service's own command gets its ports where they are free",
+}
+
+
+async def run_run(context: Context, arguments: Arguments) -> None:
+    name = arguments.text("service")
+    plan = _plan(context, arguments, name)
+    services = plan.file.services if plan.file is not None and plan.paths else {}
+    if name in services and services[name].depends_on and not arguments.flag("no_deps"):
+        from swarmtui.commands.up.run_dependencies import dependencies_up  # all of `up`
+
+        async with dependencies_up(context, arguments, plan.directory, services):
+            await _run(context, arguments, plan)
+    else:
+        await _run(context, arguments, plan)
+
+
+async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
+    from swarmtui.commands.interactive.one_off import Project
+
+    name, command = arguments.text("service"), arguments.texts("command")
+    described = dict(plan.file.services) if plan.file is not None else {}
+    if plan.file is not None and name in described and described[name].task_template.is_container:
+        from swarmtui.commands.images.build import with_images
+
+        alone = attrs.evolve(plan.file, services={name: described[name]})
+        described |= (await with_images(context, alone, plan.env_file.parent, again=False, said=Note)).services
+    there = await _running(context, plan.directory)
+    service = _service(name, described, there)
+    file = str(plan.path.relative_to(plan.base)) if plan.path is not None else ""
+    manifest = context.machine.manifest(plan.directory) if plan.is_there else None
+    files = local_files(context, service, plan.file.sources if plan.file is not None else ())
+    project = Project(plan.base, file, manifest, addresses_of({**described, **there}.values()), files)
+    if service.task_template.is_container:
+        from swarmtui.commands.machine.container_commands import run_container
+
+        if code := await run_container(context, service, command, with_variables(arguments, context), project):
+            raise FailedWith("", code)
+        return
+    with context.machine.one_off(service, command, project, context.place.environment) as program:
+        for text in program.notes:
+            context.out.show(Note(text))
+        environment = {**program.env, **with_variables(arguments, context)}
+        grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
+        code = await context.machine.run_program(program.argv, environment, grace_s, directory=program.cwd)
+    if code:
+        raise FailedWith("", code)
+
+
+def with_variables(arguments: Arguments, context: Context) -> dict[str, str]:
+    """Those of -e."""
+    variables = {}
+    for text in arguments.texts("env"):
+        name, equals, value = text.partition("=")
+        if equals or name in context.place.environment:
+            variables[name] = value if equals else context.place.environment[name]
+    return variables
+
+
+def _plan(context: Context, arguments: Arguments, name: str) -> UpPlan:
+    """The project that `up` would bring up. A service of a profile is there when it is named."""
+    from swarmtui.commands.deploy.plan import plan_up
+
+    plan = plan_up(context, arguments)
+    if plan.file is not None and name in plan.file.others:
+        return plan_up(context, Arguments({**arguments.values, "names": (name,), "no_deps": False}))
+    return plan
+
+
+async def _running(context: Context, directory: Path) -> dict[str, ServiceSpec]:
+    """What runs there, by name; nothing where no cluster runs or answers."""
+    from swarmtui.commands.query.views import fetch
+
+    if not context.machine.is_running(directory):
+        return {}
+    try:
+        async with context.machine.connect(directory) as cluster:
+            context.found = cluster
+            return {service.name: service.spec for service in (await fetch(context, "service")).services}
+    except Exception as error:
+        if exit_code_of(error) is None:
+            raise
+        return {}
+
+
+def _service(name: str, described: dict[str, ServiceSpec], there: dict[str, ServiceSpec]) -> ServiceSpec:
+    """As its tasks have it, unless the file says something else by now."""
+    wanted, stands = described.get(name), there.get(name)
+    if wanted is not None and stands is not None:
+        from swarmtui.commands.deploy.apply_file import FILE_LABEL, labelled
+
+        is_same = stands.labels.get(FILE_LABEL) == labelled(wanted).labels[FILE_LABEL]
+        return stands if is_same else wanted
+    found = wanted or stands
+    if found is None:
+        from swarmtui.parsing.tables import nearest
+
+        raise CommandFailed(f"there is no service {name!r}; {nearest(name, sorted({*described, *there}))}")
+    return found
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("run",),
+        summary="Run a command with the variables and the directory of a service",
+        detail=(
+            "It has this terminal, and its exit code is the command's; without a command the service's own is run. Where the service "
+            "publishes a port that nobody listens on, as after `stop`, PORT is that one, else a free one. Nothing is left behind, and no "
+            "cluster need run. With a running one the command reaches its keys and locks, as tasks do. What the service depends on is "
+            "started first; a cluster that is started for that ends with the command."
+        ),
+        parameters=(
+            *FILE_OPTIONS,
+            VARIABLES,
+            flag("--no-deps", "Without starting what the service depends on"),
+            flag("--rm", "As always: nothing is left behind"),
+            positional("service", completes=Completes.SERVICE),
+            Parameter(
+                name="command",
+                rest=True,
+                bare=True,
+                required=False,
+                metavar="COMMAND [ARG...]",
+                help="Instead of the service's own",
+            ),
+        ),
+        run=run_run,
+        foreign=RUN_FOREIGN,
+        risk=Risk.CHANGE,
+        needs=Needs.NOTHING,
+        in_console=False,
+        examples=("run web -- python manage.py migrate", "run worker"),
+    ),
+)

@@ -1,0 +1,189 @@
+"""`secret` and `config`: Docker's `create | ls | inspect | rm`, and `update`, which Docker does not have."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import partial
+
+from swarmtui.commands.deploy.apply_secrets import value_from, values_of
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
+from swarmtui.commands.framework.docker_text import ago
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.output import Column, Inspection, Line, Listing, Note, Row
+from swarmtui.commands.options.service import parse_label
+from swarmtui.commands.query.filters import Match, filtered, label_matches
+from swarmtui.commands.query.inspect_json import to_engine
+from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, QUIET, fail_for, look_up
+from swarmtui.commands.query.listings import STALE
+from swarmtui.commands.query.pretty import pretty_value
+from swarmtui.commands.query.views import show_tables
+from swarmtui.commands.verbs.service import DETACH, GOES_ON
+from swarmtui.commands.waiting.services import wait_for_services
+from swarmtui.objects.records import Config, Secret, Service
+from swarmtui.objects.secret_references import BYTES_MAX, KINDS, SECRET, check_value_name, newest, references_of
+from swarmtui.project.compose.secrets import ValueSource
+
+FILE = positional("file", "The file that holds the value; - reads standard input", completes=Completes.FILE)
+FILTERS: Mapping[str, Match[Secret | Config]] = {
+    "id": lambda one, value: one.id.startswith(value),
+    "name": lambda one, value: one.name.startswith(value),
+    "label": lambda one, value: label_matches(one.labels, value),
+}
+FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "a value is stored as it is given")
+
+
+@contextmanager
+def _given(kind: str, context: Context, arguments: Arguments) -> Iterator[bytes | bytearray]:
+    name, file = arguments.text("name"), arguments.text("file")
+    if file == "-":
+        yield _not_empty(kind, context.read_input(BYTES_MAX[kind] + 1))
+        return
+    path = context.place.start / os.path.expanduser(file)
+    if not os.path.exists(path):  # not quoted: the word may be the value itself
+        raise CommandFailed(f"there is no such file; name the one that holds the {kind}, or - for standard input")
+    with value_from(ValueSource(kind, name, name, file=str(path))) as value:
+        yield _not_empty(kind, value)
+
+
+def _not_empty(kind: str, value: bytes | bytearray) -> bytes | bytearray:
+    if not value:
+        raise CommandFailed(f"the value is empty; a {kind} has 1 to {BYTES_MAX[kind]} bytes")
+    return value
+
+
+async def run_create(kind: str, context: Context, arguments: Arguments) -> None:
+    labels = dict(arguments.get("label") or ())
+    with _given(kind, context, arguments) as value:
+        id = await values_of(context, kind).create(arguments.text("name"), value, labels=labels)
+    context.out.show(Line(id, "ID"))
+
+
+async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
+    with _given(kind, context, arguments) as value:
+        services = await values_of(context, kind).update(arguments.text("name"), value)
+    context.out.show(Line(arguments.text("name")))
+    if services and not arguments.flag("detach"):
+        ids = [service.id for service in services]
+        await wait_for_services(context, ids, quiet=arguments.flag("quiet"), until_updated=True)
+
+
+async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
+    tables = await show_tables(context, arguments, kind, Service.TABLE)
+    found = filtered(newest(tables.values).values(), arguments.get("filter") or (), FILTERS)
+    found.sort(key=lambda one: one.name)
+    columns = (
+        Column("ID", "ID"),
+        Column("NAME", "Name"),
+        *([Column("DRIVER", "Driver")] if kind == SECRET else []),
+        Column("CREATED", "CreatedAt"),
+        Column("UPDATED", "UpdatedAt"),
+        Column("SERVICES", "Services", shrinks=True),
+    )
+    rows = [Row({**_row(one, tables.services, context.wall()), **(STALE if tables.stale else {})}) for one in found]
+    context.out.show(Listing(columns, rows))
+    for one in found:
+        if isinstance(one, Secret) and not one.fingerprint and not arguments.flag("quiet"):
+            again = f"set it again with: swarmtui secret update {one.name} FILE"
+            context.out.show(Note(f"{one.name} was restored without its key; {again}"))
+
+
+def _row(one: Secret | Config, services: Sequence[Service], now: float) -> dict[str, str]:
+    users = {
+        service.name if reference.id == one.id else f"{service.name} (earlier value)"
+        for service in services
+        for kind, reference in references_of(service.spec)
+        if (kind, reference.name.lower()) == (one.TABLE, one.name.lower())
+    }
+    return {
+        "ID": one.id,
+        "Name": one.name,
+        **({"Driver": ""} if isinstance(one, Secret) else {}),
+        "CreatedAt": ago(one.created_at, now),
+        "UpdatedAt": ago(one.updated_at, now),
+        "Labels": ",".join(f"{key}={value}" for key, value in one.labels.items()),
+        "Services": ", ".join(sorted(users)),
+    }
+
+
+async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None:
+    from swarmtui.client.errors import Refused
+    from swarmtui.client.secrets import find_value
+
+    tables = await show_tables(context, arguments, kind)
+
+    def find(word: str) -> Secret | Config:
+        try:
+            return find_value(kind, word, list(newest(tables.values).values()))
+        except Refused as error:
+            raise CommandFailed(str(error)) from None
+
+    found, missing = look_up(arguments.texts("names"), find)
+    objects = [{**to_engine(one), **(STALE if tables.stale else {})} for one in found]
+    context.out.show(Inspection(objects, "\n\n".join(map(pretty_value, found)) if arguments.flag("pretty") else ""))
+    fail_for(context, missing)
+
+
+async def run_rm(kind: str, context: Context, arguments: Arguments) -> None:
+    async def remove(word: str) -> None:
+        await values_of(context, kind).remove(word)
+        context.out.show(Line(word))
+
+    await for_each(context, arguments.texts("names"), remove)
+
+
+def _commands(kind: str) -> tuple[Command, ...]:
+    names = positional("names", repeated=True, completes=Completes(kind), metavar=kind.upper())
+    example = "db_password password.txt" if kind == SECRET else "site nginx.conf"
+    return (
+        Command(
+            name=(kind, "create"),
+            summary=f"Create a {kind} from a file or standard input",
+            parameters=(
+                option("-l --label", f"Label of the {kind}", metavar="KEY=VALUE", repeated=True, reader=parse_label),
+                positional("name", reader=check_value_name),
+                FILE,
+            ),
+            run=partial(run_create, kind),
+            foreign=FOREIGN,
+            risk=Risk.CHANGE,
+            undo=f"{kind} rm NAME",
+            examples=(f"{kind} create {example}",),
+        ),
+        Command(
+            name=(kind, "ls"),
+            summary=f"List {kind}s, and the services that use them",
+            parameters=(FILTER, QUIET, CONSISTENT),
+            run=partial(run_ls, kind),
+            brief=True,
+        ),
+        Command(
+            name=(kind, "inspect"),
+            summary=f"Show one or more {kind}s, {'without' if kind == SECRET else 'with'} their values",
+            parameters=(flag("--pretty", "For people instead of JSON"), CONSISTENT, names),
+            run=partial(run_inspect, kind),
+            brief=True,
+        ),
+        Command(
+            name=(kind, "update"),
+            summary=f"Give a {kind} a new value, by a rolling update of the services that use it",
+            parameters=(DETACH, flag("-q --quiet", "No progress"), positional("name", completes=Completes(kind)), FILE),
+            run=partial(run_update, kind),
+            risk=Risk.CHANGE,
+            undo="service rollback SERVICE",
+            interrupted=GOES_ON,
+            examples=(f"{kind} update {example}",),
+        ),
+        Command(
+            name=(kind, "rm"),
+            summary=f"Remove {kind}s that no service uses",
+            parameters=(names,),
+            run=partial(run_rm, kind),
+            risk=Risk.DESTROYS,
+        ),
+    )
+
+
+COMMANDS: tuple[Command, ...] = tuple(command for kind in KINDS for command in _commands(kind))

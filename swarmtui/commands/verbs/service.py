@@ -1,0 +1,308 @@
+"""`service create | ls | ps | inspect | logs | update | rollback | scale | rm`: Docker's verbs on services."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from swarmtui.commands.deploy.spec_change import change_spec
+from swarmtui.commands.framework.command import (
+    YES,
+    Arguments,
+    Command,
+    Completes,
+    Context,
+    Parameter,
+    Risk,
+    flag,
+    positional,
+)
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.output import Inspection, Line, Note
+from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
+from swarmtui.commands.options.secrets import binding
+from swarmtui.commands.options.service import CREATE, UPDATE, created_spec, scaled_spec, updated_spec
+from swarmtui.commands.options.unsupported import FOREIGN
+from swarmtui.commands.query.filters import SERVICE_FILTERS, filtered
+from swarmtui.commands.query.inspect_json import to_engine, with_defaults
+from swarmtui.commands.query.listing_options import (
+    CONSISTENT,
+    FILTER,
+    NO_RESOLVE,
+    NO_TRUNC,
+    QUIET,
+    fail_for,
+    look_up,
+    show_tasks,
+)
+from swarmtui.commands.query.listings import STALE, service_listing
+from swarmtui.commands.query.pretty import pretty_service
+from swarmtui.commands.query.service_health import find_troubles
+from swarmtui.commands.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
+from swarmtui.commands.query.targets import Kind, find_service
+from swarmtui.commands.query.views import Tables, fetch, show_tables
+from swarmtui.commands.waiting.services import wait_for_services
+from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.notations import parse_replicas
+from swarmtui.objects.operations import Create, Remove, Transaction
+from swarmtui.objects.records import Cluster, Service
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
+from swarmtui.project.compose.service import Surroundings
+
+DETACH = flag("-d --detach", "Return at once instead of waiting for the service to converge")
+GOES_ON = "the operation continues in the background, look with: swarmtui service ls"
+SERVICE = positional("service", completes=Completes.SERVICE)
+SERVICES = positional("services", repeated=True, completes=Completes.SERVICE, metavar="SERVICE")
+
+
+# --------------------------------------------------------------------------------------------------------------- reading
+
+
+async def run_ls(context: Context, arguments: Arguments) -> None:
+    tables = await show_tables(context, arguments, "service", "task", "node")
+    await show_services(context, arguments, tables, tables.services)
+
+
+async def show_services(context: Context, arguments: Arguments, tables: Tables, services: Iterable[Service]) -> None:
+    """Docker's table of those that the filters leave, and what is wrong with them."""
+    services = filtered(services, arguments.values.get("filter") or (), SERVICE_FILTERS)
+    context.out.show(service_listing(services, tables.tasks, tables.nodes, tables.shown(context, arguments)))
+    if not arguments.flag("quiet"):
+        names = {service.name for service in services}
+        for trouble in await find_troubles(context, tables):
+            if trouble.service in names:
+                context.out.show(Note(str(trouble)))
+
+
+async def run_ps(context: Context, arguments: Arguments) -> None:
+    tables = await show_tables(context, arguments, "service", "task", "node")
+    services, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
+    ids = {service.id for service in services}
+    if services:
+        show_tasks(context, arguments, tables, [task for task in tables.tasks if task.service_id in ids])
+    fail_for(context, missing)
+
+
+async def run_inspect(context: Context, arguments: Arguments) -> None:
+    tables = await show_tables(context, arguments, "service", Cluster.TABLE)
+    found, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
+    for settings in tables.clusters:
+        found = [with_defaults(service, settings) for service in found]
+    objects = [{**to_engine(service), **(STALE if tables.stale else {})} for service in found]
+    pretty = "\n\n".join(pretty_service(service) for service in found) if arguments.flag("pretty") else ""
+    context.out.show(Inspection(objects, pretty))
+    fail_for(context, missing)
+
+
+async def run_logs(context: Context, arguments: Arguments) -> None:
+    await show_logs(context, arguments, (arguments.text("service"),), (Kind.TASK, Kind.SERVICE), as_docker=True)
+
+
+# -------------------------------------------------------------------------------------------------------------- changing
+
+
+async def run_create(context: Context, arguments: Arguments) -> None:
+    name = arguments.text("name") or random_name()
+    spec = created_spec(arguments, name, _surroundings(context), lambda text: context.out.show(Note(text)))
+    bind = await binding(context, arguments)
+    service = Service(id=new_id(), spec=bind(spec))
+    await context.cluster.transact(Transaction((Create(service),)))
+    context.out.show(Line(service.id, "ID"))
+    if not arguments.flag("detach"):
+        await wait_for_services(context, [service.id], quiet=arguments.flag("quiet"))
+
+
+def _surroundings(context: Context) -> Surroundings:
+    def read_file(name: str) -> str:
+        return decode_text(read_user_file(context.place.start / name))
+
+    return Surroundings(context.place.environment, read_file)
+
+
+async def run_update(context: Context, arguments: Arguments) -> None:
+    """One that had paused goes on, whatever was changed of it, as in docker."""
+    from swarmtui.client.changes import resume
+
+    if arguments.flag("rollback"):
+        _refuse_besides_rollback(arguments)
+        await run_rollback(context, arguments)
+        return
+    word = arguments.text("service")
+    bind = await binding(context, arguments)
+    service = await change_spec(context, word, lambda spec: bind(updated_spec(spec, arguments, _surroundings(context))))
+    await resume(context.cluster, service)
+    context.out.show(Line(word))
+    await _wait_for_update(context, arguments, service)
+
+
+def _refuse_besides_rollback(arguments: Arguments) -> None:
+    """A whole spec comes back: what else is written would have to be written to it."""
+    goes_with = {"rollback", "service", "detach", "quiet", "yes"}
+    others = [name for name in arguments.values if name not in goes_with and arguments.get(name)]
+    if others:
+        raise WrongUsage(f"--rollback brings the previous spec back and changes nothing of it: {_option(others[0])}")
+
+
+def _option(name: str) -> str:
+    return "write no command" if name == "command" else f"leave out --{name.replace('_', '-')}"
+
+
+async def run_rollback(context: Context, arguments: Arguments) -> None:
+    from swarmtui.client.changes import roll_back
+
+    word = arguments.text("service")
+    found = find_service(word, (await fetch(context, "service")).services)
+    try:
+        service = await roll_back(context.cluster, found)
+    except ValueError as error:
+        raise CommandFailed(str(error)) from None
+    context.out.show(Line(word))
+    await _wait_for_update(context, arguments, service)
+
+
+async def _wait_for_update(context: Context, arguments: Arguments, service: Service) -> None:
+    if not arguments.flag("detach"):
+        await wait_for_services(context, [service.id], quiet=arguments.flag("quiet"), until_updated=True)
+
+
+async def run_scale(context: Context, arguments: Arguments) -> None:
+    replicas_of: Mapping[str, int] = dict(arguments.values["services"])
+    scaled: list[str] = []
+
+    async def scale(word: str) -> None:
+        service = await change_spec(context, word, lambda spec: scaled_spec(spec, replicas_of[word]))
+        context.out.show(Line(f"{word} scaled to {replicas_of[word]}"))
+        scaled.append(service.id)
+
+    await for_each(context, list(replicas_of), scale, before_raising=lambda: _wait_unless(context, arguments, scaled))
+
+
+async def _wait_unless(context: Context, arguments: Arguments, service_ids: list[str]) -> None:
+    if not arguments.flag("detach"):
+        await wait_for_services(context, service_ids)
+
+
+async def run_rm(context: Context, arguments: Arguments) -> None:
+    tables = await fetch(context, "service")
+
+    async def remove(word: str) -> None:
+        service = find_service(word, tables.services)
+        await context.cluster.transact(Transaction((Remove("service", service.id),)))
+        context.out.show(Line(word))
+
+    await for_each(context, list(arguments.texts("services")), remove)
+
+
+def random_name() -> str:
+    """docker names a nameless service by two random words; a few letters do."""
+    return f"service-{new_id()[:6]}"
+
+
+def parse_scale(text: str) -> tuple[str, int]:
+    """`web=5`."""
+    name, equals, count = text.rpartition("=")
+    if not equals or not name:
+        raise ValueError(f"{text!r}: write SERVICE=REPLICAS, as in web=5")
+    return name, parse_replicas(count)
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("service", "create"),
+        summary="Create a service",
+        detail="The command goes after --. IMAGE is a version label; the default is the program and a digest of the spec.",
+        parameters=(
+            *CREATE,
+            positional("image", "Version label", required=False),
+            Parameter(name="command", rest=True, metavar="COMMAND [ARG...]", help="The program of each task"),
+        ),
+        run=run_create,
+        foreign=FOREIGN,
+        risk=Risk.CHANGE,
+        undo="service rm SERVICE",
+        interrupted=GOES_ON,
+        examples=("service create --name web --replicas 3 -p 8080:auto -- app --port {{.Task.Port}}",),
+    ),
+    Command(
+        name=("service", "ls"),
+        summary="List services",
+        parameters=(FILTER, QUIET, CONSISTENT),
+        run=run_ls,
+        brief=True,
+    ),
+    Command(
+        name=("service", "ps"),
+        summary="List the tasks of one or more services",
+        parameters=(FILTER, QUIET, NO_TRUNC, NO_RESOLVE, CONSISTENT, SERVICES),
+        run=run_ps,
+        brief=True,
+    ),
+    Command(
+        name=("service", "inspect"),
+        summary="Show everything about one or more services",
+        parameters=(flag("--pretty", "For people instead of JSON"), CONSISTENT, SERVICES),
+        run=run_inspect,
+        brief=True,
+    ),
+    Command(
+        name=("service", "logs"),
+        summary="Show the output of a service's tasks",
+        parameters=(*LOG_OPTIONS, SERVICE),
+        run=run_logs,
+        brief=True,
+        foreign=LOG_FOREIGN,
+    ),
+    Command(
+        name=("service", "update"),
+        summary="Change a service; what is not written stays as it is",
+        parameters=(
+            *UPDATE,
+            YES,
+            SERVICE,
+            Parameter(name="command", rest=True, required=False, metavar="COMMAND [ARG...]", help="A new program"),
+        ),
+        run=run_update,
+        foreign=FOREIGN,
+        risk=Risk.CHANGE,
+        undo="service rollback SERVICE",
+        effect=update_effect,
+        interrupted=GOES_ON,
+        examples=("service update --env-add COLOR=green web", "service update --force web"),
+    ),
+    Command(
+        name=("service", "rollback"),
+        summary="Go back to what a service was before its last change; twice is forward again",
+        parameters=(DETACH, flag("-q --quiet", "No progress"), YES, SERVICE),
+        run=run_rollback,
+        risk=Risk.CHANGE,
+        undo="service rollback SERVICE",
+        effect=rollback_effect,
+        interrupted=GOES_ON,
+    ),
+    Command(
+        name=("service", "scale"),
+        summary="Change how many tasks replicated services have",
+        parameters=(
+            DETACH,
+            YES,
+            positional(
+                "services", repeated=True, reader=parse_scale, completes=Completes.SERVICE, metavar="SERVICE=REPLICAS"
+            ),
+        ),
+        run=run_scale,
+        risk=Risk.CHANGE,
+        effect=scale_effect,
+        undo="service scale with the count before",
+        interrupted=GOES_ON,
+        examples=("service scale web=5 ticker=1",),
+    ),
+    Command(
+        name=("service", "rm"),
+        summary="Remove services and their tasks",
+        parameters=(YES, SERVICES),
+        run=run_rm,
+        risk=Risk.DESTROYS,
+        effect=removal_effect,
+    ),
+)

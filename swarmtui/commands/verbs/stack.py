@@ -1,0 +1,153 @@
+"""`stack deploy | config | ls | ps | services | rm`: Docker's verbs on the services of one file."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+import attrs
+
+from swarmtui.commands.deploy.stack_removal import nothing_in, remove_stacks, services_of
+from swarmtui.commands.framework.command import (
+    YES,
+    Arguments,
+    Command,
+    Completes,
+    Context,
+    Needs,
+    Risk,
+    flag,
+    option,
+    positional,
+)
+from swarmtui.commands.framework.effects import Effect, View, ending_services
+from swarmtui.commands.framework.output import Column, Listing, Row
+from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
+from swarmtui.commands.query.listings import natural
+from swarmtui.commands.query.views import show_tables
+from swarmtui.commands.verbs.service import GOES_ON, show_services
+from swarmtui.objects.stacks import check_stack_name, stack_of
+
+COLUMNS = (Column("NAME", "Name"), Column("SERVICES", "Services"))
+STACK = positional("stack", reader=check_stack_name, completes=Completes.STACK)
+FILES = option(
+    "-c --compose-file",
+    "A Compose file or cluster.toml, - for standard input; default: the project's",
+    metavar="FILE",
+    repeated=True,
+    completes=Completes.FILE,
+)
+PROFILE = option("--profile", "With the services of this profile", metavar="NAME", repeated=True)
+
+
+async def run_ls(context: Context, arguments: Arguments) -> None:
+    tables = await show_tables(context, arguments, "service")
+    counts = Counter(filter(None, (stack_of(service.spec.labels) for service in tables.services)))
+    marks = tables.shown(context, arguments).marks
+    rows = [Row({"Name": name, "Services": str(counts[name]), **marks}) for name in sorted(counts, key=natural)]
+    context.out.show(Listing(COLUMNS, rows, quiet="Name"))
+
+
+async def run_services(context: Context, arguments: Arguments) -> None:
+    tables = await show_tables(context, arguments, "service", "task", "node")
+    services = services_of(arguments.text("stack"), tables.services)
+    if not services:
+        raise nothing_in(arguments.text("stack"))
+    await show_services(context, arguments, tables, services)
+
+
+async def run_ps(context: Context, arguments: Arguments) -> None:
+    """Also those that are still stopping after `stack rm`."""
+    stack, tables = arguments.text("stack"), await show_tables(context, arguments, "service", "task", "node")
+    ids = {service.id for service in services_of(stack, tables.services)}
+    tasks = [one for one in tables.tasks if one.service_id in ids or stack_of(one.spec.container_spec.labels) == stack]
+    if not ids and not tasks:
+        raise nothing_in(stack)
+    show_tasks(context, arguments, tables, tasks)
+
+
+# What reads files is imported by those alone who need it.
+
+
+async def run_deploy(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.deploy.stack_files import deploy
+
+    await deploy(context, arguments)
+
+
+async def run_config(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.deploy.stack_files import show_for_docker
+
+    show_for_docker(context, arguments)
+
+
+async def run_rm(context: Context, arguments: Arguments) -> None:
+    await remove_stacks(context, arguments.texts("stacks"), detach=arguments.flag("detach"))
+
+
+def removal_effect(view: View, arguments: Arguments) -> Effect:
+    return ending_services(
+        view, [one for name in arguments.texts("stacks") for one in services_of(name, view.services)]
+    )
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("stack", "deploy"),
+        summary="Create a stack from a file, or bring it to what the file says",
+        detail="Its services, secrets, configs and volumes are called STACK_NAME. Without STACK the file is applied to the "
+        "project's own services, as by `up`.",
+        parameters=(
+            FILES,
+            PROFILE,
+            flag("--prune", "Remove its services that are no longer in the file"),
+            attrs.evolve(flag("-d --detach", "Return at once; --detach=false waits for its services"), default=True),
+            flag("-q --quiet", "No progress"),
+            flag("--with-registry-auth", "Taken for docker's sake: nodes always use your logins"),
+            attrs.evolve(STACK, required=False),
+        ),
+        run=run_deploy,
+        risk=Risk.CHANGE,
+        undo="stack rm STACK",
+        interrupted=GOES_ON,
+        in_console=False,  # it reads secrets and may build images
+        foreign={"--resolve-image": "an image is pulled when it is missing, and no digest is pinned"},
+        examples=("stack deploy -c compose.yaml shop", "stack deploy -c compose.yaml --prune --detach=false shop"),
+    ),
+    Command(
+        name=("stack", "config"),
+        summary="Print the file as Docker's own swarm takes it, and name what has no meaning there",
+        parameters=(FILES, PROFILE),
+        run=run_config,
+        needs=Needs.NOTHING,
+        in_console=False,
+        foreign={"--skip-interpolation": "what is translated must be filled in first"},
+        examples=("stack config -c compose.yaml",),
+    ),
+    Command(name=("stack", "ls"), summary="List stacks", parameters=(CONSISTENT,), run=run_ls, brief=True),
+    Command(
+        name=("stack", "ps"),
+        summary="List the tasks of a stack",
+        parameters=(FILTER, QUIET, NO_TRUNC, NO_RESOLVE, CONSISTENT, STACK),
+        run=run_ps,
+        brief=True,
+    ),
+    Command(
+        name=("stack", "services"),
+        summary="List the services of a stack",
+        parameters=(FILTER, QUIET, CONSISTENT, STACK),
+        run=run_services,
+        brief=True,
+    ),
+    Command(
+        name=("stack", "rm"),
+        summary="Remove stacks with their services, secrets and configs; volumes stay",
+        parameters=(
+            flag("-d --detach", "Return before their tasks have stopped"),
+            YES,
+            attrs.evolve(STACK, name="stacks", repeated=True),
+        ),
+        run=run_rm,
+        risk=Risk.DESTROYS,
+        effect=removal_effect,
+    ),
+)

@@ -1,0 +1,143 @@
+"""`stats`: what each running task uses, as docker shows it, and how often its program was started again."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
+
+import attrs
+import trio
+
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
+from swarmtui.commands.framework.docker_text import human_bytes, short_id
+from swarmtui.commands.framework.output import Column, Listing, Row
+from swarmtui.commands.query.listing_options import NO_TRUNC
+from swarmtui.commands.query.listings import natural, shown_name
+from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, resolve
+from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
+from swarmtui.objects.records import Task
+from swarmtui.objects.states import TaskState
+
+if TYPE_CHECKING:
+    from swarmtui.agent.processes.usage import Usage
+    from swarmtui.commands.framework.cluster_api import ClusterPort
+    from swarmtui.commands.framework.effects import View
+    from swarmtui.commands.framework.machine_api import Machine
+
+BETWEEN_S = 1.0  # two looks, which make one figure of the processor
+COLUMNS = (
+    Column("TASK ID", "ID"),
+    Column("NAME", "Name"),
+    Column("NODE", "Node"),
+    Column("CPU %", "CPUPerc"),
+    Column("MEM USAGE / LIMIT", "MemUsage"),
+    Column("MEM %", "MemPerc"),
+    Column("BLOCK I/O", "BlockIO"),
+    Column("PIDS", "PIDs"),
+    Column("RESTARTS", "Restarts"),
+)
+
+
+async def run_stats(context: Context, arguments: Arguments) -> None:
+    machine_bytes = context.machine.memory_bytes()
+    once = arguments.flag("no_stream")
+    before: Mapping[str, Usage] = {}
+    view = await fetch_view(context, "node", "service", "task")
+    while True:
+        tasks = _running(view, arguments.texts("targets"))
+        names = {node.id: node.name for node in view.nodes}
+        if not before:
+            before = await usage_of_tasks(context.machine, context.cluster, tasks, names)
+            await trio.sleep(BETWEEN_S)
+        now = await usage_of_tasks(context.machine, context.cluster, tasks, names)
+        rows = [
+            _row(task, names, _Figures(used, before.get(task.id, used), machine_bytes), arguments.flag("no_trunc"))
+            for task in tasks
+            if (used := now.get(task.id))
+        ]
+        context.out.show(Listing(COLUMNS, rows, live=not once))
+        if once:
+            return
+        before = now
+        await trio.sleep(BETWEEN_S)
+        tables = await fetch(context, "node", "service", "task")  # a new status would wait for each silent node again
+        view = attrs.evolve(view, nodes=tables.nodes, services=tables.services, tasks=tables.tasks)
+
+
+async def usage_of_tasks(
+    machine: Machine, cluster: ClusterPort, tasks: Sequence[Task], nodes: Mapping[str, str]
+) -> dict[str, Usage]:
+    """By task id."""
+    ids = {task.status.pid: task.id for task in tasks if task.status.pid}
+    found = {ids[pid]: used for pid, used in (await machine.usage(list(ids))).items()} if ids else {}
+    if containers := [task for task in tasks if task.spec.is_container]:
+        from swarmtui.commands.machine.container_commands import container_usage
+
+        paused = await paused_nodes(cluster)
+        found |= await container_usage(cluster, [task for task in containers if task.node_id not in paused], nodes)
+    return found
+
+
+def _running(view: View, words: Sequence[str]) -> list[Task]:
+    """Those of these targets, or all."""
+    wanted: set[str] = set()
+    for word in words:
+        target = resolve(word, view)
+        if isinstance(target, (ServiceTarget, NodeTarget)):
+            wanted |= {task.id for task in view.tasks if target.id in (task.service_id, task.node_id)}
+        else:
+            wanted.add(target.id)
+    names = {node.id: node.name for node in view.nodes}
+    running = [
+        task
+        for task in view.tasks
+        if task.status.state in (TaskState.STARTING, TaskState.RUNNING)
+        and (task.status.pid or task.spec.is_container)
+        and (task.id in wanted or not words)
+    ]
+    return sorted(running, key=lambda task: (natural(shown_name(task, names)), task.id))
+
+
+@attrs.frozen
+class _Figures:
+    now: Usage
+    before: Usage
+    machine_bytes: int
+
+
+def _row(task: Task, nodes: Mapping[str, str], figures: _Figures, no_trunc: bool) -> Row:
+    """The keys are those of `docker stats`, and ours."""
+    used = figures.now
+    limit = task.spec.resources.limits.memory_bytes or figures.machine_bytes
+    return Row(
+        {
+            "BlockIO": f"{human_bytes(used.read_bytes, 1000)} / {human_bytes(used.written_bytes, 1000)}",
+            "CPUPerc": f"{used.cpu_percent(figures.before):.2f}%",
+            "Container": short_id(task.id, no_trunc),
+            "ID": short_id(task.id, no_trunc),
+            "MemPerc": f"{100 * used.memory_bytes / limit:.2f}%",
+            "MemUsage": f"{human_bytes(used.memory_bytes)} / {human_bytes(limit)}",
+            "Name": shown_name(task, nodes),
+            "NetIO": " / ".join(human_bytes(count, 1000) for count in used.network_bytes or ()) or "-- / --",
+            "PIDs": str(used.processes),
+            "Node": nodes.get(task.node_id, task.node_id),
+            "Restarts": task.restarts,
+        }
+    )
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("stats",),
+        summary="Show what running tasks use: processor, memory, disk, and how often they were started again",
+        detail="100% is one processor. The memory that a task's processes share is counted once.",
+        parameters=(
+            flag("--no-stream", "Once, instead of every second"),
+            NO_TRUNC,
+            positional("targets", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),
+        ),
+        run=run_stats,
+        in_console=False,
+        examples=("stats", "stats --no-stream web"),
+    ),
+)

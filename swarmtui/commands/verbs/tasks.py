@@ -1,0 +1,107 @@
+"""`ps` and `logs`: the tasks of the whole cluster, of a service or of a node, and what they say."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
+from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
+from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.filters import any_of
+from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
+from swarmtui.commands.query.service_health import trouble_of
+from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, resolve
+from swarmtui.commands.query.views import Tables, show_tables
+from swarmtui.commands.waiting.stop_start import say_stopped
+from swarmtui.objects.records import Task
+from swarmtui.objects.states import TaskState
+
+
+async def run_ps(context: Context, arguments: Arguments) -> None:
+    async def tables_now() -> Tables:
+        return await show_tables(context, arguments, "service", "task", "node")
+
+    filters = arguments.values.get("filter") or ()
+    if word := arguments.text("target"):
+        tables, status = await together(tables_now, context.cluster.status)
+        tasks = _meant(word, View(status, tables.nodes, tables.services, tables.tasks))
+    else:
+        tables = await tables_now()
+        tasks = list(tables.tasks)
+    hidden: set[str] = set()
+    if not arguments.flag("all") and not any_of(filters, "desired-state"):
+        shown = [task for task in tasks if task.desired_state <= TaskState.RUNNING or not task.status.state.is_terminal]
+        hidden = {task.service_id for task in tasks} - {task.service_id for task in shown}
+        tasks = shown
+    show_tasks(context, arguments, tables, tasks)
+    if not arguments.flag("quiet"):
+        _say_why_not_there(context, tables, hidden)
+        if not word:
+            say_stopped(context, tables.services)
+
+
+def _say_why_not_there(context: Context, tables: Tables, service_ids: Collection[str]) -> None:
+    """Of these services no task is shown, for all have ended: what went wrong, if anything did."""
+    by_service = tables.tasks_by_service()
+    for service in tables.services:
+        if service.id in service_ids:
+            own = by_service[service.id]
+            if trouble := trouble_of(service, own, convergence_of(service, own, tables.nodes), context.wall()):
+                context.out.show(Note(str(trouble)))
+
+
+def _meant(word: str, view: View) -> list[Task]:
+    target = resolve(word, view)
+    if isinstance(target, ServiceTarget):
+        return [task for task in view.tasks if task.service_id == target.id]
+    if isinstance(target, NodeTarget):
+        return [task for task in view.tasks if task.node_id == target.id]
+    task = target.task
+    if word == task.id or word != target.name:  # an id, or the beginning of one
+        return [task]
+    node_id = "" if task.slot else task.node_id  # a slot, which of a global service is the node
+    return [
+        other
+        for other in view.tasks
+        if (other.service_id, other.slot) == (task.service_id, task.slot) and node_id in ("", other.node_id)
+    ]
+
+
+async def run_logs(context: Context, arguments: Arguments) -> None:
+    await show_logs(context, arguments, arguments.texts("targets"))
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("ps",),
+        summary="List tasks: all, or those of a service, a node or a slot",
+        parameters=(
+            flag("-a --all", "Also tasks that ended and were replaced"),
+            FILTER,
+            QUIET,
+            NO_TRUNC,
+            NO_RESOLVE,
+            CONSISTENT,
+            positional("target", required=False, completes=Completes.TARGET),
+        ),
+        run=run_ps,
+        brief=True,
+    ),
+    Command(
+        name=("logs",),
+        summary="Show the output of tasks: of all, or of services, nodes and slots",
+        detail="What was written since the last start of the cluster, by all tasks that ran since then, in the order of time.",
+        parameters=(
+            *LOG_OPTIONS,
+            flag("-a --all", "Also what was written before the last start of the cluster"),
+            positional("targets", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),
+        ),
+        run=run_logs,
+        brief=True,
+        foreign=LOG_FOREIGN,
+        examples=("logs -f web", "logs web.2 ticker"),
+    ),
+)

@@ -1,0 +1,81 @@
+"""`pace` and `timeout`: the nodes' timers, stretched or cut short."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+import trio
+
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, positional
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.output import Line
+from swarmtui.commands.query.targets import resolve_node
+from swarmtui.commands.query.views import fetch_view
+from swarmtui.commands.verbs.faults import FOR
+from swarmtui.objects.slow_motion import PACE_MAX
+from swarmtui.wire.node_calls import ExpireTimer
+
+STEPS = {"slower": 1, "faster": -1}
+
+
+def parse_pace(text: str) -> float | str:
+    if text in STEPS:
+        return text
+    with suppress(ValueError):
+        if 1 <= (pace := float(text.removesuffix("x"))) <= PACE_MAX:
+            return pace
+    raise ValueError(f"{text!r} is no pace; write a number from 1 (full speed) to {PACE_MAX}, slower or faster")
+
+
+async def run_pace(context: Context, arguments: Arguments) -> None:
+    pace, for_s, host = arguments.get("factor"), arguments.get("for_s"), context.cluster.host
+    hold = context.stays and for_s is None
+    if pace in STEPS:
+        text = await host.pace(steps=STEPS[pace], for_s=for_s, hold=hold)
+    elif pace is not None:
+        text = await host.pace(pace, for_s=for_s, hold=hold)
+    elif for_s is not None:
+        raise WrongUsage("--for needs a pace, as in: swarmtui pace 20 --for 1m")
+    else:
+        text = next((fault.text for fault in (await host.report()).faults if fault.kind == "pace"), "pace 1")
+    context.out.show(Line(text, "Text"))
+
+
+async def run_timeout(context: Context, arguments: Arguments) -> None:
+    view = await fetch_view(context)  # it leaves a connection to each node, so the orders below leave together
+    names = list(dict.fromkeys(resolve_node(word, view).name for word in arguments.texts("nodes")))
+    for node in view.status.nodes:
+        if node.name in names and node.state not in ("follower", "candidate"):
+            raise CommandFailed(
+                f"{node.name} ({node.state}) has no election timer running; name followers or candidates"
+            )
+    async with trio.open_nursery() as nursery:
+        for name in names:
+            nursery.start_soon(context.cluster.ask, name, ExpireTimer())
+    for name in names:
+        context.out.show(Line(name))
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("pace",),
+        summary="Slow motion: stretch the timers and delays of all nodes",
+        detail=f"FACTOR is 1 (full speed) to {PACE_MAX}, slower or faster; without it the pace is shown. It is a fault: undo "
+        "and heal end it. It lasts 10 minutes or as long as --for says, in real time; set in the console, until that is left.",
+        parameters=(FOR, positional("factor", required=False, reader=parse_pace)),
+        run=run_pace,
+        risk=Risk.FAULT,
+        undo="pace 1",
+        examples=("pace 20", "pace 5 --for 30s"),
+    ),
+    Command(
+        name=("timeout",),
+        summary="Let the election timers of these managers run out at the same moment",
+        detail="Managers that still hear their leader refuse them. For a split vote: pace 20, kill the leader, and name all "
+        "that are left.",
+        parameters=(positional("nodes", repeated=True, completes=Completes.NODE, metavar="NODE"),),
+        run=run_timeout,
+        risk=Risk.CHANGE,
+        examples=("timeout n2 n3",),
+    ),
+)

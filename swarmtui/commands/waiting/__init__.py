@@ -1,0 +1,1 @@
+"""Waits for services, jobs and the cluster to reach a state, and reports progress."""

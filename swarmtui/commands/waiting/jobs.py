@@ -1,0 +1,88 @@
+"""Waiting for a job: to the end of its run, however long its tasks take, as docker does."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import trio
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note, Progress, SlotMark, SlotProgress
+from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.waiting.progress import POLL_S, STILL_S, STUCK_S, Movement
+from swarmtui.objects.crashing import crash_loop, ends_of, where_to_look
+from swarmtui.objects.dependencies import known_from, why_not_running
+from swarmtui.objects.jobs import Run, is_run_ordered, run_of, status_of
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.schedules import local_time_words
+from swarmtui.objects.states import TaskState
+
+
+async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> None:
+    """Of one on a schedule only a run that an order has just begun is waited for. Raises CommandFailed if tasks have failed for
+    good, fail without end, or cannot start."""
+    movement = Movement()
+    while True:
+        service, tables = await _look(context, service)
+        name, status, run = service.name, status_of(service), run_of(service, tables.tasks)
+        if service.stopped:
+            context.out.show(Note(f"{name} is stopped; start it with: swarmtui start {name}"))
+            return
+        is_seen = status.spec_version == service.spec_version and not is_run_ordered(service)
+        if service.schedule and is_seen and status.next_at and status.ordered_by != service.spec_version:
+            context.out.show(Note(next_run_words(service)))
+            return
+        done = run.is_over and is_seen and (not service.schedule or status.next_at > 0)
+        why = _why_waiting(run, tables, context.wall())
+        if not quiet and (done or not run.is_over):
+            slots = tuple(_slot(task, tables.node_names) for task in run.active)
+            text = f"Job {name} is complete" if run.is_complete else why
+            context.out.show(Progress(name, slots, run.completed, run.total, done, text, word="completed"))
+        _fail_for(service, run, tables, context.wall(), done)
+        if done:
+            return
+        movement.look(run.active, tables.stale, run.completed, run.failed)
+        works = not tables.stale and any(task.status.state >= TaskState.STARTING for task in run.active)
+        if not works and trio.current_time() - movement.since >= (STUCK_S if run.stuck else STILL_S):
+            raise CommandFailed(f"{name}: {run}: {why or 'nothing moves any more'}; see: swarmtui service ps {name}")
+        await trio.sleep(POLL_S)
+
+
+def next_run_words(service: Service) -> str:
+    when = local_time_words(status_of(service).next_at)
+    return f"{service.name} runs next at {when}; run it now with: swarmtui start {service.name}"
+
+
+async def _look(context: Context, service: Service) -> tuple[Service, Tables]:
+    tables = await fetch(context, "service", "task", "node", service_id="" if service.spec.depends_on else service.id)
+    for now in tables.services:
+        if now.id == service.id:
+            return now, tables
+    raise CommandFailed(f"{service.name} was removed before it completed")
+
+
+def _fail_for(service: Service, run: Run, tables: Tables, wall: float, done: bool) -> None:
+    name = service.name
+    if done and run.failed:
+        raise CommandFailed(f"{name}: {run}: {run.error}; see: swarmtui logs {name}")
+    if done and not run.total and not service.wants_none:
+        raise CommandFailed(f"{name}: no node fits, so nothing has run; see: swarmtui node ls")
+    if not service.spec.task_template.restart_policy.max_attempts and (
+        loop := crash_loop(ends_of(service, tables.tasks), wall)
+    ):
+        raise CommandFailed(f"{name} is {loop.text(wall)}, and is tried again; {where_to_look(service, tables.tasks)}")
+
+
+def _why_waiting(run: Run, tables: Tables, wall: float) -> str:
+    if tables.stale:
+        return "no quorum: nothing changes until more managers come back"
+    known = known_from(tables.services, tables.tasks, tables.nodes, wall)
+    return next(filter(None, (*run.stuck, *(why_not_running(task, known) for task in run.active))), "")
+
+
+def _slot(task: Task, node_names: Mapping[str, str]) -> SlotProgress:
+    state = task.status.state
+    mark = SlotMark.WAITING if state < TaskState.ASSIGNED else SlotMark.MOVING
+    text = state.name.lower() + (f", attempt {task.restarts + 1}" if task.restarts else "")
+    return SlotProgress(str(task.slot or node_names.get(task.node_id, task.node_id)), mark, text)

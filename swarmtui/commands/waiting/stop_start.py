@@ -1,0 +1,134 @@
+"""`stop SERVICE` and `start SERVICE`: orders about what is wanted, which hold until the next one.
+
+All else that `stop` and `kill` do is a fault, which the managers mend. A stopped service keeps its spec, its count and its place in
+the cluster file; its published ports are free, so that the same program can be run by hand.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable
+
+import attrs
+import trio
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.services import wait_for_services
+from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.matching import revived
+from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, started, stopped
+from swarmtui.project.selection import chosen
+
+POLL_S = 0.1
+STOP_MARGIN_S = 5.0  # beyond the grace period of the tasks
+
+
+async def stop_service(context: Context, service: Service) -> None:
+    """Returns when nothing of it runs any more."""
+    await _change(context, service, stopped)
+    await until_stopped(context, service, see=f"swarmtui service ps {service.name}")
+
+
+async def until_stopped(context: Context, service: Service, see: str) -> None:
+    """Raises CommandFailed if its tasks take longer than they may."""
+    grace_s = service.spec.task_template.container_spec.stop_grace_period_ns / SECOND_NS
+    with trio.move_on_after(grace_s + STOP_MARGIN_S):
+        while True:
+            if not await _runs(context, service.id):
+                return
+            await trio.sleep(POLL_S)
+    raise CommandFailed(f"{service.name} is to stop, and has not yet; see: {see}")
+
+
+async def start_service(context: Context, service: Service) -> None:
+    """Returns when it runs. One that was not stopped is started where nothing of it runs, or will by itself.
+    What it depends on is started first, if that was only left out by `up`."""
+    if service.spec.depends_on:
+        services = (await fetch(context, "service")).services
+        needed = chosen({one.name: one.spec for one in services}, [one.service for one in service.spec.depends_on])
+        await start_in_order(context, [one.name for one in services if one.left_out and one.name in needed])
+    await _change(context, service, started)
+    if not (service.stopped and service.schedule):  # that one only goes on, and runs at its time
+        await wait_for_services(context, [service.id])
+
+
+async def start_ended(context: Context, service: Service) -> bool:
+    """Starts the replicas that have ended for good beside others that run, and returns when they do. False if there are none."""
+    tables = await fetch(context, "task", "node", service_id=service.id)
+    if service.is_job or not convergence_of(service, tables.tasks, tables.nodes).ended:
+        return False
+    await _change(context, service, lambda now: revived(now, tables.tasks))
+    await wait_for_services(context, [service.id])
+    return True
+
+
+async def start_or_say(context: Context, names: Collection[str], by_name: bool) -> None:
+    """At `up`: those of these services that are stopped are started if they were named, and waited for by the caller."""
+    services = [service for service in (await fetch(context, "service")).services if service.name in names]
+    if not by_name:
+        say_stopped(context, services)
+        return
+    for service in services:
+        if service.stopped:
+            await _change(context, service, started)
+            context.out.show(Line(f"started {service.name}"))
+
+
+async def start_in_order(context: Context, names: Collection[str]) -> None:
+    """Starts those that are stopped, each after what it depends on: else an earlier run of a job would count."""
+    services = {
+        one.name: one for one in (await fetch(context, "service")).services if one.name in names and one.stopped
+    }
+    for group in in_order(services, names_of(one.spec for one in services.values())):
+        for name in group:
+            await _change(context, services[name], started)
+
+
+async def release_held(context: Context) -> None:
+    """Let the services of a restored or copied cluster run, also those that an interrupted `up` left waiting."""
+    for service in (await fetch(context, "service")).services:
+        if service.held:
+            await _change(context, service, lambda now: attrs.evolve(now, held=False))
+
+
+async def start_lost(context: Context, names: Collection[str]) -> set[str]:
+    """Starts those whose tasks died with their node and are not restarted, and says which. After a power cut a node may
+    report that only when `up` has applied the file."""
+    tables = await fetch(context, "service", "task", "node")
+    tasks = tables.tasks_by_service()
+    lost = {
+        one.name: one
+        for one in tables.services
+        if one.name in names
+        and not (one.stopped or one.schedule)
+        and NODE_WAS_RESTARTED in convergence_of(one, tasks[one.id], tables.nodes).failures
+    }
+    for group in in_order(lost, names_of(one.spec for one in lost.values())):
+        for name in group:
+            await _change(context, lost[name], started)
+            context.out.show(Line(f"started {name}"))
+    return set(lost)
+
+
+def say_stopped(context: Context, services: Iterable[Service]) -> None:
+    """One line for each that is."""
+    for service in services:
+        if service.stopped:
+            context.out.show(Note(f"{service.name} is stopped; start it with: swarmtui start {service.name}"))
+
+
+async def _runs(context: Context, service_id: str) -> bool:
+    tables = await fetch(context, "task", "node", service_id=service_id)
+    down = down_nodes(tables.nodes)
+    return any(not task.status.state.is_terminal and task.node_id not in down for task in tables.tasks if task.node_id)
+
+
+async def _change(context: Context, service: Service, change: Callable[[Service], Service]) -> None:
+    from swarmtui.client.changes import change_service
+
+    await change_service(context.cluster, service, change)

@@ -1,0 +1,76 @@
+"""Tasks that end by themselves while somebody watches. Each is a line, and the first of one service may end the watching."""
+
+from __future__ import annotations
+
+import attrs
+import trio
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.query.listings import shown_name
+from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.objects.records import NODE_WAS_RESTARTED, Task
+from swarmtui.objects.states import TaskState
+
+LOOK_S = 0.5
+_BY_ITSELF = (TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED)
+
+
+@attrs.define
+class Endings:
+    """`since`, in seconds since the epoch: what ended before is old. `service`: the name of the one that is waited for."""
+
+    _since: float
+    _service: str = ""
+    cannot_start: bool = attrs.field(
+        default=False, init=False
+    )  # the service that is waited for, if it does not run by now
+    _told: set[str] = attrs.field(factory=set, init=False)
+
+    async def watch(self, context: Context) -> int:
+        """Shows each end, and returns the exit code of the service that is waited for once it has one."""
+        while True:
+            if (code := await self._look(context)) is not None:
+                return code
+            await trio.sleep(LOOK_S)
+
+    async def _look(self, context: Context) -> int | None:
+        try:
+            tables = await fetch(context, "task", "node")
+        except Exception as error:
+            if exit_code_of(error) is None:
+                raise
+            return None  # no leader yet, or none now
+        ended = [task for task in tables.tasks if self._has_ended(task)]
+        for task in sorted(ended, key=lambda task: task.status.timestamp):
+            if task.id not in self._told:
+                self._told.add(task.id)
+                context.out.show(Line(_end(task, tables)))
+        own = [task for task in ended if task.service_name == self._service]
+        if own:
+            status = min(own, key=lambda task: task.status.timestamp).status
+            return (
+                (1 if status.exit_code is None else status.exit_code) if status.state is not TaskState.COMPLETE else 0
+            )
+        if self._service and self.cannot_start and not self._runs(tables):
+            context.out.show(Note(f"{self._service} cannot start"))
+            return 1
+        return None
+
+    def _has_ended(self, task: Task) -> bool:
+        status = task.status
+        return status.state in _BY_ITSELF and status.timestamp >= self._since and status.error != NODE_WAS_RESTARTED
+
+    def _runs(self, tables: Tables) -> bool:
+        return any(
+            task.service_name == self._service and task.status.state is TaskState.RUNNING for task in tables.tasks
+        )
+
+
+def _end(task: Task, tables: Tables) -> str:
+    name, status = shown_name(task, tables.node_names), task.status
+    if status.exit_code is None:
+        return f"{name} ended: {status.error or status.state.word.lower()}"
+    why = f": {status.error}" if status.error and not status.exit_code else ""  # of a failure its output has told
+    return f"{name} exited with code {status.exit_code}{why}"

@@ -1,0 +1,1 @@
+"""Restarts, rebuilds or syncs services when their files change."""

@@ -1,0 +1,178 @@
+"""`watch`: restarts a service when its files have changed, after a pause in the typing. A container's image is built first, or it is
+given the files while it runs (`container_sync`).
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.commands.deploy.plan import plan_up
+from swarmtui.commands.deploy.spec_change import change_spec
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.output import Failure, Line, Note
+from swarmtui.commands.images.build import make_image
+from swarmtui.commands.watch.container_sync import places_of, remember, still_there, sync
+from swarmtui.commands.watch.file_changes import follow_changes
+from swarmtui.commands.watch.watched_directories import Enters
+from swarmtui.commands.watch.watched_files import WatchedFiles
+from swarmtui.objects.specs import with_tasks_anew
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.build import Build
+from swarmtui.project.compose.watch import WatchRule, watch_rules
+
+NAMES_SHOWN_MAX = 3
+LOOP_MIN = 5  # restarts for one file, each soon after the one before, and the service may write it itself
+LOOP_GAP_S = 5.0
+NO_RULES = (
+    'no service says which files to watch; give one `develop: {watch: [src]}` (in TOML `develop.watch = ["src"]`)'
+)
+
+
+async def watch_project(context: Context, arguments: Arguments) -> None:
+    """Until somebody ends it. Raises CommandFailed if there is nothing to watch."""
+    plan = plan_up(context, arguments)
+    if plan.file is None or plan.path is None:
+        raise CommandFailed("there is no project from here upward whose files could be watched; name one with -f")
+    names = arguments.texts("names") or tuple(plan.file.services)
+    rules = {name: own for name, own in watch_rules(plan.file.tables).items() if name in names}
+    await watch_files(context, plan.path.parent, rules, plan.file)
+
+
+async def watch_files(
+    context: Context, base: Path, rules: Mapping[str, Sequence[WatchRule]], file: ClusterFile
+) -> None:
+    """Restarts services by their rules, whose paths begin at `base`."""
+    containers = {name for name, spec in file.services.items() if spec.task_template.is_container}
+    rules = {
+        name: tuple(rule for rule in own if rule.restarts or (rule.target and name in containers))
+        for name, own in rules.items()
+    }
+    paths = sorted({base / rule.path for own in rules.values() for rule in own})
+    if not paths:
+        raise CommandFailed(NO_RULES)
+    if missing := [path for path in paths if not path.exists()]:
+        raise CommandFailed(f"there is no {missing[0]} to watch")
+    context.out.show(
+        Note(f"watching {', '.join(sorted(name for name, own in rules.items() if own))}; Ctrl-C ends that")
+    )
+    loops = Loops()
+
+    def meant(name: str, rule: WatchRule, changed: Iterable[Path]) -> list[Path]:
+        return list(WatchedFiles(rule, base, file.builds.get(name)).among(changed))
+
+    async def take(changed: list[Path]) -> None:
+        for name, own in rules.items():
+            found = {rule: meant(name, rule, changed) for rule in own}
+            due = [rule for rule in own if rule.restarts and found[rule]]
+            build, copies = file.builds.get(name), all(rule.target for rule in due)
+            if name in containers and (copies or build is None):
+                for rule in own:
+                    await _sync(context, name, found[rule], rule, base)
+            if files := sorted({path for rule in due for path in found[rule]}):
+                await _restart(context, name, files, base, build, copies)
+                for path in loops.found(name, files, trio.current_time()):
+                    context.out.show(Note(_loop(name, _named([path], base))))
+
+    async def sync_at_first() -> None:
+        for name in sorted(containers & rules.keys()):
+            for rule in (rule for rule in rules[name] if rule.initial_sync):
+                await _sync(context, name, meant(name, rule, [base / rule.path]), rule, base)
+
+    await together(partial(_follow, base, rules, file.builds, take), sync_at_first)
+
+
+async def _follow(
+    base: Path,
+    rules: Mapping[str, Sequence[WatchRule]],
+    builds: Mapping[str, Build],
+    take: Callable[[list[Path]], Awaitable[None]],
+) -> None:
+    """Follows the paths of the rules, and the ignore files that decide which directories are entered."""
+
+    def read_rules() -> list[WatchedFiles]:
+        return [WatchedFiles(rule, base, builds.get(name)) for name, own in rules.items() for rule in own]
+
+    def read_filter() -> Enters:
+        current = read_rules()
+        return lambda directory: any(files.enters(directory) for files in current)
+
+    await follow_changes(sorted({path for files in read_rules() for path in files.paths}), take, read_filter)
+
+
+def _loop(name: str, file: str) -> str:
+    return (
+        f"{name} was restarted {LOOP_MIN} times in a row for {file}; if it writes that itself, name it under "
+        "develop.watch.ignore or in .gitignore"
+    )
+
+
+@attrs.define
+class Loops:
+    """Files that a service seems to write whenever it starts, so that it is restarted for ever. An editor that saves by itself looks
+    the same: nothing more than a word comes of it."""
+
+    _rows: dict[tuple[str, Path], tuple[int, float]] = attrs.field(factory=dict)  # how many, and when the last was
+
+    def found(self, name: str, files: Iterable[Path], now: float) -> list[Path]:
+        """Those of these files, for which this service was just restarted, that have made a loop now."""
+        new = []
+        for path in files:
+            count, last = self._rows.get((name, path), (0, now))
+            count = count + 1 if now - last <= LOOP_GAP_S else 1
+            self._rows[name, path] = count, now
+            if count == LOOP_MIN:
+                new.append(path)
+        return new
+
+
+async def _restart(
+    context: Context, name: str, files: Sequence[Path], base: Path, build: Build | None, copied: bool
+) -> None:
+    """What depends on it follows by itself, where it says so. Files that were `copied` need no build, unless some are deleted: nothing
+    else takes a file out of a container before it starts."""
+    with _going_on(context, name):
+        if build is not None:
+            synced = await remember(context, name, {}) if copied else {}
+            kept = still_there(synced)
+            if not copied or kept != synced:
+                await make_image(context, name, build, base)
+                await remember(context, name, kept, alone=True)
+        service = await change_spec(context, name, with_tasks_anew)
+        outcome = f"{name} stays stopped" if service.stopped else f"restarted {name}"
+        context.out.show(Line(f"{outcome}: {_named(files, base)} changed"))
+
+
+async def _sync(context: Context, name: str, files: Sequence[Path], rule: WatchRule, base: Path) -> None:
+    """Directories are never among the files: those of the container keep their owners, and its links stay links."""
+    if rule.target and files:
+        with _going_on(context, name):
+            count = await sync(context, name, places_of(files, rule, base), rule.command)
+            if not rule.restarts:
+                later = "" if count else f", for its next container; start one with: swarmtui start {name}"
+                context.out.show(Line(f"synced {name}: {_named(files, base)}{later}"))
+
+
+@contextmanager
+def _going_on(context: Context, name: str) -> Iterator[None]:
+    """A build that fails, or a cluster that cannot take the order now, is told and ends nothing."""
+    try:
+        yield
+    except Exception as error:
+        if exit_code_of(error) is None:
+            raise
+        context.out.show(Failure(f"{name}: {error}"))
+
+
+def _named(files: Sequence[Path], base: Path) -> str:
+    shown = [os.path.relpath(path, base) for path in files[:NAMES_SHOWN_MAX]]
+    more = f" and {len(files) - NAMES_SHOWN_MAX} more" if len(files) > NAMES_SHOWN_MAX else ""
+    return f"{', '.join(shown)}{more}"

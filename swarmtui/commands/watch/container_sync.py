@@ -1,0 +1,95 @@
+"""`sync` of `develop.watch`: changed files are copied into a service's running containers, and deleted ones deleted there.
+Containers that start later get them from their node (`objects.synced_files`)."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import tempfile
+from collections.abc import Iterable, Sequence
+from pathlib import Path, PurePosixPath
+from typing import IO
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.machine.docker_command import docker_at, image_id, run_docker
+from swarmtui.commands.query.targets import find_service, node_names
+from swarmtui.commands.query.views import fetch, fetch_view
+from swarmtui.objects.states import TaskState
+from swarmtui.objects.synced_files import Places, outside_binds, pack, read_synced, write_synced
+from swarmtui.project.compose.watch import WatchRule
+from swarmtui.wire.task_calls import EnterTask
+
+
+def places_of(files: Iterable[Path], rule: WatchRule, base: Path) -> Places:
+    """A single file keeps its name in a target that ends with a slash, as with COPY."""
+    root = base / rule.path
+
+    def below(path: Path) -> Path:
+        return Path(path.name) if path == root and rule.target.endswith("/") else path.relative_to(root)
+
+    return {str(PurePosixPath("/", rule.target, below(path))): str(path) for path in files}
+
+
+def still_there(places: Places) -> Places:
+    return {place: path for place, path in places.items() if os.path.lexists(path)}
+
+
+async def remember(context: Context, name: str, places: Places, *, alone: bool = False) -> Places:
+    """For the next containers of its present image; `alone`: in place of the earlier ones.
+    Returns the earlier ones. Raises CommandFailed."""
+    service = find_service(name, (await fetch(context, "service")).services)
+    image = await image_id(context.place.environment, service.spec.task_template.container_spec.image)
+    before = read_synced(context.cluster.directory, name, image)
+    try:
+        write_synced(context.cluster.directory, name, image, places if alone else {**before, **places})
+    except OSError as error:
+        raise CommandFailed(f"the list of synced files cannot be written: {error}") from None
+    return before
+
+
+async def sync(context: Context, name: str, places: Places, command: Sequence[str]) -> int:
+    """Returns how many containers got them, and ran the command if there is one. Raises CommandFailed."""
+    before = await remember(context, name, places)
+    view = await fetch_view(context, "node", "service", "task")
+    live = (TaskState.STARTING, TaskState.RUNNING)
+    tasks = [task for task in view.tasks if task.service_name == name and task.status.state in live]
+    for task in tasks:
+        found = await context.cluster.ask(node_names(view).get(task.node_id, ""), EnterTask(task.id, False))
+        if not found.container:
+            continue  # it has just ended
+        docker = docker_at(found.engine, context.place.environment)
+        try:
+            gone = await _copy(context, docker, found.container, outside_binds(places, task.spec.container_spec.mounts))
+        except CommandFailed:
+            if await _is_running(context, docker, found.container):  # the next would refuse them too, and never start
+                await remember(context, name, before, alone=True)
+            raise
+        if gone:  # last, as an image may have no rm
+            await _run(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *gone))
+        if command:
+            await _run(context, (*docker, "exec", found.container, *command))
+    return len(tasks)
+
+
+async def _copy(context: Context, docker: tuple[str, ...], container: str, places: Places) -> list[str]:
+    """Returns the places of deleted files. Raises CommandFailed."""
+    try:
+        with tempfile.TemporaryFile() as archive:
+            gone = pack(places, archive)
+            await _run(context, (*docker, "cp", "-", f"{container}:/"), archive)
+    except OSError as error:
+        raise CommandFailed(f"{error.filename or 'files'} cannot be copied: {error.strerror or error}") from None
+    return gone
+
+
+async def _is_running(context: Context, docker: tuple[str, ...], container: str) -> bool:
+    command = (*docker, "inspect", "--format", "{{.State.Running}}", container)
+    done = await run_docker(context.place.environment, command, capture_stdout=True, stderr=subprocess.DEVNULL)
+    return done.stdout.strip() == b"true"
+
+
+async def _run(context: Context, command: tuple[str, ...], stdin: IO[bytes] | int = subprocess.DEVNULL) -> None:
+    done = await run_docker(context.place.environment, command, stdin=stdin)
+    if done.returncode:
+        raise CommandFailed(f"{command[0]} {command[3]} ended with {done.returncode}")

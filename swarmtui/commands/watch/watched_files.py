@@ -1,0 +1,90 @@
+"""Which files a rule of `develop.watch` means.
+
+Not those that a `.gitignore` or the build's `.dockerignore` names, nor what editors, Python and Node leave beside their work. An ignore
+file that names the rule's own `path`, such as `.env` or `dist`, does not count: the rule would never do anything.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from watchfiles import Change, DefaultFilter
+
+from swarmtui.commands.images.build_context import IGNORE_FILE, BuildContext
+from swarmtui.commands.images.dockerignore import DockerIgnore
+from swarmtui.commands.watch.gitignore import GitIgnore, Pattern, kinds_of, parse_patterns
+from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.project.compose.build import Build
+from swarmtui.project.compose.watch import WatchRule
+
+_USUAL_FILTER = DefaultFilter()
+
+
+class WatchedFiles:
+    """For one group of changes, as ignore files may be edited. `base` is the project's directory."""
+
+    def __init__(self, rule: WatchRule, base: Path, build: Build | None = None) -> None:
+        self._root = base / rule.path
+        self._ignore, self._include = _patterns(rule.ignore), _patterns(rule.include)
+        self._git = GitIgnore(self._root if GitIgnore(base).ignores(self._root) else base)
+        self.paths = [self._root, *self._git.files_for(self._root)]  # to watch; the ignore files may be missing
+        self._docker, self._in_context = DockerIgnore(()), Path()
+        if build is not None:
+            with suppress(OSError, ValueError):  # outside of the context, or a faulty file, which a build reports
+                files = BuildContext.of(build, base)
+                inside, ignore = self._root.resolve().relative_to(files.top), DockerIgnore(files.ignore_lines())
+                if not inside.parts or ignore.enters(inside.as_posix()):
+                    self._docker, self._in_context = ignore, inside
+                    self.paths.append(files.top / IGNORE_FILE)
+
+    def enters(self, directory: Path) -> bool:
+        """Whether the rule may mean a file below this directory."""
+        return directory.is_relative_to(self._root) and not self._skips(directory)
+
+    def among(self, paths: Iterable[Path]) -> Iterator[Path]:
+        """With what is in the directories: of one that was moved here only the name is reported."""
+        left = sorted((path for path in paths if path.is_relative_to(self._root)), reverse=True)
+        seen: set[Path] = set()
+        while left:
+            if (path := left.pop()) in seen or self._skips(path):
+                continue
+            seen.add(path)
+            if os.path.isdir(path) and (path == self._root or not path.is_symlink()):
+                with suppress(OSError):
+                    left += sorted(path.iterdir(), reverse=True)
+            elif not self._include or self._matches(self._include, path):
+                yield path
+
+    def _skips(self, path: Path) -> bool:
+        if path == self._root:
+            return False
+        below = path.relative_to(self._root)
+        in_context = (self._in_context / below).as_posix()
+        return (
+            DIRECTORY_NAME in below.parts
+            or ".." in below.parts
+            or not _USUAL_FILTER(Change.modified, str(below))
+            or self._matches(self._ignore, path)
+            or (self._docker.ignores(in_context) if os.path.isfile(path) else not self._docker.enters(in_context))
+            or self._git.ignores(path)
+        )
+
+    def _matches(self, patterns: Sequence[Pattern], path: Path) -> bool:
+        """The last pattern that matches the path or a parent decides. Unlike in Git, `!` brings back files of an ignored directory,
+        so a directory does not match if a negation follows."""
+        name = Path(path.name) if path == self._root else path.relative_to(self._root)
+        candidates = [(name, kind) for kind in kinds_of(path)] + [(parent, True) for parent in name.parents[:-1]]
+        for pattern in reversed(patterns):
+            if any(pattern.matches(*candidate) for candidate in candidates):
+                return not pattern.negated
+            if pattern.negated and os.path.isdir(path) and not os.path.islink(path):
+                break
+        return False
+
+
+def _patterns(lines: Iterable[str]) -> tuple[Pattern, ...]:
+    return parse_patterns(*(re.sub(r"^(!?)\./", r"\1/", line) for line in lines))
