@@ -10,8 +10,6 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.cli.exit_codes import DONE
-from swarmtui.cli.grammar import UsageProblem, parse
 from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
@@ -21,7 +19,9 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.teaching.catalogue import find_lesson, packaged
 from swarmtui.commands.teaching.own_cluster import own_cluster, with_check_timings
 from swarmtui.commands.teaching.player import Player
-from swarmtui.console.order_runner import run_order
+from swarmtui.interpreter.captured_run import run_order
+from swarmtui.interpreter.exit_codes import DONE
+from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.lessons.course import Course, Turn
 from swarmtui.lessons.lesson import Lesson
 

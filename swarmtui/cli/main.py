@@ -13,9 +13,9 @@ import gc
 import sys
 from collections.abc import Callable, Sequence
 
-from swarmtui.cli.exit_codes import DONE, FAILED, INTERRUPTED, USAGE
-from swarmtui.cli.grammar import Parsed, UsageProblem, parse
-from swarmtui.cli.streams import open_missing_streams, replace_unsayable, silence
+from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED, USAGE
+from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
+from swarmtui.interpreter.streams import open_missing_streams, replace_unsayable, silence
 
 
 def main(words: Sequence[str] | None = None, *, cache_code: bool = False) -> int:
@@ -46,7 +46,7 @@ def obey(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
         silence(sys.stdout)
         return DONE  # whoever reads has had enough, as `| head`
     except OSError as error:  # of standard output alone: `order` tells of every other
-        from swarmtui.cli.terminal import OutputLost
+        from swarmtui.interpreter.terminal import OutputLost
 
         silence(sys.stdout)
         sys.stderr.write(f"swarmtui: {OutputLost.of(error)}\n")
@@ -62,7 +62,7 @@ def _show(text: str) -> int:
 
 
 def _run(parsed: Parsed, when_done: Callable[[], None] | None) -> int:
-    from swarmtui.cli.order import run_here
+    from swarmtui.cli.run_command import run_here
 
     gc.freeze()
     gc.enable()  # an order may run for days, as `events --follow`

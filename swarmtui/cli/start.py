@@ -36,7 +36,7 @@ def main() -> int:
         early.begin()
         gc.set_threshold(UP_COLLECTS_AFTER)
     if asks_what_fits(words):
-        from swarmtui.commands.completion import answer
+        from swarmtui.interpreter.completion import answer
 
         return answer(words[1:])
     from swarmtui.cli.main import main as obey

@@ -15,11 +15,11 @@ from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple
 
-from swarmtui.cli.grammar import parse
 from swarmtui.cli.handover import GO
-from swarmtui.cli.warm_copy import become_command
+from swarmtui.cli.warm_fork import become_command
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.datadir.layout import Layout
+from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.codec import converter
 from swarmtui.objects.manifest import Manifest
 from swarmtui.util.descriptors import nonblocking_pipe
@@ -29,7 +29,7 @@ from swarmtui.wire.certificates import NotCertified, preload_credentials
 
 LATER = (
     "encodings.idna",
-    "swarmtui.cli.order",
+    "swarmtui.cli.run_command",
     "swarmtui.client.cluster",
     "swarmtui.client.discovery",
     "swarmtui.commands.machine.machine",

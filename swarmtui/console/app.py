@@ -9,7 +9,6 @@ from typing import Any, ClassVar
 from textual.binding import Binding, BindingType
 from textual.widgets import Input
 
-from swarmtui.cli.grammar import UsageProblem, split_line
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.console.backend import Backend
 from swarmtui.console.details import detail_lines
@@ -31,6 +30,7 @@ from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.screen_files import free_names, save_screen
+from swarmtui.interpreter.grammar import UsageProblem, split_line
 from swarmtui.objects.manifest import Manifest
 
 DETAIL_LINES = 10  # of output, on the page of a task

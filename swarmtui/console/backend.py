@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol
 
-from swarmtui.console.answer import Answer
 from swarmtui.console.history.journals import Journal
 from swarmtui.console.model.observations import Observation
+from swarmtui.interpreter.answer import Answer
 
 Sink = Callable[[Observation], None]
 

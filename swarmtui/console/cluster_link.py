@@ -23,9 +23,7 @@ from swarmtui.client import Cluster, connect
 from swarmtui.client.discovery import read_manifest
 from swarmtui.client.errors import ClientError, NoCluster, NotReached
 from swarmtui.client.journals import FetchedJournal, fetch_journals
-from swarmtui.commands.completion_names import ANSWER_LIMIT_S, names_in
 from swarmtui.commands.machine.machine import ThisMachine
-from swarmtui.console.answer import Answer
 from swarmtui.console.backend import Sink
 from swarmtui.console.log_questions import LogQuestions
 from swarmtui.console.model.observations import (
@@ -39,11 +37,13 @@ from swarmtui.console.model.observations import (
     RecordsSeen,
 )
 from swarmtui.console.model.record_book import RecordBook
-from swarmtui.console.order_runner import command_words, run_order
 from swarmtui.console.output_streams import OutputStreams
 from swarmtui.console.record_source import best_source, is_worth_leaving
 from swarmtui.console.trio_host import TrioHost, TrioStopped
 from swarmtui.console.usage_meter import measure_usage
+from swarmtui.interpreter.answer import Answer
+from swarmtui.interpreter.captured_run import command_words, run_order
+from swarmtui.interpreter.completion_names import ANSWER_LIMIT_S, names_in
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.util.exception_groups import first_leaf

@@ -6,11 +6,11 @@ from collections.abc import Mapping, Sequence
 
 from textual.suggester import Suggester
 
-from swarmtui.commands.completion import answers
-from swarmtui.commands.completion_names import ROLES, Answer
 from swarmtui.console.backend import Backend
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.orders import SHORT_FORMS, in_full
+from swarmtui.interpreter.completion import answers
+from swarmtui.interpreter.completion_names import ROLES, Answer
 
 
 class Completer(Suggester):

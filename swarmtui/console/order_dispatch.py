@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from swarmtui.console.answer import Answer
 from swarmtui.console.answers import sentences
 from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.orders import Order, Question, question_for
 from swarmtui.console.programs import run_behind, run_on_terminal, swarmtui_argv
+from swarmtui.interpreter.answer import Answer
 from swarmtui.util.durations import clock_text
 
 ON_TERMINAL = ("exec", "run", "attach")

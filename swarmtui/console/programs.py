@@ -13,8 +13,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from swarmtui.commands.interactive.lent_terminal import LentTerminal
-from swarmtui.console.answer import Answer
 from swarmtui.console.cluster_app import ClusterApp
+from swarmtui.interpreter.answer import Answer
 from swarmtui.platforms import IS_MACOS
 from swarmtui.program import command
 

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import swarmtui
-from swarmtui.cli.grammar import UsageProblem, parse
 from swarmtui.commands.registry import REGISTRY
+from swarmtui.interpreter.grammar import UsageProblem, parse
 
 SOURCE = Path(swarmtui.__file__).parent
 ENDS = re.compile(

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.cli.formats import InvalidFormat, cell_width, listing_lines, parse_format, table_lines
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Column, Listing, Row
+from swarmtui.interpreter.formats import InvalidFormat, cell_width, listing_lines, parse_format, table_lines
 
 LISTING = Listing(
     (

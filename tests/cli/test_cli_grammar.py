@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.cli.formats import Style
-from swarmtui.cli.grammar import UsageProblem, command_help, group_help, parse, split_line, words_after
 from swarmtui.commands import registry
 from swarmtui.commands.registry import GROUPS, REGISTRY
+from swarmtui.interpreter.formats import Style
+from swarmtui.interpreter.grammar import UsageProblem, command_help, group_help, parse, split_line, words_after
 
 
 @pytest.mark.parametrize(

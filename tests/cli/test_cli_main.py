@@ -15,10 +15,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.cli import order
-from swarmtui.cli.formats import parse_format
-from swarmtui.cli.grammar import UsageProblem, parse, split_line
-from swarmtui.cli.terminal import Terminal
+from swarmtui.cli import run_command as order
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import (
     Column,
@@ -34,6 +31,9 @@ from swarmtui.commands.framework.output import (
     SlotProgress,
 )
 from swarmtui.commands.registry import REGISTRY
+from swarmtui.interpreter.formats import parse_format
+from swarmtui.interpreter.grammar import UsageProblem, parse, split_line
+from swarmtui.interpreter.terminal import Terminal
 from swarmtui.objects.records import Service
 from tests.commands.fake_answers import FakeNoQuorum, FakeRefused, FakeUnknown
 from tests.commands.fake_machine import FakeMachine
@@ -448,7 +448,7 @@ def test_output_that_cannot_be_written_is_one_line(words: str):
 
 def test_a_stream_that_cannot_say_it_replaces_letters():
     code = (
-        "from swarmtui.cli.terminal import shell_terminal; from swarmtui.cli.formats import Format;"
+        "from swarmtui.interpreter.terminal import shell_terminal; from swarmtui.interpreter.formats import Format;"
         "from swarmtui.commands.framework.output import Line;"
         "shell_terminal(Format(), quiet=False, environment={}).show(Line('caf\\u00e9 \\u2026'))"
     )
@@ -459,7 +459,7 @@ def test_a_stream_that_cannot_say_it_replaces_letters():
 
 def test_json_stays_whole_where_a_stream_is_ascii():
     code = (
-        "from swarmtui.cli.terminal import shell_terminal; from swarmtui.cli.formats import parse_format;"
+        "from swarmtui.interpreter.terminal import shell_terminal; from swarmtui.interpreter.formats import parse_format;"
         "from swarmtui.commands.framework.output import Document;"
         "shell_terminal(parse_format('json'), quiet=False, environment={}).show(Document({'a': 'caf\\u00e9'}))"
     )

@@ -65,7 +65,8 @@ def main(role: str, words: list[str]) -> int:
     if role == "serve":
         from pathlib import Path
 
-        from swarmtui.cli import warm, warm_copy
+        from swarmtui.cli import warm
+        from swarmtui.cli import warm_fork as warm_copy
         from swarmtui.util.local_sockets import fingerprint, listen_at, warm_socket_path
 
         warm_copy.obey = obey_for_tests

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from swarmtui.cli.grammar import parse, split_line
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.output import Recorder
+from swarmtui.interpreter.grammar import parse, split_line
 from tests.commands.fake_answers import NOW
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster

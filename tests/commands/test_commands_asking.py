@@ -13,13 +13,13 @@ from typing import Any
 import attrs
 import pytest
 
-from swarmtui.cli.grammar import parse, split_line
 from swarmtui.commands.framework.command import YES, Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Recorder
 from swarmtui.commands.query import confirmation as asking
 from swarmtui.commands.query.confirmation import obey
 from swarmtui.commands.registry import REGISTRY
+from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create
 from swarmtui.objects.records import Node, Service
@@ -198,8 +198,8 @@ def test_what_is_typed_into_a_shell_is_told_from_what_a_script_does(tmp_path: Pa
 ORDER = """
 import sys
 from pathlib import Path
-from swarmtui.cli.grammar import parse
-from swarmtui.cli.order import run_here
+from swarmtui.interpreter.grammar import parse
+from swarmtui.cli.run_command import run_here
 from swarmtui.commands.machine import machine
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster

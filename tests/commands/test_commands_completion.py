@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from swarmtui.client.discovery import default_base
-from swarmtui.commands.completion import FILE, Answer, answers, split_line
-from swarmtui.commands.completion_names import names_in, names_of, seems_to_run
 from swarmtui.commands.index import INDEX
 from swarmtui.commands.verbs.completion import SCRIPTS
+from swarmtui.interpreter.completion import FILE, Answer, answers, split_line
+from swarmtui.interpreter.completion_names import names_in, names_of, seems_to_run
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create, Put
 from swarmtui.objects.records import Service

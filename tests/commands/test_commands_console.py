@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 import trio
 
-from swarmtui.cli.grammar import parse, split_line
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.output import Note, Recorder
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.commands.verbs.cluster import run_console
+from swarmtui.interpreter.grammar import parse, split_line
 
 FILE = """
 [cluster]

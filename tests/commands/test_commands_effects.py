@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.cli.grammar import parse, split_line
 from swarmtui.commands.framework.effects import Effect, View, cutting, losing_nodes, spare_words, splitting, standing
+from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.membership import majority
 from swarmtui.objects.operations import Create

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from swarmtui.cli.grammar import UsageProblem
 from swarmtui.commands.framework.errors import FailedWith, WrongUsage
 from swarmtui.commands.registry import REGISTRY
+from swarmtui.interpreter.grammar import UsageProblem
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from swarmtui.cli.grammar import UsageProblem, parse, split_line
+from swarmtui.interpreter.grammar import UsageProblem, parse, split_line
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import PortConfig
 

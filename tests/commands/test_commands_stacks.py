@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.cli.grammar import parse
 from swarmtui.client.secrets import Values
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Failure, Line, Note, Progress
+from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.states import RestartCondition
 from tests.commands.fakes import FakeCluster

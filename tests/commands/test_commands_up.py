@@ -11,13 +11,13 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.cli.grammar import parse
 from swarmtui.client.discovery import CopiedCluster
 from swarmtui.client.errors import NoHost, NotReached
 from swarmtui.commands.deploy.plan import name_of, plan_up
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import Failure, Line, Note, Progress, Recorder
+from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.operations import Advance, Create, Update
 from swarmtui.objects.records import Node, NodeStatus, Service, Task
 from swarmtui.objects.specs import ReplicatedMode

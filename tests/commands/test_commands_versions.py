@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from swarmtui.cli.grammar import parse, split_line
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note, Recorder
 from swarmtui.commands.up.bring_up import bring_up
+from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.version import __version__, rank
 from tests.commands.fake_answers import NOW
 from tests.commands.fake_machine import FakeMachine, VersionedHost

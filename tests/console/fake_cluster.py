@@ -11,9 +11,9 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.answer import Answer
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import LogSeen, NodeLinked, NodeLost, OutputSeen
+from swarmtui.interpreter.answer import Answer
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import NodeRole, TaskState
 from swarmtui.wire.host_calls import FaultReport, Power

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.answer import Answer
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, NodeLinked, RecordsSeen
+from swarmtui.interpreter.answer import Answer
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import AnyRecord, Cluster, Node, NodeStatus, Service, Task, TaskStatus

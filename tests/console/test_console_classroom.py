@@ -10,7 +10,6 @@ from rich.cells import cell_len
 from textual.events import Key
 
 from swarmtui.commands.framework.effects import Effect, Ending, Voters
-from swarmtui.console.answer import Answer
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_book import Cell, LogRow
@@ -19,6 +18,7 @@ from swarmtui.console.orders import Order, question_for
 from swarmtui.console.panes.ink import fit_name, one_line
 from swarmtui.console.panes.log_grid import ENTRY_WIDTH_FAIR, LogGrid, log_line
 from swarmtui.console.panes.status_line import together
+from swarmtui.interpreter.answer import Answer
 from tests.console.test_console_keys import asked, settle, shown, until
 
 

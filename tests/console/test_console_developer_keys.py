@@ -5,11 +5,9 @@ import asyncio
 import attrs
 import pytest
 
-from swarmtui.cli.grammar import parse
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.up_behind_console import RestOfUp
 from swarmtui.console import programs
-from swarmtui.console.answer import Answer
 from swarmtui.console.answers import sentences
 from swarmtui.console.keys import ALIASES, KEYS
 from swarmtui.console.layouts import Layout, first_layout
@@ -17,6 +15,8 @@ from swarmtui.console.model.observations import OutputSeen, TaskUsage, UsageSeen
 from swarmtui.console.own_keys import parse_own_keys
 from swarmtui.console.panes.ink import needs_ascii
 from swarmtui.console.screen_files import screen_text
+from swarmtui.interpreter.answer import Answer
+from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.specs import ContainerSpec, Runtime, TaskSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.versions import version_of

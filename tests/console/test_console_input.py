@@ -6,9 +6,9 @@ import asyncio
 
 import pytest
 
-from swarmtui.console.answer import Answer
 from swarmtui.console.model.observations import OutputSeen
 from swarmtui.console.screen_files import screen_text
+from swarmtui.interpreter.answer import Answer
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.test_console_past import press
 

@@ -7,12 +7,12 @@ import asyncio
 import pytest
 from textual import events
 
-from swarmtui.console.answer import Answer
 from swarmtui.console.completion import Completer
 from swarmtui.console.keys import KEYS
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
+from swarmtui.interpreter.answer import Answer
 
 TURNS_MAX = 50
 

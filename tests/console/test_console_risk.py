@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.cli.grammar import parse, split_line
 from swarmtui.commands.framework.effects import Effect, Ending, View
 from swarmtui.commands.query.target_effects import effect_of
+from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create
 from swarmtui.objects.records import Node, Service, Task

@@ -8,9 +8,9 @@ import sys
 import pytest
 
 from swarmtui.console import start
-from swarmtui.console.answer import Answer
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import NOT_YET, LazyBackend
+from swarmtui.interpreter.answer import Answer
 from tests.console.fake_cluster import FakeCluster
 
 

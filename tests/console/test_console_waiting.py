@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from swarmtui.console.answer import Answer
+from swarmtui.interpreter.answer import Answer
 
 
 @pytest.mark.parametrize(

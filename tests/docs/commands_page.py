@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
-from swarmtui.cli.grammar import PROGRAM, usage
 from swarmtui.commands import index
 from swarmtui.commands.framework.command import Command, Parameter
 from swarmtui.commands.registry import GROUPS, REGISTRY
+from swarmtui.interpreter.grammar import PROGRAM, usage
 
 PAGE = Path(__file__).parents[2] / "docs" / "commands.md"
 

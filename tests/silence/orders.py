@@ -10,7 +10,6 @@ from typing import Any
 
 import attrs
 
-from swarmtui.cli.grammar import parse
 from swarmtui.client.cluster import Cluster
 from swarmtui.commands.framework.command import Command, Completes, Context, Needs, Parameter, Place, Risk
 from swarmtui.commands.framework.concurrently import leading_error
@@ -18,6 +17,7 @@ from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Recorder
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
+from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.states import Availability
 from swarmtui.wire.node_calls import GetKey, GetStatus

@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
-from swarmtui.cli.formats import Format, InvalidFormat, parse_format
 from swarmtui.commands.index import GROUPS, INDEX, Entry, Word, common_of
+from swarmtui.interpreter.formats import Format, InvalidFormat, parse_format
 from swarmtui.version import __version__
 
 if TYPE_CHECKING:

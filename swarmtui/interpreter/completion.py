@@ -9,8 +9,8 @@ import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from swarmtui.commands.completion_names import Answer, names_of
 from swarmtui.commands.index import COMMON, GROUPS, INDEX, Entry, Word, common_of
+from swarmtui.interpreter.completion_names import Answer, names_of
 
 BREAKS = "=:"  # where bash divides a word: it puts an answer behind the last of them
 FILE = Answer("", "file")  # any may stand here

@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING
 import attrs
 import trio
 
-from swarmtui.cli.exit_codes import DONE, FAILED, INTERRUPTED
 from swarmtui.cli.following import while_read
-from swarmtui.cli.grammar import Parsed, group_help
-from swarmtui.cli.terminal import Terminal, shell_terminal
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Place
 from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.follow_ups import MakeRecording, OpenConsole, OpenLesson, OpenReplay
+from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
+from swarmtui.interpreter.grammar import Parsed, group_help
+from swarmtui.interpreter.terminal import Terminal, shell_terminal
 
 if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine

@@ -7,8 +7,6 @@ import os
 import shutil
 from collections.abc import Sequence
 
-from swarmtui.cli.grammar import UsageProblem, parse
-from swarmtui.cli.terminal import Terminal
 from swarmtui.client import Cluster
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.concurrently import leading_error
@@ -17,7 +15,9 @@ from swarmtui.commands.framework.output import Item, Progress
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.query.quorum_advice import with_way_back
 from swarmtui.commands.registry import REGISTRY
-from swarmtui.console.answer import Answer
+from swarmtui.interpreter.answer import Answer
+from swarmtui.interpreter.grammar import UsageProblem, parse
+from swarmtui.interpreter.terminal import Terminal
 
 ORDER_SECONDS = 60.0
 OUTPUT_WIDTH_MIN = 74  # columns

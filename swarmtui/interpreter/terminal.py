@@ -16,8 +16,6 @@ from typing import IO, Any
 
 import attrs
 
-from swarmtui.cli.formats import Format, Style, fill, listing_lines, table_lines, to_json
-from swarmtui.cli.streams import replace_unsayable
 from swarmtui.commands.framework.command import DUMB_TERMINALS
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import (
@@ -31,6 +29,8 @@ from swarmtui.commands.framework.output import (
     Progress,
     SlotMark,
 )
+from swarmtui.interpreter.formats import Format, Style, fill, listing_lines, table_lines, to_json
+from swarmtui.interpreter.streams import replace_unsayable
 from swarmtui.util.screen_text import for_terminal, one_line
 
 PROGRAM = "swarmtui"

@@ -22,14 +22,14 @@ import traceback
 from collections.abc import Callable
 from typing import NoReturn
 
-from swarmtui.cli.exit_codes import DONE
-from swarmtui.cli.grammar import UsageProblem, parse
 from swarmtui.cli.handover import GO, NOT_BEGUN
 from swarmtui.cli.main import obey
 from swarmtui.cli.start import asks_what_fits
-from swarmtui.commands.completion import answer
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.host.forking.forks import close_files
+from swarmtui.interpreter.completion import answer
+from swarmtui.interpreter.exit_codes import DONE
+from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.platforms.linux_calls import limit_of, peer_of
 
 REQUEST_LIMIT_S = 1.0

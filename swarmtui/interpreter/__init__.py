@@ -1,0 +1,1 @@
+"""Parses, completes and runs command lines and formats their output, for the shell and the console's `:` line."""
