@@ -10,26 +10,26 @@ from textual.binding import Binding, BindingType
 from textual.widgets import Input
 
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.console.actions.dispatch import ON_TERMINAL, OrderDispatch
 from swarmtui.console.backend import Backend
 from swarmtui.console.details import detail_lines
 from swarmtui.console.developer_keys import DeveloperKeys
 from swarmtui.console.explaining import explanation_of, subjects
 from swarmtui.console.help_text import help_lines
 from swarmtui.console.history_app import HistoryApp
+from swarmtui.console.key_commands import NoOrder, Order, Target, in_full, order_for
 from swarmtui.console.keys import ALIASES, KEY_BY_ID, KEYS
 from swarmtui.console.layouts import OUTPUT
 from swarmtui.console.listener import EVERYTHING
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import WhyPage
-from swarmtui.console.order_dispatch import ON_TERMINAL, OrderDispatch
-from swarmtui.console.orders import NoOrder, Order, Target, in_full, order_for
 from swarmtui.console.own_keys import load_own_keys
 from swarmtui.console.pace_keys import PaceKeys
 from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_strip import NodeStrip
-from swarmtui.console.screen_files import free_names, save_screen
+from swarmtui.console.terminal.screen_files import free_names, save_screen
 from swarmtui.interpreter.grammar import UsageProblem, split_line
 from swarmtui.objects.manifest import Manifest
 
@@ -135,7 +135,7 @@ class ConsoleApp(HistoryApp):
         self.cluster.pick(OUTPUT)
 
     def _listen_to_named(self, words: list[str]) -> None:
-        from swarmtui.console.risk import target_named  # no frame waits for the arithmetic of commands
+        from swarmtui.console.actions.risk import target_named  # no frame waits for the arithmetic of commands
 
         try:
             targets = [target_named(word, self.model, self.live_picture()) for word in words]
@@ -221,7 +221,7 @@ class ConsoleApp(HistoryApp):
     # -------------------------------------------------------------------------------------------------------- typing
 
     def action_command(self, begun: str = "") -> None:
-        from swarmtui.console.completion import Completer  # no frame waits for it
+        from swarmtui.console.actions.completion import Completer  # no frame waits for it
 
         self._typed_from = self.cluster.place
         own = dict.fromkeys(("up", *ON_TERMINAL, "save", "record", "help", "quit"), ())

@@ -18,17 +18,17 @@ from swarmtui.console.backend import Backend
 from swarmtui.console.clock import Clock
 from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.feed import Buffer
-from swarmtui.console.hangup import leave_on_signals
 from swarmtui.console.history.recorder import Recorder, log_ends
 from swarmtui.console.history.travel import Travel
+from swarmtui.console.key_commands import Order
 from swarmtui.console.layouts import WIDE, first_layout
 from swarmtui.console.listener import EVERYTHING, Listener
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation
 from swarmtui.console.model.picture import Picture
-from swarmtui.console.orders import Order
 from swarmtui.console.panes.ink import needs_ascii, one_line, shorten, to_ascii
-from swarmtui.console.screen_diff import ScreenDiff
+from swarmtui.console.terminal.hangup import leave_on_signals
+from swarmtui.console.terminal.screen_diff import ScreenDiff
 from swarmtui.console.theme_switcher import ThemeSwitcher
 from swarmtui.console.theming import VARIABLE_DEFAULTS
 from swarmtui.console.view import HeldView, View, output_until

@@ -12,10 +12,10 @@ from textual.content import Content
 from textual.screen import Screen
 from textual.widgets import Input
 
+from swarmtui.console.key_commands import Target
 from swarmtui.console.keys import MOVE_KEYS
 from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, RAFT, SERVICES, TASKS, WIDE, Layout, panes_shown
 from swarmtui.console.model.picture import Connection
-from swarmtui.console.orders import Target
 from swarmtui.console.panes.banner import BannerLine
 from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.event_stream import EventStream

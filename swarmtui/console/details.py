@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from swarmtui.console.key_commands import Target
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceRow, TaskRow
-from swarmtui.console.orders import Target
 from swarmtui.console.panes.columns import usage_values
 from swarmtui.console.panes.ink import one_line
 from swarmtui.console.panes.task_list import task_look

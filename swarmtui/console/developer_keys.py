@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable
 from string import Template
 
+from swarmtui.console.actions.dispatch import OrderDispatch
+from swarmtui.console.actions.programs import open_in_browser, run_on_terminal
 from swarmtui.console.cluster_app import ClusterApp
+from swarmtui.console.key_commands import Order, Target, word_for
 from swarmtui.console.layouts import OUTPUT, Layout, remember_layout
 from swarmtui.console.listener import last_ended
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import ServiceRow
-from swarmtui.console.order_dispatch import OrderDispatch
-from swarmtui.console.orders import Order, Target, word_for
 from swarmtui.console.own_keys import OwnKey
 from swarmtui.console.panes.stream_pane import StreamPane
-from swarmtui.console.programs import open_in_browser, run_on_terminal
 from swarmtui.objects.states import TaskState
 
 SHELL = ("sh", "-c", 'exec "${SHELL:-$(command -v bash || echo sh)}"')  # in a container $SHELL is mostly unset

@@ -5,8 +5,8 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.console.cluster_screen import ClusterScreen
+from swarmtui.console.key_commands import Target
 from swarmtui.console.model.log_book import NO_COMMIT
-from swarmtui.console.orders import Target
 from swarmtui.console.view import View
 from swarmtui.explain.cluster import explain_cluster
 from swarmtui.explain.entries import Copy, explain_entry

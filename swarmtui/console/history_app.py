@@ -15,7 +15,7 @@ from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.console.history.journals import read_into
 from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.model.observations import EventSeen
-from swarmtui.console.screen_files import free_names
+from swarmtui.console.terminal.screen_files import free_names
 from swarmtui.objects.manifest import Manifest
 
 GO_TO, MARK = "@", "m"  # the signs before what is typed

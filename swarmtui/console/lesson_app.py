@@ -18,11 +18,11 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import NOT_YET, Backend
-from swarmtui.console.cluster_link import ClusterLink
-from swarmtui.console.hangup import hang_up_with_the_terminal
 from swarmtui.console.layouts import RAFT
+from swarmtui.console.live.cluster_link import ClusterLink
+from swarmtui.console.live.trio_host import TrioStopped
 from swarmtui.console.panes.lesson_panel import LessonPanel
-from swarmtui.console.trio_host import TrioStopped
+from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
 from swarmtui.lessons.course import Course, Turn
 from swarmtui.lessons.lesson import PANES, Lesson, Step
 from swarmtui.objects.manifest import Manifest

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from swarmtui.console.actions.dispatch import OrderDispatch
 from swarmtui.console.cluster_app import ClusterApp
+from swarmtui.console.key_commands import Order
 from swarmtui.console.model.faults import pace_of
-from swarmtui.console.order_dispatch import OrderDispatch
-from swarmtui.console.orders import Order
 from swarmtui.objects.slow_motion import stepped
 
 REPORT_DELAY_S = 2.0  # after its answer, until the host's report shows the new pace

@@ -12,8 +12,8 @@ from swarmtui.client.discovery import read_manifest
 from swarmtui.commands.framework.follow_ups import MakeRecording
 from swarmtui.commands.framework.output import Line, Note, Output
 from swarmtui.console.clock import Clock
-from swarmtui.console.cluster_link import ClusterLink
 from swarmtui.console.history.recorder import Recorder, log_ends
+from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import Observation
 

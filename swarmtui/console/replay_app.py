@@ -12,15 +12,15 @@ from swarmtui.client.recording_file import RecordingReader
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenReplay
 from swarmtui.commands.framework.output import Document, Line, Note, Output
+from swarmtui.console.actions.dispatch import OrderDispatch
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import LazyBackend
-from swarmtui.console.hangup import hang_up_with_the_terminal
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.history.travel import NoSuchMoment
+from swarmtui.console.key_commands import Order
 from swarmtui.console.model.picture import Picture
-from swarmtui.console.order_dispatch import OrderDispatch
-from swarmtui.console.orders import Order
-from swarmtui.console.screen_files import save_screen, screen_text
+from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
+from swarmtui.console.terminal.screen_files import save_screen, screen_text
 
 
 class NoOrders(OrderDispatch):

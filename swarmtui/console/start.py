@@ -53,7 +53,7 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
     from swarmtui.client.errors import NoCluster
     from swarmtui.console.app import ConsoleApp
     from swarmtui.console.backend import LazyBackend
-    from swarmtui.console.hangup import hang_up_with_the_terminal
+    from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
 
     async def starting() -> None:
         from swarmtui.commands.framework.output import Failure, Note
@@ -66,7 +66,7 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
             app.call_later(app.notify, " · ".join(notes), severity="warning", timeout=10)
 
     def link() -> Backend:
-        from swarmtui.console.cluster_link import ClusterLink
+        from swarmtui.console.live.cluster_link import ClusterLink
 
         return ClusterLink(directory, role="observer" if watch else "admin", starting=starting if rest else None)
 

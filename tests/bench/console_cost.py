@@ -40,8 +40,8 @@ def child(rate: float, seconds: float, report: Path) -> None:
     gc.disable()  # as `open_console` does
 
     from swarmtui.console.app import ConsoleApp
-    from swarmtui.console.hangup import hang_up_with_the_terminal
     from swarmtui.console.start import first_frame_shown
+    from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
     from tests.console.fake_cluster import FakeCluster
 
     class Fed(FakeCluster):

@@ -17,9 +17,9 @@ import pytest
 from swarmtui.client.discovery import read_manifest
 from swarmtui.client.recording_file import RecordingReader
 from swarmtui.console.app import ConsoleApp
-from swarmtui.console.cluster_link import ClusterLink
+from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.replay_app import ReplayApp
-from swarmtui.console.screen_files import screen_text
+from swarmtui.console.terminal.screen_files import screen_text
 from tests.cluster.conftest import RealCluster
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(400)]

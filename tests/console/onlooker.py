@@ -16,6 +16,7 @@ from typing import NoReturn
 
 import attrs
 
+from swarmtui.console.live.record_source import best_source, is_worth_leaving
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import (
@@ -28,7 +29,6 @@ from swarmtui.console.model.observations import (
     RecordsSeen,
 )
 from swarmtui.console.model.picture import Picture
-from swarmtui.console.record_source import best_source, is_worth_leaving
 from swarmtui.node.events import Events
 from swarmtui.node.log_lines import log_lines
 from swarmtui.node.observers import MARK_INTERVAL_S, QUIET_MARK_S, Observers

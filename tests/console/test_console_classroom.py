@@ -10,11 +10,11 @@ from rich.cells import cell_len
 from textual.events import Key
 
 from swarmtui.commands.framework.effects import Effect, Ending, Voters
+from swarmtui.console.key_commands import Order, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_book import Cell, LogRow
 from swarmtui.console.model.picture import FaultRow
-from swarmtui.console.orders import Order, question_for
 from swarmtui.console.panes.ink import fit_name, one_line
 from swarmtui.console.panes.log_grid import ENTRY_WIDTH_FAIR, LogGrid, log_line
 from swarmtui.console.panes.status_line import together

@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.console.model.services import brief
-from swarmtui.console.screen_files import screen_text
+from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.objects.specs import ReplicatedJobMode
 from tests.manager.job_cluster import Jobs
 

@@ -7,14 +7,14 @@ import pytest
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.up_behind_console import RestOfUp
-from swarmtui.console import programs
-from swarmtui.console.answers import sentences
+from swarmtui.console.actions import programs
+from swarmtui.console.actions.answers import sentences
 from swarmtui.console.keys import ALIASES, KEYS
 from swarmtui.console.layouts import Layout, first_layout
 from swarmtui.console.model.observations import OutputSeen, TaskUsage, UsageSeen
 from swarmtui.console.own_keys import parse_own_keys
 from swarmtui.console.panes.ink import needs_ascii
-from swarmtui.console.screen_files import screen_text
+from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.specs import ContainerSpec, Runtime, TaskSpec

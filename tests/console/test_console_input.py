@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from swarmtui.console.model.observations import OutputSeen
-from swarmtui.console.screen_files import screen_text
+from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.test_console_past import press

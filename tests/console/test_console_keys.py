@@ -7,7 +7,7 @@ import asyncio
 import pytest
 from textual import events
 
-from swarmtui.console.completion import Completer
+from swarmtui.console.actions.completion import Completer
 from swarmtui.console.keys import KEYS
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.partition import Partition

@@ -10,7 +10,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.catalogue import find_lesson
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.lesson_app import LessonApp
-from swarmtui.console.screen_files import screen_text
+from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from tests.console.fake_cluster import FakeCluster
 

@@ -23,7 +23,7 @@ import pytest
 from swarmtui.client.discovery import read_manifest
 from swarmtui.commands.framework.quorum import Health
 from swarmtui.console.app import ConsoleApp
-from swarmtui.console.cluster_link import ClusterLink
+from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.start import open_console

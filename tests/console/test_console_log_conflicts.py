@@ -6,7 +6,7 @@ import attrs
 
 from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.observations import LogSeen, MarkSeen
-from swarmtui.console.screen_files import screen_text
+from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.wire.node_calls import LogLine, LogLines
 from tests.console.test_console_log_book import NODES, diverged, lines
 

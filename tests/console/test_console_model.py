@@ -10,14 +10,14 @@ import pytest
 
 import swarmtui.console.model
 from swarmtui.commands.framework.quorum import Health, Quorum
+from swarmtui.console.actions.risk import judge
+from swarmtui.console.key_commands import Order
 from swarmtui.console.model.faults import largest_side
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.model.services import brief
-from swarmtui.console.orders import Order
 from swarmtui.console.panes.status_line import service_spans
-from swarmtui.console.risk import judge
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
 from swarmtui.util.durations import elapsed, measured

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.console.modals.confirm import Confirm
-from swarmtui.console.screen_files import screen_text
+from swarmtui.console.terminal.screen_files import screen_text
 from tests.console.scenes import go_on
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.commands.framework.effects import Effect
+from swarmtui.console.key_commands import Target, order_for, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.orders import Target, order_for, question_for
 from swarmtui.interpreter.answer import Answer
 from swarmtui.objects.states import TaskState
 from tests.console.test_console_keys import asked, settle, shown, until

@@ -5,8 +5,8 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
+from swarmtui.console.live.record_source import best_source, is_worth_leaving
 from swarmtui.console.model.record_book import RecordBook
-from swarmtui.console.record_source import best_source, is_worth_leaving
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.wire.node_calls import Mark, RecordsChanged

@@ -5,7 +5,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from textual._compositor import LayoutUpdate
 
-from swarmtui.console.screen_diff import ScreenDiff
+from swarmtui.console.terminal.screen_diff import ScreenDiff
 
 STYLES = st.sampled_from(["1", "31;44", "1;38;2;1;2;3;48;2;9;9;9", "4;32"])
 WORDS = st.lists(st.tuples(STYLES, st.sampled_from(["a", "ab", "─ ", "aaaaaaaa", "語"])), max_size=4)

@@ -2,7 +2,7 @@
 
 from xml.etree import ElementTree
 
-from swarmtui.console.screen_files import free_names
+from swarmtui.console.terminal.screen_files import free_names
 
 
 def test_a_key_saves_picture_and_text_and_overwrites_nothing(ui, tmp_path, monkeypatch):

@@ -9,8 +9,8 @@ import pytest
 import trio
 import trio.lowlevel
 
-from swarmtui.console import trio_host
-from swarmtui.console.trio_host import TrioHost, TrioStopped
+from swarmtui.console.live import trio_host
+from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 
 
 def hosted(scene: Any) -> list[BaseException | None]:

@@ -16,7 +16,7 @@ import cairosvg
 
 from swarmtui.client.discovery import read_manifest
 from swarmtui.console.app import ConsoleApp
-from swarmtui.console.cluster_link import ClusterLink
+from swarmtui.console.live.cluster_link import ClusterLink
 from tests.cluster.conftest import ROOT, RealCluster, ended
 from tests.console.test_console_live import Console
 

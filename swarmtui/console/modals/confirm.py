@@ -10,8 +10,8 @@ from textual.containers import Horizontal, Vertical
 from textual.markup import escape
 from textual.widgets import Button, Label
 
+from swarmtui.console.key_commands import Question
 from swarmtui.console.modals.dialog import Dialog
-from swarmtui.console.orders import Question
 
 
 class Confirm(Dialog[bool]):

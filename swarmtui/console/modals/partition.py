@@ -9,9 +9,9 @@ from textual.binding import Binding, BindingType
 from textual.containers import Vertical
 from textual.widgets import Label
 
+from swarmtui.console.key_commands import Order, side_sentence
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.model.picture import Picture
-from swarmtui.console.orders import Order, side_sentence
 
 
 class Partition(Dialog[Order | None]):

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from swarmtui.console.answers import sentences
+from swarmtui.console.actions.answers import sentences
+from swarmtui.console.actions.programs import run_behind, run_on_terminal, swarmtui_argv
 from swarmtui.console.cluster_app import ClusterApp
+from swarmtui.console.key_commands import Order, Question, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.orders import Order, Question, question_for
-from swarmtui.console.programs import run_behind, run_on_terminal, swarmtui_argv
 from swarmtui.interpreter.answer import Answer
 from swarmtui.util.durations import clock_text
 
@@ -59,7 +59,7 @@ class OrderDispatch:
         self._tell(order, answer, typed, began)
 
     def _waits_for_leader(self, order: Order) -> bool:
-        from swarmtui.console.risk import judge  # imported after the first frame
+        from swarmtui.console.actions.risk import judge  # imported after the first frame
 
         picture = self._app.live_picture()
         if order.words[0] not in THROUGH_LEADER or (picture.leadership.name and picture.quorum.held):
@@ -86,7 +86,7 @@ class OrderDispatch:
     async def _may_be_done(self, order: Order) -> bool:
         """Whether no question is needed, or the user has said yes. Who thinks it over may answer another question than the one that
         it is by then, and is asked again. A view that is held goes on: it would show what was there before."""
-        from swarmtui.console.risk import judge  # no frame waits for the arithmetic of commands
+        from swarmtui.console.actions.risk import judge  # no frame waits for the arithmetic of commands
 
         app, answered = self._app, None
         while True:

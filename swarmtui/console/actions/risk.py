@@ -12,10 +12,10 @@ from swarmtui.commands.framework.command import Command, Risk
 from swarmtui.commands.framework.effects import Effect, View
 from swarmtui.commands.query.target_effects import effect_of
 from swarmtui.commands.query.targets import resolve
+from swarmtui.console.key_commands import Order, Target
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
-from swarmtui.console.orders import Order, Target
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.objects.records import Node, Service, Task
 

@@ -25,7 +25,11 @@ from swarmtui.client.errors import ClientError, NoCluster, NotReached
 from swarmtui.client.journals import FetchedJournal, fetch_journals
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.console.backend import Sink
-from swarmtui.console.log_questions import LogQuestions
+from swarmtui.console.live.log_requests import LogQuestions
+from swarmtui.console.live.output_streams import OutputStreams
+from swarmtui.console.live.record_source import best_source, is_worth_leaving
+from swarmtui.console.live.trio_host import TrioHost, TrioStopped
+from swarmtui.console.live.usage_meter import measure_usage
 from swarmtui.console.model.observations import (
     EventSeen,
     HostSeen,
@@ -37,10 +41,6 @@ from swarmtui.console.model.observations import (
     RecordsSeen,
 )
 from swarmtui.console.model.record_book import RecordBook
-from swarmtui.console.output_streams import OutputStreams
-from swarmtui.console.record_source import best_source, is_worth_leaving
-from swarmtui.console.trio_host import TrioHost, TrioStopped
-from swarmtui.console.usage_meter import measure_usage
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import command_words, run_order
 from swarmtui.interpreter.completion_names import ANSWER_LIMIT_S, names_in

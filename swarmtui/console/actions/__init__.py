@@ -1,0 +1,1 @@
+"""Turns keys and typed lines into commands: builds, confirms and runs them."""

@@ -1,0 +1,1 @@
+"""The terminal below the console: minimal repaints, hangups and screenshots."""
