@@ -71,7 +71,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     files = dict.fromkeys(item.path for item in items)
     places: dict[Path, float] = {}
     for directories in (WAITING, COMPUTING):
-        group = [file for name in directories for file in files if file.parent.name == name]
+        group = [file for name in directories for file in files if file.is_relative_to(Path(__file__).with_name(name))]
         places |= {file: number / len(group) for number, file in enumerate(group)}
     items.sort(key=lambda item: places.get(item.path, 1.0))
 

@@ -18,7 +18,7 @@ from swarmtui.client.discovery import read_manifest
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.live.cluster_link import ClusterLink
 from tests.cluster.conftest import ROOT, RealCluster, ended
-from tests.console.test_console_live import Console
+from tests.console.test_live import Console
 
 HISTORY_S = 45  # so that the lanes of the last minute have something to show
 CELL_PIXELS = 10

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from tests.mutations.mutation import Mutation
 
-GUARDS = ("tests/raft/test_raft_guards.py",)
-SCENARIOS = ("tests/raft/test_raft_scenarios.py",)
+GUARDS = ("tests/raft/test_guards.py",)
+SCENARIOS = ("tests/raft/test_scenarios.py",)
 
 MUTATIONS = (
     Mutation(

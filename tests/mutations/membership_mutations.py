@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from tests.mutations.mutation import Mutation
 
-RAFT = ("tests/raft/test_raft_members.py", "tests/raft/test_raft_membership.py", "tests/raft/test_raft_changes.py")
-MEMBERSHIP = "tests/raft/test_raft_membership.py::"
+RAFT = ("tests/raft/test_members.py", "tests/raft/test_membership.py", "tests/raft/test_changes.py")
+MEMBERSHIP = "tests/raft/test_membership.py::"
 
 
 def script(name: str) -> str:
-    return f"tests/raft/test_raft_scripts.py::test_script[{name}]"
+    return f"tests/raft/test_scripts.py::test_script[{name}]"
 
 
 MUTATIONS = (
@@ -19,7 +19,7 @@ MUTATIONS = (
         file="swarmtui/raft/own_membership.py",
         old="core.own_membership.barred = configuration.gone",
         new="core.own_membership.barred = frozenset(configuration.removed)",
-        tests=("tests/raft/test_raft_membership.py",),
+        tests=("tests/raft/test_membership.py",),
     ),
     Mutation(
         name="S14-removed-node-is-listened-to",
@@ -62,7 +62,7 @@ MUTATIONS = (
         file="swarmtui/raft/log_changes.py",
         old="core.members.restart_at(mark.configuration, mark.index, kept)",
         new="core.members.append(kept)",
-        tests=("tests/raft/test_raft_limits.py::test_S35_snapshot_brings_its_members",),
+        tests=("tests/raft/test_limits.py::test_S35_snapshot_brings_its_members",),
     ),
     Mutation(
         name="S38-change-before-own-commit",

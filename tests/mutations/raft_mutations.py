@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from tests.mutations.mutation import Mutation
 
-SIMULATOR = ("tests/sim/test_sim_seeds.py::test_fresh_seeds",)
+SIMULATOR = ("tests/sim/test_seeds.py::test_fresh_seeds",)
 RAFT = ("tests/raft",)
-ATTESTED = ("tests/raft/test_raft_attestation.py",)
+ATTESTED = ("tests/raft/test_attestation.py",)
 
 MUTATIONS = (
     Mutation(
@@ -31,7 +31,7 @@ MUTATIONS = (
         file="swarmtui/raft/follower.py",
         old="        waiting = len(self.forwarded) + len(core.reads)\n",
         new="        waiting = len(self.forwarded)\n",
-        tests=("tests/raft/test_raft_limits.py",),
+        tests=("tests/raft/test_limits.py",),
     ),
     Mutation(
         name="notice-for-what-an-append-has-told",
@@ -55,7 +55,7 @@ MUTATIONS = (
         file="swarmtui/raft/follower.py",
         old="            self.reply_due = True\n            return\n",
         new="            return\n",
-        tests=("tests/raft/test_raft_limits.py",),
+        tests=("tests/raft/test_limits.py",),
     ),
     Mutation(
         name="commit-of-an-old-term-by-counting",
@@ -224,7 +224,7 @@ MUTATIONS = (
         file="swarmtui/raft/leader.py",
         old="core.members.quorum.reached((core.node_id, read.source))",
         new="len(core.members.current.voters) <= 3",
-        tests=("tests/raft/test_raft_membership.py",),
+        tests=("tests/raft/test_membership.py",),
     ),
     Mutation(
         name="read-confirmed-by-an-old-round",
@@ -335,6 +335,6 @@ MUTATIONS = (
         file="swarmtui/raft/options.py",
         old="inflight_bytes_max: int = 2 * 1024 * 1024",
         new="inflight_bytes_max: int = 8 * 1024 * 1024",
-        tests=("tests/raft/test_raft_limits.py",),
+        tests=("tests/raft/test_limits.py",),
     ),
 )

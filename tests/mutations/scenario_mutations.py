@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from tests.mutations.mutation import Mutation
 
-SCENARIOS = "tests/raft/test_raft_scenarios.py::"
-STORE = "tests/store/test_store_scenarios.py::"
-STORAGE = "tests/storage/test_storage_scenarios.py::"
+SCENARIOS = "tests/raft/test_scenarios.py::"
+STORE = "tests/store/test_scenarios.py::"
+STORAGE = "tests/storage/test_scenarios.py::"
 
 
 def script(name: str) -> str:
-    return f"tests/raft/test_raft_scripts.py::test_script[{name}]"
+    return f"tests/raft/test_scripts.py::test_script[{name}]"
 
 
 MUTATIONS = (

@@ -11,7 +11,7 @@ import attrs
 from tests.mutations import membership_mutations, raft_mutations, storage_mutations
 from tests.mutations.mutation import Mutation
 
-SIMULATOR = ("tests/sim/test_sim_seeds.py::test_fresh_seeds",)
+SIMULATOR = ("tests/sim/test_seeds.py::test_fresh_seeds",)
 
 MEMBERSHIP = ("removal-waits-for-the-change-behind-it",)
 """Bugs of the members' table that the simulator finds too."""
@@ -31,7 +31,7 @@ ATTESTED = (
 
 MUTATIONS = (
     *(
-        attrs.evolve(mutation, name=f"simulated-{mutation.name}", tests=("tests/sim/test_sim_attested.py",))
+        attrs.evolve(mutation, name=f"simulated-{mutation.name}", tests=("tests/sim/test_attested.py",))
         for mutation in raft_mutations.MUTATIONS
         if mutation.name in ATTESTED
     ),
@@ -41,7 +41,7 @@ MUTATIONS = (
         if mutation.name in STORAGE
     ),
     *(
-        attrs.evolve(mutation, name=f"simulated-{mutation.name}", tests=("tests/sim/test_sim_epoch.py",))
+        attrs.evolve(mutation, name=f"simulated-{mutation.name}", tests=("tests/sim/test_epoch.py",))
         for mutation in storage_mutations.MUTATIONS
         if mutation.name in EPOCHS
     ),
@@ -96,7 +96,7 @@ MUTATIONS = (
         file="swarmtui/manager/roles.py",
         old="        if own:\n            self._give_up(node.id, own, moment)\n            return None\n",
         new="",
-        tests=("tests/sim/test_sim_scheduling.py",),
+        tests=("tests/sim/test_scheduling.py",),
     ),
     Mutation(
         name="simulated-promoted-without-a-membership",
@@ -104,7 +104,7 @@ MUTATIONS = (
         file="swarmtui/manager/roles.py",
         old="            self._request(node.id, AddMember(membership), moment)",
         new="            self._wait(node, str(membership), moment)",
-        tests=("tests/sim/test_sim_scheduling.py",),
+        tests=("tests/sim/test_scheduling.py",),
     ),
     Mutation(
         name="simulated-session-forgets-results",
@@ -144,6 +144,6 @@ MUTATIONS = (
         file="swarmtui/sim/linearizability.py",
         old="        tells = register.version is None\n",
         new="        tells = False\n",
-        tests=("tests/sim/test_sim_linearizability.py",),
+        tests=("tests/sim/test_linearizability.py",),
     ),
 )

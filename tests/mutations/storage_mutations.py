@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from tests.mutations.mutation import Mutation
 
-FRAMES = ("tests/storage/test_storage_frames.py",)
-LOG = ("tests/storage/test_storage_log.py",)
-CRASH = ("tests/storage/test_storage_crash.py",)
-SNAPSHOTS = ("tests/storage/test_storage_snapshots.py",)
-SCENARIO = "tests/storage/test_storage_scenarios.py::test_"
-RECOVERY = ("tests/storage/test_storage_recovery.py",)
-BACKUP = ("tests/storage/test_storage_backup.py",)
-DISCARDED = ("tests/storage/test_storage_deletion.py",)
-WORKER = ("tests/storage/test_storage_worker.py",)
+FRAMES = ("tests/storage/test_frames.py",)
+LOG = ("tests/storage/test_log.py",)
+CRASH = ("tests/storage/test_crash.py",)
+SNAPSHOTS = ("tests/storage/test_snapshots.py",)
+SCENARIO = "tests/storage/test_scenarios.py::test_"
+RECOVERY = ("tests/storage/test_recovery.py",)
+BACKUP = ("tests/storage/test_backup.py",)
+DISCARDED = ("tests/storage/test_deletion.py",)
+WORKER = ("tests/storage/test_worker.py",)
 
-REFUSALS = ("tests/storage/test_storage_refusals.py",)
+REFUSALS = ("tests/storage/test_refusals.py",)
 
 MUTATIONS = (
     Mutation(
@@ -47,7 +47,7 @@ MUTATIONS = (
         file="swarmtui/storage/snapshots.py",
         old=" and not self._is_sent(name)]",
         new="]",
-        tests=("tests/storage/test_storage_snapshots.py",),
+        tests=("tests/storage/test_snapshots.py",),
     ),
     Mutation(
         name="snapshots-sent-once-kept-for-ever",
@@ -55,7 +55,7 @@ MUTATIONS = (
         file="swarmtui/storage/snapshots.py",
         old="[*others, mark.index][-SENDING_MAX:]",
         new="[*others, mark.index]",
-        tests=("tests/storage/test_storage_snapshots.py",),
+        tests=("tests/storage/test_snapshots.py",),
     ),
     Mutation(
         name="bytes-freed-before-the-name-is-gone",
@@ -87,7 +87,7 @@ MUTATIONS = (
         file="swarmtui/storage/snapshots.py",
         old="            return path.name in self._snapshots() and self._read_mark(path) == mark",
         new="            return path.name in self._snapshots()",
-        tests=("tests/storage/test_storage_snapshots.py",),
+        tests=("tests/storage/test_snapshots.py",),
     ),
     Mutation(
         name="write-returns-before-sync",
@@ -111,7 +111,7 @@ MUTATIONS = (
         file="swarmtui/node/consensus.py",
         old="        wiring.flush()  # the answers\n",
         new="",
-        tests=("tests/node/test_node_turns.py",),
+        tests=("tests/node/test_turns.py",),
     ),
     Mutation(
         name="recovery-trusts-the-page-cache",
@@ -338,7 +338,7 @@ MUTATIONS = (
         file="swarmtui/datadir/members.py",
         old="        if newest is not None and node.member_id in newest.configuration.removed:",
         new="        if newest is not None and not node.member_id:",
-        tests=("tests/host/test_host_recovery.py",),
+        tests=("tests/host/provision/test_recovery.py",),
     ),
     Mutation(
         name="damaged-backup-believed",
@@ -354,7 +354,7 @@ MUTATIONS = (
         file="swarmtui/storage/backup.py",
         old="        if exists and not is_file:",
         new="        if False:",
-        tests=("tests/storage/test_storage_backup.py",),
+        tests=("tests/storage/test_backup.py",),
     ),
     Mutation(
         name="backup-overwritten-unasked",
@@ -370,7 +370,7 @@ MUTATIONS = (
         file="swarmtui/host/provision/restore.py",
         old="    index = state.index + INDEXES_SKIPPED",
         new="    index = state.index + 1",
-        tests=("tests/host/test_host_restore.py",),
+        tests=("tests/host/provision/test_restore.py",),
     ),
     Mutation(
         name="S54-torn-frame-refused",

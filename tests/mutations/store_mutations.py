@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from tests.mutations.mutation import Mutation
 
-OPERATIONS = ("tests/store/test_store_operations.py",)
-APPLY = ("tests/store/test_store_apply.py",)
-WATCH = ("tests/store/test_store_watch.py",)
-BATCHING = ("tests/store/test_store_batching.py",)
-SESSIONS = ("tests/store/test_store_sessions.py",)
-SNAPSHOT = ("tests/store/test_store_snapshot.py",)
+OPERATIONS = ("tests/store/test_operations.py",)
+APPLY = ("tests/store/test_apply.py",)
+WATCH = ("tests/store/test_watch.py",)
+BATCHING = ("tests/store/test_batching.py",)
+SESSIONS = ("tests/store/test_sessions.py",)
+SNAPSHOT = ("tests/store/test_snapshot.py",)
 
 MUTATIONS = (
     Mutation(
@@ -264,7 +264,7 @@ MUTATIONS = (
         raise""",
         new="""    if False:
         raise""",
-        tests=("tests/objects/test_objects_transactions.py",),
+        tests=("tests/objects/test_transactions.py",),
     ),
     Mutation(
         name="entries-of-before-not-read",
@@ -272,7 +272,7 @@ MUTATIONS = (
         file="swarmtui/objects/transactions.py",
         old="    if data[:1] == _OLD_FORMAT:",
         new="    if False:",
-        tests=("tests/objects/test_objects_transactions.py",),
+        tests=("tests/objects/test_transactions.py",),
     ),
     Mutation(
         name="puts-told-after-what-followed-them",
@@ -288,7 +288,7 @@ MUTATIONS = (
         file="swarmtui/store/store.py",
         old="                if is_viewed:",
         new="                if False:",
-        tests=(*SNAPSHOT, "tests/store/test_store_shards.py"),
+        tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),
     Mutation(
         name="frozen-rows-are-replaced",
@@ -296,7 +296,7 @@ MUTATIONS = (
         file="swarmtui/store/shards.py",
         old="        if before is not None and self.is_viewed:",
         new="        if False:",
-        tests=(*SNAPSHOT, "tests/store/test_store_shards.py"),
+        tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),
     Mutation(
         name="frozen-rows-are-removed",
@@ -306,7 +306,7 @@ MUTATIONS = (
         if self.is_viewed:""",
         new="""        part = self._parts[hash(key) & _MASK]
         if False:""",
-        tests=(*SNAPSHOT, "tests/store/test_store_shards.py"),
+        tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),
     Mutation(
         name="row-put-aside-when-it-is-gone",
@@ -318,7 +318,7 @@ MUTATIONS = (
         new="""        row = part.pop(key)
         if self.is_viewed:
             self.put_aside(row)""",
-        tests=(*SNAPSHOT, "tests/store/test_store_shards.py"),
+        tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),
     Mutation(
         name="let-go-takes-away-what-is-written-to",
@@ -329,7 +329,7 @@ MUTATIONS = (
                 parts[number] = {}""",
         new="""            while parts:
                 rows += len(parts.pop())""",
-        tests=("tests/store/test_store_shards.py",),
+        tests=("tests/store/test_shards.py",),
     ),
     Mutation(
         name="frozen-store-shows-what-came-later",
@@ -337,7 +337,7 @@ MUTATIONS = (
         file="swarmtui/store/shards.py",
         old="if row is None or row.version > self.index else row",
         new="if row is None else row",
-        tests=(*SNAPSHOT, "tests/store/test_store_shards.py"),
+        tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),
     Mutation(
         name="newer-rows-put-aside",
@@ -345,7 +345,7 @@ MUTATIONS = (
         file="swarmtui/store/shards.py",
         old="            if frozen is not None and row.version <= frozen.index:",
         new="            if frozen is not None:",
-        tests=(*SNAPSHOT, "tests/store/test_store_shards.py"),
+        tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),
     Mutation(
         name="two-stores-take-the-same-rows",
@@ -355,7 +355,7 @@ MUTATIONS = (
         if spare""",
         new="""        spare = self.spare
         if spare""",
-        tests=(*SNAPSHOT, "tests/store/test_store_shards.py"),
+        tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),
     Mutation(
         name="snapshot-of-rows-that-are-newer",
@@ -363,7 +363,7 @@ MUTATIONS = (
         file="swarmtui/store/snapshot.py",
         old="    if newest is not None and newest.version > index:",
         new="    if False:",
-        tests=(*SNAPSHOT, "tests/store/test_store_shards.py"),
+        tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),
     Mutation(
         name="snapshot-without-an-end",

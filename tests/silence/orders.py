@@ -113,9 +113,9 @@ async def obey(words: list[str], directory: Path) -> str:
 
 NOT_TRIED = {
     "Cluster.stream": "of one node, as long as that has something to say",
-    "Cluster.watch_records": "for ever; tests/client/test_client_key_changes.py",
+    "Cluster.watch_records": "for ever; tests/client/test_key_changes.py",
     "Keys.watch": "the same",
-    "Keys.lock": "tests/client/test_client_locks.py",
+    "Keys.lock": "tests/client/test_locks.py",
     "HostClient.observe": "of the host",
 }
 

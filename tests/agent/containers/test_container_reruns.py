@@ -1,0 +1,44 @@
+"""A container that has finished is not started again, whatever happens to the connection to its real engine."""
+
+from __future__ import annotations
+
+import time
+from pathlib import Path
+
+import pytest
+import trio
+
+from swarmtui.agent.task.executor import silent
+from swarmtui.engine.api import Engine, EngineAway
+from swarmtui.objects.specs import Mount
+from swarmtui.objects.states import MountType
+from tests.agent.containers.test_containers import container, engine, executor  # noqa: F401  (a fixture)
+from tests.container_engine import OwnEngine, why_none
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+
+
+@pytest.mark.parametrize("lost", ["start", "wait", "signals"])
+async def test_a_migration_runs_once_with_a_late_engine_clock_and_a_lost_answer(
+    tmp_path: Path,
+    engine: OwnEngine,  # noqa: F811
+    monkeypatch: pytest.MonkeyPatch,
+    lost: str,
+) -> None:
+    request, now = getattr(Engine, lost), time.time
+
+    async def lose_answer(self: Engine, id: str, *more: str) -> None:
+        monkeypatch.setattr(Engine, lost, request)
+        await request(self, id, *more)
+        await self.wait(id)
+        raise EngineAway("connection reset")
+
+    monkeypatch.setattr(Engine, lost, lose_answer)
+    monkeypatch.setattr(time, "time", lambda: now() + 300)
+    task = container("echo ran >> /out/log", mounts=(Mount(MountType.BIND, "out", "/out"),))
+    async with executor(tmp_path, engine) as runner:
+        workload = await runner.prepare(task, {}, silent)
+        with trio.fail_after(50):
+            await workload.start()
+            assert (await workload.wait()).code == 0
+    assert (tmp_path / "out" / "log").read_text() == "ran\n"

@@ -1,0 +1,307 @@
+"""What the system refuses, the task pays for. Goal: a machine without processes or descriptors to give ends no launcher and
+no other task, and the task that took them all is ended with a sentence that says so. Method: a node's process as a user of
+its own with a small limit of processes, set before anything forks; shims that refuse."""
+
+from __future__ import annotations
+
+import errno
+import json
+import os
+import resource
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import psutil
+import pytest
+import trio
+
+from swarmtui.agent.launcher import client as launcher_module
+from swarmtui.agent.launcher import spawn as launcher_spawn
+from swarmtui.agent.launcher import trees as launcher_trees
+from swarmtui.agent.launcher.shortage import LOOK_AGAIN_S, SUSPECT_THREADS_MIN, Shortage, is_culprit
+from swarmtui.util.descriptors import WANTED
+from tests.agent.helpers import ROOT
+from tests.agent.launcher.test_launcher import launcher, spawn
+from tests.tiers import slow
+
+pytestmark = pytest.mark.cluster
+
+PROCESSES_MAX = 500
+OWN_USER = 200_000  # and the pid of the test: nobody else's processes count
+
+NODE = """
+import json, os, sys, time, trio
+sys.path.insert(0, sys.argv[1])
+from swarmtui.agent.launcher.client import LauncherRefused, start_launcher
+link = start_launcher("few")
+async def nothing(): ...
+def start(task, *argv):
+    os.makedirs(task, exist_ok=True)
+    return link.spawn(task, list(argv), {"SWARMTUI_TASK": "c/n/" + task}, "/", os.path.abspath(task))
+BOMB = '''
+import os, sys, threading, time
+end = time.monotonic() + 60  # whatever becomes of the test
+more = os.fork if sys.argv[1] == "processes" else lambda: threading.Thread(target=time.sleep, args=(60,)).start()
+while time.monotonic() < end:
+    try:
+        more()
+    except (OSError, RuntimeError):
+        time.sleep(0.05)
+'''
+async def main():
+    async with trio.open_nursery() as nursery:
+        await nursery.start(link.run, nothing)
+        await start("quiet", "/bin/sleep", "600")
+        bomb = await start("bomb", sys.executable, "-S", "-E", "-c", BOMB, sys.argv[2])
+        refused = ""
+        while not refused:
+            try:
+                await (await start("probe", "/usr/bin/true")).ended()
+            except LauncherRefused as error:
+                refused = error.step, error.number
+        how = await bomb.ended()
+        after = await (await start("after", "/usr/bin/true")).ended()
+        said = {"refused": refused, "reason": how.reason, "status": how.status, "after": after.status}
+        print(json.dumps({**said, "running": sorted(link.running)}), flush=True)
+        nursery.cancel_scope.cancel()
+trio.run(main)
+"""
+
+
+@pytest.fixture
+def own_directory() -> Iterator[Path]:
+    """A directory that another user can reach, which pytest's are not."""
+    directory = Path(tempfile.mkdtemp(prefix="swarmtui-test-"))
+    os.chmod(directory, 0o755)
+    yield directory
+    shutil.rmtree(directory, ignore_errors=True)
+
+
+def as_own_user(directory: Path, *rights: str) -> list[str]:
+    """What runs a command as a user whom nobody else is, to whom this directory belongs. It may read everything, for the
+    interpreter may lie in root's home, and has these `rights` of root besides."""
+    user = str(OWN_USER + os.getpid())
+    os.chown(directory, int(user), int(user))
+    capabilities = ",".join(f"+{right}" for right in ("dac_override", "dac_read_search", *rights))
+    return [
+        *("setpriv", "--reuid", user, "--regid", user, "--clear-groups"),
+        *("--inh-caps", capabilities, "--ambient-caps", capabilities),
+    ]
+
+
+only_root = pytest.mark.skipif(
+    sys.platform != "linux" or os.getuid() != 0 or not shutil.which("setpriv"), reason="only root can be another user"
+)
+
+
+@only_root
+@pytest.mark.parametrize("what", ["processes", *slow("threads")])
+def test_a_task_that_forks_without_end_is_ended_and_nobody_else(what: str, own_directory: Path) -> None:
+    process = subprocess.run(
+        [*as_own_user(own_directory), sys.executable, "-c", NODE, str(ROOT), what],
+        cwd=own_directory,
+        preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NPROC, (PROCESSES_MAX, PROCESSES_MAX)),
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
+    assert process.stdout, process.stderr
+    said = json.loads(process.stdout)
+    assert said["refused"] == ["fork", errno.EAGAIN]
+    assert (said["status"], said["after"], said["running"]) == (-9, 0, ["quiet"])
+    assert "processes and threads in a minute, until the system gave no more" in said["reason"]
+
+
+def refuse(number: int) -> Callable[..., int]:
+    def refused(*_: object) -> int:
+        raise OSError(number, os.strerror(number))
+
+    return refused
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells when threads began")
+def test_who_has_been_large_for_long_is_not_suspected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A database with its connections, a server with its threads, beside a process that takes what is left."""
+    now, old, done = 10**15, 10**14, threading.Event()
+    for _ in range(60):
+        threading.Thread(target=done.wait, daemon=True).start()
+    me = launcher_trees.read_process(os.getpid())
+    assert me is not None
+    row = launcher_trees.Process
+    table = launcher_trees.Table()
+    table.update({10 + n: row(10 + n, 1, 10, 10, old, False) for n in range(200)})
+    table.update({500 + n: row(500 + n, 1, 500, 500, now - n, False, 2) for n in range(150)})
+    table[700] = row(700, 1, 700, 700, old, False, 300)
+    monkeypatch.setattr(launcher_trees, "scan", lambda: table)
+    roots = [launcher_trees.Root(pid, str(pid), 0) for pid in (10, 500, 700)]
+    assert launcher_trees.newcomers(roots, 1, 60) == {10: 0, 500: 300, 700: 0}
+    newest = me.start + 100 * 3600 * 24  # seen from tomorrow, these threads are old
+    assert launcher_trees._new_threads(row(me.pid, 1, 1, 1, 0, False, 61), newest) == 0
+    assert launcher_trees._new_threads(row(me.pid, 1, 1, 1, 0, False, 61), me.start) >= 61
+    done.set()
+
+
+def test_the_larger_a_task_the_sooner_it_is_the_culprit(monkeypatch: pytest.MonkeyPatch) -> None:
+    shortage = Shortage()
+    assert shortage.look(10.0) == 0
+    monkeypatch.setattr(os, "fork", refuse(errno.EAGAIN))
+    assert [shortage.look(now) for now in (20.0, 21.0, 25.0)] == [0, 1.0, 5.0]
+    assert shortage.look_at == 25.0 + LOOK_AGAIN_S
+    monkeypatch.setattr(os, "fork", refuse(errno.ENOMEM))  # no culprit can be told from that
+    assert shortage.look(26.0) == 0
+    assert not is_culprit(SUSPECT_THREADS_MIN - 1, 1e9)
+    assert [is_culprit(5000, 0.1), is_culprit(200, 4), is_culprit(200, 6)] == [False, False, True]
+
+
+@pytest.mark.parametrize("call", ["fork", "pipe"])
+def test_a_refused_process_costs_no_descriptor(call: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(os, call, refuse(errno.EAGAIN))
+    before = os.listdir("/dev/fd")
+    for _ in range(3):
+        with pytest.raises((launcher_spawn.SpawnFailed, OSError)) as refused:
+            launcher_spawn.spawn(["/usr/bin/true"], {}, "/", 1, 2)
+        if call == "fork":
+            assert (refused.value.step, refused.value.number) == ("fork", errno.EAGAIN)
+    assert os.listdir("/dev/fd") == before
+
+
+async def test_tasks_have_the_users_own_limit_of_open_files(tmp_path: Path) -> None:
+    """The launcher, which has three for each task, takes as many as it may."""
+    given, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (600, most))
+    try:
+        async with launcher() as link:
+            await (await spawn(link, tmp_path, "ulimit -Sn; ulimit -Hn")).ended()
+            if sys.platform == "linux":
+                assert psutil.Process(link.pid).rlimit(psutil.RLIMIT_NOFILE) == (min(most, WANTED), most)
+    finally:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (given, most))
+    said = [json.loads(line)["text"] for line in (tmp_path / "output.jsonl").read_text().splitlines()]
+    assert said == ["600", str(most)]
+
+
+SUDO = """
+import os, sys, time
+os.setresgid(0, 0, 0)
+os.setresuid(0, 0, 0)
+print("root now", flush=True)
+time.sleep(60)
+"""
+
+
+@only_root
+async def test_a_task_that_became_root_is_given_up_in_one_sentence(own_directory: Path) -> None:
+    """The launcher is a plain user's; its tasks may become root, as by sudo, and are then out of its reach."""
+    node = [*as_own_user(own_directory, "setuid", "setgid"), sys.executable, "-c", BEYOND, str(ROOT), SUDO]
+    process = await trio.run_process(node, cwd=own_directory, capture_stdout=True, capture_stderr=True, check=False)
+    assert process.stdout, process.stderr.decode()
+    said = json.loads(process.stdout)
+    pid = said["pid"]
+    try:
+        assert said["reason"] == (
+            f"process {pid} runs as another user now (sudo?) and cannot be ended from here: sudo kill {pid}"
+        )
+        assert said["next"] == [0, ""]  # which is not said to have left it
+        assert f"launcher: process {pid} runs as another user" in process.stderr.decode()
+    finally:
+        os.kill(pid, 9)
+
+
+BEYOND = """
+import json, os, sys, trio
+sys.path.insert(0, sys.argv[1])
+from swarmtui.agent.launcher.client import start_launcher
+link = start_launcher("beyond")
+async def nothing(): ...
+async def main():
+    async with trio.open_nursery() as nursery:
+        await nursery.start(link.run, nothing)
+        start = lambda task, *argv: link.spawn(task, list(argv), {"SWARMTUI_TASK": "c/n/" + task}, "/", os.getcwd())
+        child = await start("sudo", sys.executable, "-S", "-E", "-c", sys.argv[2])
+        while not os.path.exists("output.jsonl"):
+            await trio.sleep(0.01)
+        await link.kill("sudo")
+        with trio.fail_after(10):
+            how = await child.ended()
+            after = await (await start("next", "/usr/bin/true")).ended()
+        print(json.dumps({"reason": how.reason, "pid": child.pid, "next": [after.status, after.reason]}), flush=True)
+        nursery.cancel_scope.cancel()
+
+trio.run(main)
+"""
+
+
+async def test_a_launcher_that_cannot_be_started_again_is_tried_again(tmp_path: Path, monkeypatch) -> None:
+    """It died while no process was to be had: the node lives on."""
+    start, refusals = launcher_module._start, [1, 2, 3]
+
+    def sometimes(node_name: str) -> tuple[subprocess.Popen[bytes], socket.socket]:
+        if refusals:
+            refusals.pop()
+            raise BlockingIOError(errno.EAGAIN, "Resource temporarily unavailable")
+        return start(node_name)
+
+    async with launcher() as link:
+        child = await spawn(link, tmp_path, "exec sleep 600")
+        monkeypatch.setattr(launcher_module, "_start", sometimes)
+        os.kill(link.pid, signal.SIGKILL)
+        assert (await child.ended()).lost
+        with trio.fail_after(15):
+            assert (await (await spawn(link, tmp_path, "exit 4")).ended()).status == 4
+        assert not refusals
+
+
+async def test_a_launcher_serves_on_when_its_package_is_replaced(own_directory: Path) -> None:
+    """An upgrade below a running cluster: all that a launcher ever needs was read when it began."""
+    copy = own_directory / "swarmtui"
+    shutil.copytree(ROOT / "swarmtui", copy, ignore=shutil.ignore_patterns("__pycache__", "console"))
+    process = await trio.run_process(
+        [sys.executable, "-c", REPLACED, str(own_directory)],
+        cwd="/",
+        capture_stdout=True,
+        capture_stderr=True,
+        check=False,
+    )
+    assert process.stdout.split() == [b"first", b"0", b"chdir", b"-15", b"3", b"oops", b"True", b"7"], (
+        process.stderr.decode()
+    )
+
+
+REPLACED = """
+import os, shutil, sys, tempfile, trio
+sys.path.insert(0, sys.argv[1])
+from swarmtui.agent.launcher.client import LauncherRefused, start_launcher
+link = start_launcher("replaced")
+async def nothing(): ...
+async def main():
+    async with trio.open_nursery() as nursery:
+        await nursery.start(link.run, nothing)
+        def start(task, program, cwd="/"):
+            return link.spawn(task, ["/bin/sh", "-c", program], {}, cwd, tempfile.mkdtemp(dir=sys.argv[1]))
+        print("first", (await (await start("first", "true")).ended()).status)
+        shutil.rmtree(sys.argv[1] + "/swarmtui")
+        try:
+            await start("wrong", "true", "/no/such")
+        except LauncherRefused as error:
+            print(error.step)
+        child = await start("stopped", "exec sleep 600")
+        await link.freeze("stopped")
+        await link.signal("stopped", 15, 1.0)
+        await link.thaw("stopped")
+        print((await child.ended()).status)
+        how = await (await start("failed", "(sleep 600 &); printf '\\033[31moops' >&2; exit 3")).ended()
+        print(how.status, how.last_line)
+        child = await start("lost", "exec sleep 600")
+        os.kill(link.pid, 9)
+        print((await child.ended()).lost, (await (await start("again", "exit 7")).ended()).status)
+        nursery.cancel_scope.cancel()
+trio.run(main)
+"""

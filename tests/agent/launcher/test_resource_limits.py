@@ -1,0 +1,195 @@
+"""Limits of memory, processors and processes. Method: a real launcher, with this machine's cgroups and without; other machines'
+cgroups as directories. No program here takes more than 120 MB or 20 processes, held or not."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import psutil
+import pytest
+
+from swarmtui.agent.launcher import cgroups
+from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
+from swarmtui.agent.launcher.limits import CpuBudget
+from swarmtui.agent.task.sweep import kill_marked
+from tests.agent.helpers import until
+from tests.agent.launcher.test_launcher import launcher
+from tests.tiers import linux_only
+
+pytestmark = pytest.mark.cluster
+
+MB = 1024**2
+CLUSTER = f"limits{os.getpid()}"
+OUT_OF_MEMORY = "non-zero exit (137): out of memory (limit 64 MB)"
+by_cgroup = pytest.mark.parametrize("link", ["cgroup"], indirect=True)
+by_watching = pytest.mark.parametrize("link", ["watching"], indirect=True)
+
+
+def holding(megabytes: int, then: str = "") -> str:
+    return f"{sys.executable} -SI -c 'import os, time; held = b\"x\" * {megabytes * MB}; {then}time.sleep(600)'"
+
+
+def made() -> list[Path]:
+    parents = set(cgroups.find_parents().values())
+    return [path for _, parent in parents for path in Path(parent).glob(f"swarmtui.{CLUSTER}.*")]
+
+
+@pytest.fixture(params=["cgroup", "watching"])
+async def link(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[LauncherLink]:
+    if request.param == "watching":
+        monkeypatch.setenv(cgroups.SWITCH, "off")
+    elif cgroups.WATCHING in cgroups.enforcement().values():
+        pytest.skip("this user may make no cgroups here")
+    async with launcher(lambda: kill_marked(CLUSTER)) as link:
+        yield link
+    assert made() == [], "they go with the node"
+
+
+async def start(link: LauncherLink, directory: Path, program: str, task: str = "task", **limits: int) -> Child:
+    env = {"PATH": os.environ["PATH"], "SWARMTUI_TASK": f"{CLUSTER}/node/{task}"}
+    return await link.spawn(task, ["/bin/sh", "-c", program], env, str(directory), str(directory), limits=limits)
+
+
+async def some_looks(link: LauncherLink, directory: Path) -> None:
+    """Returns when the launcher has looked often enough to end another task."""
+    assert (await (await start(link, directory, holding(20), "other", memory=8 * MB)).ended()).status == -9
+
+
+@pytest.mark.parametrize(
+    "program",
+    [f"{holding(80)}; true", f"({holding(40, 'os.setsid(); ')} &); {holding(40)} & sleep 600"],
+    ids=["a child", "two together, one an orphan"],
+)
+async def test_too_much_memory_ends_the_whole_task(link: LauncherLink, tmp_path: Path, program: str) -> None:
+    ended = await (await start(link, tmp_path, program, memory=64 * MB)).ended()
+    assert (ended.status, ended.reason) == (-9, OUT_OF_MEMORY)
+    assert made() == []
+
+
+@linux_only("proportional memory")
+async def test_memory_that_workers_share_counts_once(link: LauncherLink, tmp_path: Path) -> None:
+    child = await start(link, tmp_path, "exec " + holding(30, "os.fork(); os.fork(); "), memory=64 * MB)
+    await until(lambda: len(psutil.Process(child.pid).children(recursive=True)) == 3, "the workers")
+    await some_looks(link, tmp_path)
+    await link.kill("task")
+    assert (await child.ended()).reason == "", "and not every SIGKILL is for memory"
+
+
+async def test_processes_are_limited(link: LauncherLink, tmp_path: Path) -> None:
+    program = "exec " + holding(0, "[os.fork() or time.sleep(600) for _ in range(19)]; ")
+    ended = await (await start(link, tmp_path, program, pids=5)).ended()
+    if cgroups.find_parents():
+        assert ended.last_line.startswith("BlockingIOError")
+    else:
+        assert ended.reason == "non-zero exit (137): too many processes and threads (limit 5)"
+
+
+@by_cgroup
+async def test_the_kernel_throttles_a_busy_task(link: LauncherLink, tmp_path: Path) -> None:
+    await start(link, tmp_path, "while :; do :; done", cpu=20_000_000)
+    (group,) = made()
+    await until(lambda: "nr_throttled 0\n" not in (group / "cpu.stat").read_text(), "it is throttled")
+
+
+@by_watching
+async def test_a_throttled_task_stays_paused_and_hears_its_stop_signal(link: LauncherLink, tmp_path: Path) -> None:
+    child = await start(link, tmp_path, "trap 'exit 7' TERM; : > began; while :; do :; done", cpu=1_000_000)
+    process = psutil.Process(child.pid)
+    await until(lambda: (tmp_path / "began").exists() and process.status() == psutil.STATUS_STOPPED, "it is throttled")
+    await link.freeze("task")
+    await link.signal("task", signal.SIGWINCH)  # ends the throttling, and not the task
+    await some_looks(link, tmp_path)
+    assert process.status() == psutil.STATUS_STOPPED
+    await link.thaw("task")
+    await link.signal("task", signal.SIGTERM)
+    assert (await child.ended()).status == 7
+
+
+@by_watching
+async def test_a_throttled_task_runs_again(link: LauncherLink, tmp_path: Path) -> None:
+    child = await start(link, tmp_path, "trap 'exit 7' CONT; while :; do :; done", cpu=1_000_000)
+    await until(lambda: psutil.Process(child.pid).status() == psutil.STATUS_STOPPED, "it is throttled")
+    await link.signal("task", signal.SIGWINCH)
+    assert (await child.ended()).status == 7
+
+
+@pytest.mark.parametrize(("cpus", "busy"), [(0.05, 1), (0.5, 1), (0.9, 1), (1.5, 4), (2, 1)])
+def test_a_watched_task_gets_its_share_and_saves_none_up(cpus: float, busy: int) -> None:
+    budget, used_s = CpuBudget(cpus, -1000.0, 4), 0.0
+    for look in range(1000):
+        used_s += 0 if budget.is_exceeded(used_s, look / 10) else busy / 10
+    assert used_s / 100 == pytest.approx(min(cpus, busy), rel=0.03)
+
+
+@by_cgroup
+async def test_no_cgroup_is_left_by_a_failed_start_or_a_killed_launcher(link: LauncherLink, tmp_path: Path) -> None:
+    with pytest.raises(LauncherRefused):
+        await start(link, tmp_path / "missing", "true", pids=5)
+    assert made() == []
+    child = await start(link, tmp_path, "sleep 600", pids=5)
+    assert made()
+    os.kill(link.pid, signal.SIGKILL)
+    assert (await child.ended()).lost
+    assert made() == []
+
+
+@by_cgroup
+async def test_a_task_whose_cgroup_is_refused_is_watched(link: LauncherLink, tmp_path: Path) -> None:
+    child = await start(link, tmp_path, holding(80), "no\nname for a cgroup", memory=64 * MB)
+    assert made() == []
+    assert (await child.ended()).reason == OUT_OF_MEMORY
+
+
+def machine(top: Path, own: str, root: str, filesystem: str, files: dict[str, str]) -> cgroups.Parents:
+    mounts = f"1 0 0:1 / / rw - ext4 /dev/a rw\n2 1 0:2 {root} {top} rw shared:9 - {filesystem}\n"
+    for name, text in {"cgroup": own, "mountinfo": mounts, **files}.items():
+        (top / name).parent.mkdir(parents=True, exist_ok=True)
+        (top / name).write_text(text)
+    return cgroups.find_parents(str(top))
+
+
+V2 = "cgroup2 cgroup2 rw"
+DESKTOP = {"apps/cgroup.subtree_control": "memory pids\n", "apps/shell/memory.max": "max\n"}
+
+
+@pytest.mark.parametrize(
+    ("own", "root", "filesystem", "files", "expected"),
+    [
+        ("0::/apps/shell", "/", V2, DESKTOP, {"memory": (2, "apps"), "pids": (2, "apps")}),
+        ("0::/apps/shell", "/", V2, {**DESKTOP, "apps/shell/memory.max": "4096\n"}, {}),
+        ("0::/apps/shell", "/", V2, {**DESKTOP, "apps/shell/pids.max": "50\n"}, {}),
+        ("0::/apps/shell", "/", V2, {**DESKTOP, "apps/shell/cpuset.cpus": "0-1\n"}, {}),
+        ("0::/app.slice/a.scope", "/", V2, {"app.slice/cgroup.subtree_control": "pids"}, {}),
+        ("0::/a.service/main", "/", V2, {"a.service/cgroup.subtree_control": "pids"}, {"pids": (2, "a.service")}),
+        ("0::/", "/", V2, {"cgroup.subtree_control": "\n"}, {}),
+        ("0::/../outside", "/", V2, {"cgroup.subtree_control": "cpu\n"}, {}),
+        ("3:cpu,cpuacct:/box/a", "/box", "cgroup cgroup rw,cpu,cpuacct", {"a/tasks": ""}, {"cpu": (1, "a")}),
+        ("3:cpu:/boxes", "/box", "cgroup cgroup rw,cpu", {}, {}),
+        ("", "/", "tmpfs tmpfs rw", {}, {}),
+    ],
+)
+def test_where_cgroups_are_made(tmp_path: Path, own, root, filesystem, files, expected) -> None:
+    wanted = {name: (version, str(tmp_path / path)) for name, (version, path) in expected.items()}
+    assert machine(tmp_path, own, root, filesystem, files) == wanted
+
+
+def test_the_files_of_version_2(tmp_path: Path) -> None:
+    group = cgroups.Cgroup("c/n/t", machine(tmp_path, "0::/", "/", V2, {"cgroup.subtree_control": "cpu memory pids"}))
+    for resource, amount in {"memory": 4096, "cpu": 500_000_000, "pids": 9}.items():
+        group.enter(resource, 77)
+        group.limit(resource, amount)
+    directory = tmp_path / "swarmtui.c.n.t"
+    assert {file.name: file.read_text() for file in directory.iterdir()} == {
+        "cgroup.procs": "77",
+        "memory.max": "4096",
+        "memory.swap.max": "0",
+        "cpu.max": "50000 100000",
+        "pids.max": "9",
+    }
+    for kills in (0, 1):
+        (directory / "memory.events").write_text(f"max 30\noom 1\noom_kill {kills}\noom_group_kill 0\n")
+        assert group.ran_out_of_memory() == bool(kills)

@@ -1,0 +1,57 @@
+"""How a task is asked to end. Goal: as under Docker, the stop signal is the first process's affair, which knows in which
+order its workers end; a shell that only waits for its command does no harm to that command. Method: real processes."""
+
+from __future__ import annotations
+
+import signal
+from pathlib import Path
+
+import pytest
+import trio
+
+from tests.agent.helpers import Herd, until
+from tests.agent.processes.test_executor import _output, executor, shell
+
+pytestmark = pytest.mark.cluster
+
+WORKER = "trap 'echo worker told; exit' TERM; echo up; while :; do sleep 0.01; done"
+
+
+async def test_only_the_first_process_hears_the_stop_signal(tmp_path: Path) -> None:
+    """A server that lets its workers finish what they have begun, and then tells them to go by a word of its own."""
+    master = f"({WORKER}) & trap 'sleep 0.2; echo master done; exit 0' TERM; while :; do sleep 0.01; done"
+    async with executor(tmp_path) as runner:
+        workload = await runner.prepare(shell(master), {})
+        await workload.start()
+        await until(lambda: "up" in _output(tmp_path), "the worker to run")
+        await workload.stop()
+        assert (await workload.wait()).code == 0
+    assert "master done" in _output(tmp_path)
+    assert "worker told" not in _output(tmp_path)
+
+
+@pytest.mark.parametrize("program", ["{}; echo never", "({}) & wait", "({}); true"])
+async def test_what_a_shell_was_waiting_for_ends_in_order(program: str, tmp_path: Path) -> None:
+    """The shell dies of the signal at once; the program below it was never told, and gets its grace period."""
+    async with executor(tmp_path) as runner:
+        worker = "sh -c \"trap 'sleep 0.2; echo saved; exit' TERM; echo up; while :; do sleep 0.01; done\""
+        workload = await runner.prepare(shell(program.format(worker)), {})
+        await workload.start()
+        await until(lambda: "up" in _output(tmp_path), "it to run")
+        with trio.fail_after(5):
+            await workload.stop()
+        assert (await workload.wait()).code == 128 + signal.SIGTERM
+    assert "saved" in _output(tmp_path)
+    assert "never" not in _output(tmp_path)
+
+
+async def test_what_a_shell_leaves_is_killed_after_the_grace(tmp_path: Path, herd: Herd) -> None:
+    async with executor(tmp_path) as runner:
+        deaf = f"sh -c \"trap '' TERM; echo up; {herd.sleeper().replace(chr(39), chr(92) + chr(34))}\"; true"
+        workload = await runner.prepare(shell(deaf, grace_s=0.3), {})
+        await workload.start()
+        await until(lambda: "up" in _output(tmp_path) and herd.pids(), "it to run")
+        with trio.fail_after(5):
+            await workload.stop()
+        await workload.wait()
+        assert herd.pids() == []

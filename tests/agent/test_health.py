@@ -1,0 +1,297 @@
+"""Health: when a task counts as healthy, when it is given up, and what each probe finds. The judge by a table of times, the
+probes on small real servers, the whole with a real launcher."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import attrs
+import pytest
+import trio
+
+from swarmtui.agent.health import Health, HealthState
+from swarmtui.agent.processes.listeners import TaskListeners
+from swarmtui.agent.processes.probes import ProcessPorts, probe_from_outside
+from swarmtui.agent.task.executor import Exit, TaskAction
+from swarmtui.agent.task_runner import TaskRunner
+from swarmtui.objects.health import Pace, check_of, pace_of
+from swarmtui.objects.records import Task, TaskStatus
+from swarmtui.objects.specs import ContainerSpec, HealthConfig, RestartPolicy, TaskSpec
+from swarmtui.objects.states import RestartCondition, TaskState
+from tests.agent.fakes import FakeExecutor, make_task
+from tests.agent.helpers import Herd, until
+from tests.agent.processes.test_executor import executor, shell
+
+PACE = Pace(interval_s=10, timeout_s=5, retries=3, start_period_s=0, start_interval_s=1)
+SICK = "nothing listens"
+
+
+def feed(health: Health, now: float, why: str, took_s: float = 0.0) -> HealthState:
+    health.probed(now - took_s, now, why)
+    return health.state
+
+
+# ----------------------------------------------------------------------------------------------------------- the judge
+
+
+def test_a_starting_task_is_looked_at_quickly_and_then_less_often() -> None:
+    health, looks = Health(PACE, 0.0), []
+    while len(looks) < 6:
+        looks.append(round(health.look_at, 1))
+        feed(health, health.look_at, SICK)
+    assert looks == [0.0, 0.1, 0.3, 0.7, 1.5, 2.5]
+
+
+def test_it_has_as_long_to_become_healthy_as_docker_gives_it() -> None:
+    health = Health(attrs.evolve(PACE, start_period_s=60), 0.0)
+    assert feed(health, 89.0, SICK) is HealthState.STARTING  # 60 s, and three intervals
+    assert feed(health, 90.0, SICK) is HealthState.UNHEALTHY
+    assert health.why == SICK
+
+
+def test_a_healthy_task_may_fail_but_not_so_often_in_a_row() -> None:
+    health = Health(PACE, 0.0)
+    assert feed(health, 1.0, "") is HealthState.HEALTHY
+    assert [feed(health, now, why) for now, why in ((11, SICK), (21, SICK), (31, ""), (41, SICK), (51, SICK))] == [
+        HealthState.HEALTHY
+    ] * 5
+    assert health.look_at == 61
+    assert feed(health, 61, SICK) is HealthState.UNHEALTHY
+
+
+def test_a_probe_that_nobody_watched_says_nothing() -> None:
+    """The machine slept, or the node was paused."""
+    health = Health(attrs.evolve(PACE, retries=1), 0.0)
+    assert feed(health, 3600.0, SICK, took_s=3600.0) is HealthState.STARTING
+    assert feed(health, 3601.0, "") is HealthState.HEALTHY
+    assert feed(health, 7200.0, SICK, took_s=3500.0) is HealthState.HEALTHY
+    assert feed(health, 7200.0, SICK) is HealthState.UNHEALTHY
+
+
+def test_what_is_not_said_has_the_engines_defaults() -> None:
+    assert pace_of(HealthConfig(("CMD", "true"))) == Pace(30, 30, 3, 0, 1)
+    assert pace_of(HealthConfig(("CMD", "true"), interval_ns=200_000_000)).start_interval_s == 0.2
+    assert check_of(ContainerSpec(healthcheck=HealthConfig(("NONE",)))) is None
+
+
+# ---------------------------------------------------------------------------------------------------------- the runner
+
+
+class Watched:
+    """A task with a fake workload, and all that was reported of it."""
+
+    def __init__(self, **health: Any) -> None:
+        check = HealthConfig(("TCP", "1"), **health)
+        self.task = make_task("t1", spec=TaskSpec(ContainerSpec(healthcheck=check)))
+        self.executor = FakeExecutor()
+        self.reports: list[TaskStatus] = []
+        self.runner = TaskRunner(
+            self.task, self.executor, dict, lambda _, status: self.reports.append(status), self._remember, print
+        )
+
+    async def _remember(self, task: Task, status: TaskStatus) -> None:
+        await trio.lowlevel.checkpoint()
+
+    @property
+    def state(self) -> TaskState:
+        return self.reports[-1].state if self.reports else TaskState.NEW
+
+    @property
+    def probes(self) -> int:
+        return self.executor.workloads["t1"].acts.count("probe")
+
+
+async def test_a_task_is_starting_until_it_is_healthy(autojump_clock: trio.testing.MockClock) -> None:
+    watched = Watched()
+    watched.executor.sick = SICK
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(watched.runner.run)
+        await trio.sleep(3)
+        assert (watched.state, watched.reports[-1].pid) == (TaskState.STARTING, 4242)
+        watched.executor.sick = ""
+        await trio.sleep(2)
+        assert (watched.state, watched.reports[-1].message) == (TaskState.RUNNING, "is healthy")
+        watched.runner.want(TaskState.SHUTDOWN)
+    assert watched.state is TaskState.SHUTDOWN
+
+
+async def test_a_task_that_is_healthy_no_more_is_stopped_and_has_failed(autojump_clock: trio.testing.MockClock) -> None:
+    watched = Watched(interval_ns=1_000_000_000, retries=2)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(watched.runner.run)
+        await trio.sleep(0.5)
+        assert watched.state is TaskState.RUNNING
+        watched.executor.sick = SICK
+    assert watched.executor.workloads["t1"].acts[-1] == "stop"
+    assert (watched.state, watched.reports[-1].error) == (TaskState.FAILED, "unhealthy: nothing listens")
+    assert watched.reports[-1].healthy_s == 0.0  # one look found it well, and none after
+
+
+async def test_how_long_a_task_had_been_healthy_is_known_when_it_ends(autojump_clock: trio.testing.MockClock) -> None:
+    watched = Watched()
+    plain = attrs.evolve(watched.task, spec=TaskSpec())
+    watched.runner = TaskRunner(
+        plain, watched.executor, dict, lambda _, status: watched.reports.append(status), watched._remember, print
+    )
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(watched.runner.run)
+        await trio.sleep(5)
+        watched.executor.workloads["t1"].end(Exit(1))
+    assert watched.reports[-1].healthy_s == 4.0  # but for the second in which it had to show it
+
+
+async def test_a_task_that_no_other_would_replace_goes_on_and_says_that_it_is_unhealthy(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
+    """As a container of Compose without a restart policy; else a moment of trouble would end it for good."""
+    watched = Watched(interval_ns=1_000_000_000, retries=2)
+    never = attrs.evolve(watched.task.spec, restart_policy=RestartPolicy(RestartCondition.NONE))
+    watched.runner.task = attrs.evolve(watched.task, spec=never)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(watched.runner.run)
+        await trio.sleep(0.5)
+        watched.executor.sick = SICK
+        await trio.sleep(10)
+        assert (watched.state, watched.reports[-1].error) == (TaskState.RUNNING, "unhealthy: nothing listens")
+        watched.executor.sick = ""
+        await trio.sleep(2)
+        assert (watched.state, watched.reports[-1].error) == (TaskState.RUNNING, "")
+        assert len([status for status in watched.reports if status.state is TaskState.RUNNING]) == 3
+        watched.runner.want(TaskState.SHUTDOWN)
+
+
+async def test_without_a_leader_an_unhealthy_task_goes_on(autojump_clock: trio.testing.MockClock) -> None:
+    """Nobody could replace it."""
+    watched = Watched(interval_ns=1_000_000_000, retries=2)
+    leaders: list[str] = []
+    watched.runner = TaskRunner(
+        watched.task,
+        watched.executor,
+        dict,
+        lambda _, status: watched.reports.append(status),
+        watched._remember,
+        print,
+        lambda: bool(leaders),
+    )
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(watched.runner.run)
+        await trio.sleep(0.5)
+        watched.executor.sick = SICK
+        await trio.sleep(60)
+        assert (watched.state, watched.reports[-1].error) == (TaskState.RUNNING, "unhealthy: nothing listens")
+        leaders.append("n2")
+    assert watched.state is TaskState.FAILED
+
+
+async def test_a_paused_task_is_not_judged(autojump_clock: trio.testing.MockClock) -> None:
+    watched = Watched(interval_ns=1_000_000_000, retries=1)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(watched.runner.run)
+        await trio.sleep(0.5)
+        await watched.runner.act(TaskAction.PAUSE)
+        watched.executor.sick, before = SICK, watched.probes
+        await trio.sleep(3600)
+        assert (watched.state, watched.probes) == (TaskState.RUNNING, before)
+        await watched.runner.act(TaskAction.RESUME)
+        watched.executor.sick = ""
+        await trio.sleep(3)
+        assert watched.state is TaskState.RUNNING
+        assert watched.probes > before
+        watched.runner.want(TaskState.SHUTDOWN)
+
+
+# ---------------------------------------------------------------------------------------------------------- the probes
+
+
+@asynccontextmanager
+async def server(answer: bytes) -> AsyncIterator[int]:
+    """Says `answer` to whoever has sent something."""
+
+    async def serve(stream: trio.SocketStream) -> None:
+        await stream.receive_some(1000)
+        await stream.send_all(answer)
+        await stream.aclose()
+
+    async with trio.open_nursery() as nursery:
+        (listener,) = await trio.open_tcp_listeners(0, host="127.0.0.1")
+        nursery.start_soon(partial(trio.serve_listeners, serve, [listener]))
+        yield listener.socket.getsockname()[1]
+        nursery.cancel_scope.cancel()
+
+
+def probe(test: tuple[str, ...], port: int = 0, directory: Path = Path()) -> Callable[[], Awaitable[str]]:
+    """Of a task that is this process."""
+    return probe_from_outside(test, ProcessPorts(port, (), TaskListeners(os.getpid(), "c/n/t1")).connect, directory)
+
+
+@pytest.mark.parametrize(
+    ("answer", "found"),
+    [
+        (b"HTTP/1.1 200 OK\r\n\r\n", ""),
+        (b"HTTP/1.0 302 Found\r\n\r\n", ""),
+        (b"HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n", ""),
+        (b"HTTP/1.1 503 Service Unavailable\r\n\r\n", "/health answers 503"),
+        (b"+PONG\r\n", "port {port} does not speak HTTP"),
+        (b"", "port {port} does not speak HTTP"),
+    ],
+)
+async def test_http_is_healthy_below_400(answer: bytes, found: str) -> None:
+    async with server(answer) as port:
+        assert await probe(("HTTP", "/health"), port)() == found.format(port=port)
+        assert await probe(("HTTP", f"http://127.0.0.1:{port}/health"))() == found.format(port=port)
+        assert await probe(("TCP",), port)() == await probe(("TCP", str(port)))() == ""
+    assert await probe(("TCP",), port)() == await probe(("HTTP", "/"), port)() == f"nothing listens on port {port}"
+
+
+@pytest.mark.cluster
+async def test_a_line_of_output_says_that_it_is_ready(tmp_path: Path) -> None:
+    async with executor(tmp_path) as runner:
+        task = with_check(
+            shell("echo begins; read line < go; echo it is ready now; exec sleep 60"), ("OUTPUT", "ready")
+        )
+        os.mkfifo(tmp_path / "go")
+        workload = await runner.prepare(task, {})
+        await workload.start()
+        assert await workload.probe() == "it has not written 'ready' yet"
+        (tmp_path / "go").write_text("on\n")
+        await until_well(workload.probe)
+        await workload.act(TaskAction.KILL)
+        await workload.wait()
+
+
+@pytest.mark.cluster
+async def test_a_command_has_the_tasks_environment_and_leaves_nothing(tmp_path: Path, herd: Herd) -> None:
+    async with executor(tmp_path) as runner:
+        sick = with_check(shell("exec sleep 60"), ("CMD-SHELL", 'echo "port $PORT is sick" >&2; exit 3'))
+        workload = await runner.prepare(sick, {})
+        await workload.start()
+        assert await workload.probe() == f"port {workload.port} is sick"
+        assert await workload.probe() == f"port {workload.port} is sick"
+        hanging = with_check(shell("exec sleep 60", id="t2"), ("CMD-SHELL", f"{herd.sleeper()} & {herd.sleeper()}"))
+        other = await runner.prepare(hanging, {})
+        await other.start()
+        with trio.move_on_after(20):
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(other.probe)
+                await until(lambda: len(herd.pids()) == 2, "both to run")
+                nursery.cancel_scope.cancel()
+        assert herd.pids() == []
+        for each in (workload, other):  # the tasks themselves are untouched
+            await each.act(TaskAction.KILL)
+            assert (await each.wait()).code == 137
+
+
+def with_check(task: Task, test: tuple[str, ...]) -> Task:
+    container = attrs.evolve(task.spec.container_spec, healthcheck=HealthConfig(test))
+    return attrs.evolve(task, spec=attrs.evolve(task.spec, container_spec=container))
+
+
+async def until_well(look: Callable[[], Awaitable[str]]) -> None:
+    with trio.fail_after(10):
+        while await look():  # the launcher writes when it has read
+            await trio.sleep(0.01)

@@ -1,0 +1,132 @@
+"""A health check counts only the task's own answer. Real processes and sockets; the other server is this process."""
+
+from __future__ import annotations
+
+import socket
+import sys
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import attrs
+import pytest
+
+from swarmtui.agent.containers.create import Made
+from swarmtui.agent.containers.probe import make_container_probe
+from swarmtui.agent.task.executor import TaskAction, Workload
+from swarmtui.agent.task.ports import is_free
+from swarmtui.objects.specs import HealthConfig, PortConfig
+from swarmtui.objects.states import PublishMode
+from tests.agent.fakes import make_task
+from tests.agent.helpers import until
+from tests.agent.processes.test_executor import executor, shell
+from tests.agent.test_health import server, until_well, with_check
+from tests.ports import free_port, needs_ipv6
+
+pytestmark = pytest.mark.cluster
+
+OK = b"HTTP/1.1 200 OK\r\n\r\n"
+SERVE = f"{sys.executable} -S serve.py"
+SERVER = """import os, socket, sys
+address, port, *how = sys.argv[1:]
+if how:
+    if how == ["daemon"] and os.fork():
+        sys.exit()
+    os.setsid()
+listener = socket.create_server((address, int(port)), family=socket.AF_INET6 if ":" in address else socket.AF_INET)
+while True:
+    with listener.accept()[0] as client:
+        if client.recv(1000):
+            client.sendall(b"HTTP/1.1 200 OK\\r\\n\\r\\n")
+"""
+CHECKS = [("HTTP", "/"), ("TCP",), ("CMD", "true")]
+
+
+@asynccontextmanager
+async def running(
+    root: Path, line: str, test: tuple[str, ...], port: PortConfig, id: str = "t1"
+) -> AsyncIterator[Workload]:
+    (root / "serve.py").write_text(SERVER)
+    async with executor(root) as runner:
+        task = attrs.evolve(with_check(shell(f"{line}; exec sleep 60", id), test), ports=(port,))
+        workload = await runner.prepare(task, {})
+        await workload.start()
+        try:
+            yield workload
+        finally:
+            await workload.act(TaskAction.KILL)
+            await workload.wait()
+
+
+@pytest.mark.parametrize("test", [*CHECKS, ("TCP", "{}"), ("HTTP", "http://localhost:{}/")])
+async def test_another_programs_answer_does_not_count(tmp_path: Path, test: tuple[str, ...]) -> None:
+    async with server(OK) as port:
+        test = tuple(word.format(port) for word in test)
+        async with running(tmp_path, "true", test, PortConfig(port, port)) as task:
+            assert await task.probe() == f"port {port} is in use by another process"
+
+
+async def test_the_old_tasks_answer_does_not_count(tmp_path: Path) -> None:
+    port = PortConfig(free_port(), free_port())
+    async with running(tmp_path, f"{SERVE} 127.0.0.1 $PORT", ("HTTP", "/"), port) as old:
+        await until_well(old.probe)
+        async with running(tmp_path, "true", ("HTTP", "/"), port, "t2") as new:
+            assert await new.probe() == f"port {port.target_port} is in use by another process"
+
+
+@pytest.mark.parametrize(
+    ("line", "test"),
+    [
+        (f"{SERVE} 127.0.0.1 $PORT daemon", ("TCP",)),
+        (f"env -i {SERVE} 127.0.0.1 $PORT session", ("HTTP", "/")),
+        pytest.param(f"{SERVE} ::1 $PORT", ("TCP",), marks=needs_ipv6),
+        pytest.param(f"{SERVE} ::1 $PORT", ("HTTP", "/"), marks=needs_ipv6),
+        ("true", ("CMD", "true")),
+        (r"printf '\033[1mLocal\033[22m:\tup\r\n'", ("OUTPUT", "Local:\tup")),
+    ],
+    ids=["daemon", "own session", "tcp on ::1", "http on ::1", "command without listener", "output with escapes"],
+)
+async def test_the_tasks_own_answer_counts(tmp_path: Path, line: str, test: tuple[str, ...]) -> None:
+    async with running(tmp_path, line, test, PortConfig(free_port())) as task:
+        await until_well(task.probe)
+
+
+async def test_a_check_of_the_published_port_goes_to_the_task(tmp_path: Path) -> None:
+    async with server(OK) as port, running(tmp_path, "true", ("TCP", str(port)), PortConfig(port)) as task:
+        assert await task.probe() == f"nothing listens on port {task.port}"
+
+
+@needs_ipv6
+async def test_another_program_on_the_other_loopback_address_is_not_asked(tmp_path: Path) -> None:
+    async with (
+        server(b"HTTP/1.1 500 Error\r\n\r\n") as port,
+        running(tmp_path, f"{SERVE} ::1 $PORT", ("HTTP", "/"), PortConfig(port, port)) as task,
+    ):
+        await until_well(task.probe)
+
+
+@needs_ipv6
+def test_a_port_in_use_on_ipv6_is_not_given_to_a_task() -> None:
+    with socket.create_server(("::1", port := free_port()), family=socket.AF_INET6):
+        assert not is_free(port)
+    assert is_free(port)
+
+
+async def test_an_engine_may_listen_for_a_task_that_runs_its_client(tmp_path: Path) -> None:
+    (tmp_path / "docker").symlink_to("/bin/sh")
+    line = "./docker -c 'touch started; sleep 60; true'"
+    async with server(OK) as port, running(tmp_path, line, ("HTTP", "/"), PortConfig(port, port)) as task:
+        await until((tmp_path / "started").exists, "the client to start")
+        assert await task.probe() == ""
+
+
+async def test_a_containers_check_goes_only_to_ports_that_lead_into_it(tmp_path: Path) -> None:
+    async def check(address: str, published: PortConfig, *bound: PortConfig) -> str:
+        made = Made(make_task("t1", ports=(published,)), "web", {}, tmp_path, bound, HealthConfig(("HTTP", address)))
+        return await make_container_probe(made, None, str)()
+
+    async with server(OK) as other, server(b"HTTP/1.1 503 Busy\r\n\r\n") as own:
+        bound, address = PortConfig(own, 80, publish_mode=PublishMode.HOST), f"http://localhost:{other}/"
+        assert await check(address, PortConfig(other, 80), bound) == "/ answers 503"
+        assert await check("http://localhost/", bound) == await check("/", bound) == "/ answers 503"
+        assert await check(address, bound) == f"container port {other} is not published; add it to `ports`"

@@ -1,0 +1,194 @@
+"""Every command that a message proposes does what the message promises, as it stands, in the state in which it is said.
+
+Each test is one state of a real cluster: the message appears, the shell runs what it proposes, and `up` is content.
+That all proposals of the source are commands at all is checked by `tests/cli/test_advice.py`.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from tests.cluster.conftest import RealCluster, wait_for
+
+pytestmark = pytest.mark.cluster
+
+ANEW = "swarmtui swarm init --force-new-cluster"
+
+
+class Adviser:
+    """A cluster of three managers and a worker, and a shell that runs what its messages propose."""
+
+    def __init__(self, cluster: RealCluster) -> None:
+        self.cluster = cluster
+        cluster.up(managers=3, workers=1)
+        self.nodes = cluster.data / "nodes"
+        program = cluster.directory / "bin" / "swarmtui"
+        program.parent.mkdir()
+        program.write_text(f'#!/bin/sh\nexec {sys.executable} -m swarmtui "$@"\n')
+        program.chmod(0o700)
+        self.environment = {**cluster.environment, "PATH": f"{program.parent}{os.pathsep}{os.environ['PATH']}"}
+
+    def says(self, *words: str) -> str:
+        """All that this command says, however it ends."""
+        run = self.cluster.run(*words, expect=None)
+        return run.stdout + run.stderr
+
+    def follow(self, said: str, proposal: str) -> None:
+        """What is proposed by these words (a pattern) is run as it stands, and must succeed."""
+        found = re.search(proposal, said)
+        assert found is not None, f"{proposal!r} is not proposed in: {said}"
+        done = subprocess.run(
+            ["sh", "-c", found[0]],
+            cwd=self.cluster.directory,
+            env=self.environment,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=90,
+            check=False,
+        )
+        assert done.returncode == 0, (found[0], done.stdout, done.stderr)
+
+    def up_is_content(self, managers: int = 3) -> None:
+        self.cluster.run("up", "-d")
+        quorum = self.cluster.status()["quorum"]
+        assert (quorum["voters"], quorum["held"]) == (managers, True)
+
+    def lose(self, *names: str) -> None:
+        self.cluster.run("kill", *names)
+        for name in names:
+            shutil.rmtree(self.nodes / name)
+
+
+@pytest.fixture
+def adviser(cluster: RealCluster) -> Adviser:
+    return Adviser(cluster)
+
+
+@pytest.mark.soak
+def test_a_lost_manager_and_a_lost_majority(adviser: Adviser) -> None:
+    adviser.lose("n2")
+    adviser.follow(adviser.says("start", "n2"), r"swarmtui node rm --force n2 && swarmtui swarm join .*--name n2.*")
+    adviser.up_is_content()
+    adviser.lose("n2", "n3")
+    commands = (
+        "status",
+        "kv put a b",
+        "start n2 n3",
+        "heal",
+        "node rm --force n2",
+        "swarm join --role manager",
+        "up -d",
+    )
+    for words in commands:
+        assert ANEW in (said := adviser.says(*words.split())), (words, said)
+    begun = adviser.says("swarm", "init", "--force-new-cluster", "--yes")
+    for name in ("n2", "n3"):  # as status says it of each
+        recipe = adviser.says("status").partition(f"NOTE: {name}: ")[2]
+        assert recipe.partition("leaders: ")[2].partition("\n")[0] in begun
+    adviser.follow(begun, r"swarmtui node rm --force n2 && .*")
+    adviser.up_is_content()
+
+
+@pytest.mark.soak
+def test_older_copies_of_managers(adviser: Adviser) -> None:
+    """A backup of single nodes is put back: of one, then of the majority."""
+    cluster = adviser.cluster
+
+    def put_back(*names: str) -> None:
+        for name in names:
+            shutil.rmtree(adviser.nodes / name)
+            shutil.copytree(cluster.directory / "copy" / name, adviser.nodes / name)
+
+    cluster.run("down")
+    shutil.copytree(adviser.nodes, cluster.directory / "copy")
+    cluster.run("up", "-d")
+    cluster.run("stop", "n2")
+    put_back("n2")
+    said = adviser.says("start", "n2")
+    for step in ("node demote", "start", "node promote"):
+        adviser.follow(said, f"swarmtui {step} n2")
+    adviser.up_is_content()
+    cluster.run("down")
+    put_back("n1", "n3")
+    said = adviser.says("up", "-d")
+    assert ANEW in said
+    adviser.follow(adviser.says("status").replace(ANEW, f"{ANEW} --yes"), f"{ANEW} --yes")
+    assert cluster.status()["leader"] == "n2"
+
+
+@pytest.mark.slow
+def test_managers_that_are_off(adviser: Adviser) -> None:
+    cluster = adviser.cluster
+    for break_it in (("kill", "n2", "n3"), ("pause", "n2", "n3"), ("partition", "n1", "/", "n2", "/", "n3")):
+        cluster.run(*break_it)
+        wait_for("no quorum", lambda: not cluster.status()["quorum"]["held"])
+        cluster.wait_leaderless(*(("n1", "n2", "n3") if break_it[0] == "partition" else ("n1",)))
+        adviser.follow(cluster.run("kv", "put", "a", "b", expect=4).stderr, "swarmtui heal")
+        wait_for("a quorum", lambda: cluster.status()["quorum"]["held"])
+        adviser.up_is_content()
+
+
+@pytest.mark.soak
+def test_orders_that_are_refused_name_the_one_that_is_not(adviser: Adviser) -> None:
+    says, follow, run = adviser.says, adviser.follow, adviser.cluster.run
+    follow(says("node", "rm", "n3"), "swarmtui node demote n3")
+    follow(says("node", "rm", "n3"), r"swarmtui node rm --force n3")
+    run("stop", "n4")
+    said = says("node", "promote", "n4")
+    follow(said, "swarmtui node promote -d n4")
+    follow(said, "swarmtui start n4")
+    wait_for("n4 to vote", lambda: adviser.cluster.status()["quorum"]["voters"] == 3)
+    follow(says("swarm", "leave", "n4"), "swarmtui swarm leave --force n4")
+    run("down")
+    follow(says("kv", "get", "a"), "swarmtui up")
+    adviser.up_is_content(managers=2)
+
+
+@pytest.mark.slow
+def test_a_taken_port(adviser: Adviser) -> None:
+    adviser.cluster.run("stop", "n2")
+    host, _, port = adviser.cluster.node("n2")["address"].rpartition(":")
+    with socket.create_server((host, int(port))):
+        said = adviser.says("start", "n2")
+        adviser.follow(said, "swarmtui node update --address auto n2")
+        adviser.follow(said, "swarmtui start n2")
+        adviser.up_is_content()
+
+
+@pytest.mark.soak
+def test_a_damaged_log_and_a_damaged_name(adviser: Adviser) -> None:
+    def flip(path: Path) -> None:
+        data = bytearray(path.read_bytes())
+        data[100] ^= 0xFF
+        path.write_bytes(data)
+
+    damages: tuple[Callable[[Path], None], ...] = (
+        lambda own: flip(next(iter(sorted(own.glob("raft*/*.log"))))),
+        lambda own: (own / "node.json").write_text("{"),  # type: ignore[func-returns-value]
+    )
+    for damage in damages:
+        adviser.cluster.run("kill", "n3")
+        damage(adviser.nodes / "n3")
+        said = adviser.says("start", "n3")
+        adviser.follow(said, r"swarmtui node rm --force n3 && swarmtui swarm join [^;\n]*--name n3[^;\n]*")
+        adviser.up_is_content()
+
+
+@pytest.mark.slow
+def test_all_managers_are_lost(adviser: Adviser) -> None:
+    adviser.cluster.run("kv", "put", "color", "green")
+    adviser.cluster.run("raft", "snapshot", "save", "my.swarm")
+    adviser.lose("n1", "n2", "n3")
+    adviser.follow(adviser.says("status").replace("FILE", "my.swarm"), r"swarmtui down --volumes && .* my\.swarm")
+    adviser.up_is_content()
+    assert adviser.says("kv", "get", "color") == "green"

@@ -1,0 +1,37 @@
+"""`lesson run --check`. What the lessons show is tested in `test_cluster_lesson_screens`."""
+
+from __future__ import annotations
+
+import pytest
+
+from swarmtui.commands.teaching.catalogue import packaged
+from tests.lessons.test_files import BEGINNING
+
+pytestmark = pytest.mark.cluster
+
+
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=() if name == "split-vote" else pytest.mark.soak) for name in packaged()]
+)
+def test_a_lesson_passes_its_check_and_leaves_nothing(cluster, name):
+    said = cluster.run("lesson", "run", "--check", name).stdout
+    assert said.endswith(f"{name}: passed\n")
+    assert "none" not in said
+    assert not list(cluster.directory.glob("state/*/lessons/*"))
+
+
+@pytest.mark.soak
+def test_a_condition_that_does_not_come_fails_with_its_line(cluster):
+    (cluster.directory / "mine.toml").write_text(BEGINNING + 'until = "term > 99"\nwithin = "2s"\n')
+    said = cluster.run("lesson", "run", "--check", "mine.toml", expect=1).stderr
+    assert "line 7: after 2 s still waiting for term to be above 99 (it is " in said
+    assert not list(cluster.directory.glob("state/*/lessons/*"))
+
+
+@pytest.mark.soak
+def test_a_service_starts_beside_the_lessons_file(cluster):
+    (course := cluster.directory / "course").mkdir()
+    (course / "app.sh").write_text("swarmtui kv put began yes && exec sleep 100")
+    text = 'until = "kv.began == yes"\n[services.web]\ncommand = "sh app.sh"\n'
+    (course / "mine.toml").write_text(BEGINNING.replace("kill n1", "heal") + text)
+    assert cluster.run("lesson", "run", "--check", "course/mine.toml").stdout.endswith("passed\n")

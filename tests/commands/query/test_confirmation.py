@@ -1,0 +1,239 @@
+"""Who is asked before the quorum or a last task is lost, and what becomes of a no."""
+
+from __future__ import annotations
+
+import os
+import pty
+import select
+import shlex
+import sys
+from pathlib import Path
+from typing import Any
+
+import attrs
+import pytest
+
+from swarmtui.commands.framework.command import YES, Context, Place
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.query import confirmation as asking
+from swarmtui.commands.query.confirmation import obey
+from swarmtui.commands.registry import REGISTRY
+from swarmtui.interpreter.grammar import parse, split_line
+from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.operations import Create
+from swarmtui.objects.records import Node, Service
+from swarmtui.objects.specs import ContainerSpec, ReplicatedMode, ServiceSpec, TaskSpec
+from swarmtui.objects.states import Availability
+from swarmtui.wire.node_calls import LinkFault
+from tests.commands.fakes import FakeCluster
+
+
+@pytest.fixture
+def three(tmp_path: Path) -> FakeCluster:
+    """Three managers, of which n3 is down; `web` runs once."""
+    cluster = FakeCluster(tmp_path, 3, 0)
+    spec = ServiceSpec("web", task_template=TaskSpec(ContainerSpec(args=("x",))), mode=ReplicatedMode(1))
+    cluster.write(Create(Service(id=new_id(), spec=spec)))
+    cluster.run_services()
+    cluster.states = {"n3": "down"}
+    return cluster
+
+
+class Person:
+    """Gives the same answer to whatever is asked, and remembers that it was."""
+
+    def __init__(self, answer: bool) -> None:
+        self.answer, self.asked = answer, 0
+
+    def __call__(self, question: str) -> bool:
+        self.asked += 1
+        return self.answer
+
+
+async def give(line: str, cluster: FakeCluster, person: Person, **changes: Any) -> Recorder:
+    parsed = parse(split_line(line))
+    assert parsed.command is not None
+    out = Recorder()
+    context = Context(out=out, place=Place(None, cluster.directory, {}), machine=None, found=cluster, confirm=person)  # type: ignore[arg-type] # no order here needs the machine
+    await obey(context, attrs.evolve(parsed.command, **changes), parsed.arguments)
+    return out
+
+
+@pytest.mark.parametrize(
+    ("line", "asked"),
+    [
+        ("kill n2", True),
+        ("kill n2 --yes", False),
+        ("kill -y n2", False),
+        ("kill n3", False),  # is down already
+        ("stop leader", True),
+        ("pause n1 nobody", True),
+        ("cut n1 n2", True),
+        ("link n1 n2 loss=100%", True),
+        ("link n1 n2 loss=99%", False),
+        ("partition n1 n3", True),
+        ("partition n1 n1", False),  # is refused
+        ("restart web", False),  # one task after the other
+        ("restart web.1", True),
+        ("service rm web", True),
+        ("service rm nobody", False),
+        ("service scale -d web=0", True),
+        ("service scale -d web=2", False),
+        ("service update -d --replicas 0 web", True),
+        ("service update -d --label-add a=b web", False),
+        ("node demote n2", True),
+        ("node update --role worker n2", True),
+        ("node update --label-add a=b n2", False),
+        ("swarm leave n2", True),
+        ("node ls", False),
+        ("kv put a b", False),
+    ],
+)
+async def test_a_person_is_asked_only_where_it_costs_something(
+    three: FakeCluster, monkeypatch: pytest.MonkeyPatch, line: str, asked: bool
+) -> None:
+    monkeypatch.setattr(asking, "is_typed", lambda: True)
+    orders: list[str] = []
+
+    async def note(*_: object) -> None:
+        orders.append(line)
+
+    nobody = Person(False)
+    if asked:
+        with pytest.raises(CommandFailed, match="nothing was changed"):
+            await give(line, three, nobody, run=note)
+    else:
+        await give(line, three, nobody, run=note)
+    assert (nobody.asked, orders) == ((1, []) if asked else (0, [line]))
+
+
+async def test_who_says_yes_gets_what_was_ordered(three: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(asking, "is_typed", lambda: True)
+    out = await give("kill n2", three, Person(True))
+    assert three.host.orders == ["kill n2"]
+    assert "reachable voters 2 of 3 -> 1 of 3; 2 needed: writes stop until a node comes back" in out.items[0].text
+
+
+async def test_what_it_costs_may_change_while_somebody_thinks(
+    three: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(asking, "is_typed", lambda: True)
+    three.states = {}
+
+    class Slow(Person):
+        def __call__(self, question: str) -> bool:
+            three.states = {"n3": "down"}
+            return super().__call__(question)
+
+    person = Slow(True)
+    await give("kill n1 n2", three, person)
+    assert person.asked == 2
+
+
+@pytest.mark.parametrize(
+    ("line", "asked"), [("cut n1 n3", True), ("cut n1 n2", False), ("kill n3", True), ("kill n2", False)]
+)
+async def test_links_that_are_cut_already_count(
+    three: FakeCluster, monkeypatch: pytest.MonkeyPatch, line: str, asked: bool
+) -> None:
+    """Nobody hears n2 any more."""
+    monkeypatch.setattr(asking, "is_typed", lambda: True)
+    three.states, (n1, n2, n3) = {}, three.manifest.nodes
+    three.host.links = {n1.id: (LinkFault(n2.id, cut_out=True),), n2.id: (LinkFault(n3.id, cut_in=True),)}
+    person = Person(True)
+    await give(line, three, person)
+    assert person.asked == asked
+
+
+async def test_the_last_active_node_is_not_drained_unasked(three: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(asking, "is_typed", lambda: True)
+    await give("drain n2 n3", three, Person(False))
+    assert {node.name for node in three.store.all(Node) if node.spec.availability is Availability.DRAIN} == {"n2", "n3"}
+    for line in ("drain n1", "node update --availability drain n1"):
+        with pytest.raises(CommandFailed, match="nothing was changed"):
+            await give(line, three, Person(False))
+
+
+async def test_a_script_is_never_asked(three: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(asking, "is_typed", lambda: False)
+    await give("kill n2", three, Person(False))
+    assert three.host.orders == ["kill n2"]
+
+
+def test_whatever_may_ask_can_be_told_not_to() -> None:
+    for command in REGISTRY.values():
+        assert (command.effect is not None) <= (YES in command.parameters), command.words
+
+
+@pytest.mark.parametrize(
+    ("typed", "answer"),
+    [
+        ("{order}", b"typed: True"),
+        ("bash {script}", b"typed: False"),
+        ("({order}; true)", b"typed: False"),
+        ("{order} </dev/null", b"typed: False"),
+    ],
+)
+def test_what_is_typed_into_a_shell_is_told_from_what_a_script_does(tmp_path: Path, typed: str, answer: bytes) -> None:
+    order = f"{sys.executable} -c 'from swarmtui.commands.query.confirmation import is_typed; print(\"typed:\", is_typed())'"
+    script = tmp_path / "script"
+    script.write_text(f"{order}\ntrue\n")
+    shell, terminal = pty.fork()
+    if shell == 0:
+        os.execvp("bash", ["bash", "--norc", "-i"])
+    try:
+        os.write(terminal, typed.format(order=order, script=shlex.quote(str(script))).encode() + b"\n")
+        said = b""
+        while b"typed: True\r" not in said and b"typed: False\r" not in said:
+            assert select.select([terminal], [], [], 60)[0], said
+            said += os.read(terminal, 4096)
+        assert answer in said
+    finally:
+        os.write(terminal, b"\nexit\n")
+        os.waitpid(shell, 0)
+        os.close(terminal)
+
+
+ORDER = """
+import sys
+from pathlib import Path
+from swarmtui.interpreter.grammar import parse
+from swarmtui.cli.run_command import run_here
+from swarmtui.commands.machine import machine
+from tests.commands.fake_machine import FakeMachine
+from tests.commands.fakes import FakeCluster
+
+there = FakeMachine(Path.cwd())
+there.cluster = FakeCluster(Path.cwd() / ".swarmtui", 1)
+machine.ThisMachine = lambda: there
+code = run_here(parse(sys.argv[1:]))
+print("orders:", there.cluster.host.orders)
+sys.exit(code)
+"""
+
+
+@pytest.mark.parametrize(
+    ("answer", "code", "orders"), [(b"n\n", 1, b"[]"), (b"\x04", 1, b"[]"), (b"y\n", 0, b"['kill n1']")]
+)
+def test_the_command_line_asks_at_a_terminal(tmp_path: Path, answer: bytes, code: int, orders: bytes) -> None:
+    order, terminal = pty.fork()
+    if order == 0:
+        os.environ["PYTHONPATH"] = str(Path(__file__).parents[3])
+        os.chdir(tmp_path)
+        os.execv(sys.executable, [sys.executable, "-c", ORDER, "kill", "n1"])
+    said = b""
+    try:
+        while b"orders: " + orders not in said:
+            assert select.select([terminal], [], [], 60)[0], said
+            said += os.read(terminal, 4096)
+            if said.endswith(b"Go on? [y/N] "):
+                os.write(terminal, answer)
+        assert (
+            b"n1 is the leader; reachable voters 1 of 1 -> 0 of 1; 1 needed: writes stop until a node comes back"
+            in said
+        )
+    finally:
+        _, status = os.waitpid(order, 0)
+        os.close(terminal)
+    assert os.waitstatus_to_exitcode(status) == code

@@ -1,0 +1,48 @@
+"""`up` for a class: its timing, and one server for all."""
+
+from __future__ import annotations
+
+import pytest
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.wire.host_calls import PublishedPort
+from tests.commands.up.test_up import empty, texts  # noqa: F401
+
+WEB = "[services.web]\ncommand = ['serve']\nports = ['8080:auto']\n"
+
+
+@pytest.mark.usefixtures("empty", "autojump_clock")
+async def test_a_timing_is_remembered_and_cannot_change(order, machine):
+    await order("up -d --timing classroom")
+    assert machine.created[0].raft.election_timeout_s == 3
+    assert "is up" in texts(await order("up -d"))[-1]
+    with pytest.raises(CommandFailed, match="has the timing classroom"):
+        await order("up -d --timing fast")
+
+
+@pytest.mark.usefixtures("empty", "autojump_clock")
+async def test_the_packaged_cluster_moves_on_from_a_port_that_another_was_quicker_to_take(order, machine):
+    def publish(cluster):
+        report = cluster.host.report
+
+        async def with_ports():
+            ports = [
+                port.published_port
+                for one in (await cluster.records("service")).records
+                for port in one.spec.endpoint_spec.ports
+            ]
+            cluster.host.published = tuple(
+                PublishedPort(port, "web", 1, port > 8081, "" if port > 8081 else "Address already in use")
+                for port in ports
+            )
+            return await report()
+
+        cluster.host.report = with_ports
+
+    machine.text, machine.silent_ports, machine.after_connect = WEB, {8081, 8083}, publish
+    moved = "port 8080 was taken: web is at http://127.0.0.1:8083"
+    assert moved in texts(await order("up -d"))
+    machine.silent_ports = {8080}
+    again = texts(await order("up -d"))
+    assert moved in again
+    assert "updated web" not in again

@@ -1,0 +1,64 @@
+"""What users of other consoles press and print, and how a service looks wherever it is named."""
+
+import attrs
+import pytest
+from textual.driver import Driver
+
+from swarmtui.commands.query.service_health import Kind, Trouble
+from swarmtui.console.model.output_book import OutputBook
+from swarmtui.console.model.services import ServiceState
+from swarmtui.console.panes.badge import badge
+from swarmtui.console.panes.status_line import service_spans
+from swarmtui.wire.task_calls import OutputLine, OutputLines
+from tests.console.test_developer_keys import see
+
+
+def test_a_service_has_one_colour_in_badge_head_and_row(ui):
+    async def scene(app, cluster, pilot):
+        view, pane = app.view(), app.cluster.panes[2]
+        cases = [(state, None) for state in ServiceState if state is not ServiceState.IN_TROUBLE]
+        cases += [(ServiceState.IN_TROUBLE, Trouble("agent", kind, "why", "")) for kind in Kind]
+        for state, trouble in cases:
+            for running in (0, 1):
+                service = attrs.evolve(
+                    view.picture.services[0], state=state, trouble=trouble, running=running, wanted=2, text="why"
+                )
+                picture = attrs.evolve(view.picture, services=(service,))
+                pane.view, pane.services = view, [service]
+                (in_row,) = (ink for text, ink in pane.row(0, 120) if "why" in text)
+                assert (badge(picture)[1], service_spans(picture)[0][1]) == (f"{in_row}-fill", in_row), state
+
+    ui(scene)
+
+
+def test_ctrl_c_gives_up_a_typed_line_and_fg_paints_all_again(ui):
+    async def scene(app, cluster, pilot):
+        await pilot.press("slash", "x", "ctrl+c")
+        assert not app.cluster.command_line.display
+        assert not app.cluster.active_pane.filter
+        painted = []
+        app.screen_diff.reduce = lambda update: painted.append(type(update).__name__)
+        app.post_message(Driver.SignalResume())
+        await pilot.pause()
+        await pilot.pause()
+        assert "LayoutUpdate" in painted
+
+    ui(scene)
+
+
+@pytest.mark.parametrize(("printed", "shown"), [("10%\r50%\r\x1b[32m100%", "100%"), ("a\tb\r", "a    b")])
+def test_a_progress_bar_is_shown_as_it_ended(printed, shown):
+    book = OutputBook()
+    book.add(OutputLines(task_id="t", lines=(OutputLine(time=1.0, stream="stdout", text=printed),)))
+    assert book.rows[0].text == shown
+
+
+def test_stopping_a_service_is_asked_and_the_question_follows_a_resize(ui):
+    async def scene(app, cluster, pilot):
+        await pilot.press("v", "end", "S")
+        assert "R starts it again" in await see(app, pilot, "web: 5 of 5 running becomes 0")
+        await pilot.resize_terminal(140, 40)
+        await see(app, pilot, "Stop web?")
+        assert app.screen.query_one(".dialog").region.center == pytest.approx((70, 20), abs=1)
+
+    ui(scene)

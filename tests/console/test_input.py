@@ -1,0 +1,97 @@
+"""Clicks on column titles and on the key bar, quickly repeated keys, and the colours of a program's output."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from swarmtui.console.model.observations import OutputSeen
+from swarmtui.console.terminal.screen_files import screen_text
+from swarmtui.interpreter.answer import Answer
+from swarmtui.wire.task_calls import OutputLine, OutputLines
+from tests.console.test_past import press
+
+
+def place_of(app, word: str, beside: str = "") -> tuple[int, int]:
+    lines = screen_text(app).splitlines()
+    return next((line.index(word), y) for y, line in enumerate(lines) if word in line and beside in line)
+
+
+def test_a_click_on_a_title_sorts_then_reverses_then_restores(ui) -> None:
+    async def scene(app, cluster, pilot):
+        cluster.scale("ticker", 12)
+        for slot in range(2, 13):
+            cluster.place("ticker", slot, "n7", cluster.now)
+        cluster.say_records()
+        await press(app, pilot, "2")
+        pane = app.cluster.panes[2]
+        chosen = pane.chosen().name
+        for counts in ([12, 7, 5, 1], [1, 5, 7, 12], [7, 1, 12, 5]):
+            await pilot.click(offset=place_of(app, "tasks", beside="memory"))
+            assert [service.running for service in pane.services] == counts
+            assert pane.chosen().name == chosen
+
+    ui(scene)
+
+
+@pytest.mark.parametrize("number", [2, 3])
+def test_every_title_sorts(ui, number: int) -> None:
+    async def scene(app, cluster, pilot):
+        pane, view = app.cluster.panes[number], app.view()
+        count = pane.load(view)
+        for title in "".join(text for text, _ in pane.header(200)).split():
+            pane.sorting.choose(title)
+            assert pane.load(view) == count
+            assert f"by {title}" in str(pane.detail())
+
+    ui(scene)
+
+
+def test_a_click_in_the_key_bar_presses_the_key(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.click(offset=place_of(app, "n1 ▸"))
+        await pilot.click(offset=place_of(app, "pause", beside="kill"))
+        await press(app, pilot, "down")
+        assert cluster.ran == [("pause", "n1")]
+        assert app.cluster.nodes.chosen == "n2"
+        await pilot.click(offset=place_of(app, "?", beside="help"))
+        await pilot.pause()
+        assert app.screen is not app.cluster
+
+    ui(scene)
+
+
+def test_every_press_of_minus_counts_however_late_the_host_answers(ui) -> None:
+    async def scene(app, cluster, pilot):
+        answers, paces = asyncio.Event(), []
+
+        async def run(words):
+            if words[1] == "2":
+                await answers.wait()
+            paces.append(words[1])
+            return Answer(0)
+
+        cluster.run = run
+        for _ in range(4):
+            await pilot.press("minus")
+            cluster.step(1.5)
+        answers.set()
+        await app.workers.wait_for_complete([worker for worker in app.workers if worker.group == "orders"])
+        assert paces[-1] == "20"
+
+    ui(scene)
+
+
+def test_output_keeps_its_colours_also_where_it_wraps(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await press(app, pilot, "4")
+        texts = (f"first\t\x1b[1;38;2;1;2;3mERROR{'.' * 60}wrapped\x1b[0m [b]plain", f"\x1b[{'9' * 5000}mabsurd")
+        lines = tuple(OutputLine(cluster.now + 9, "stdout", text) for text in texts)
+        app.observe(OutputSeen("n1", OutputLines("t", lines)))
+        await press(app, pilot)
+        for word in ("first", "ERROR", "wrapped", "[b]plain", "absurd"):
+            style = app.screen.get_style_at(*place_of(app, word))
+            assert (style.color.triplet == (1, 2, 3)) == (word in ("ERROR", "wrapped")), word
+
+    ui(scene)

@@ -1,0 +1,77 @@
+"""The log pane where logs differ, and at their uncommitted ends."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.console.model.log_book import LogBook
+from swarmtui.console.model.observations import LogSeen, MarkSeen
+from swarmtui.console.terminal.screen_files import screen_text
+from swarmtui.wire.node_calls import LogLine, LogLines
+from tests.console.test_log_book import NODES, diverged, lines
+
+
+def conflicts(book: LogBook) -> list[tuple[int, int | None, str]]:
+    return [(row.index, row.term, row.note) for row in book.conflicts(NODES, "n2")]
+
+
+def test_a_conflicting_entry_is_overwritten_once_no_node_holds_it():
+    book = diverged()
+    assert conflicts(book) == [(9, 5, "only on n1")]
+    book.truncated("n3", [(9, 5, "put k9")])
+    assert conflicts(book) == [(9, 5, "only on n1")]
+    before = book.copy()
+    book.mark("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
+    book.truncated("n1", [(9, 5, "put k9"), (10, 5, "put k10")])
+    assert conflicts(book) == [(9, 5, "overwritten"), (10, 5, "overwritten")]
+    assert conflicts(before) == [(9, 5, "only on n1")]
+
+
+def test_an_entry_that_one_node_deleted_and_a_later_leader_committed_is_not_struck_out():
+    book = diverged()
+    book.truncated("n3", [(8, 5, "put k8")])
+    assert [index for index, _, _ in conflicts(book)] == [9]
+
+
+def test_uncommitted_entries_stay_known_during_an_election():
+    book = LogBook()
+    book.mark("n1", term=5, first=1, last=10, commit=8)
+    book.answer("n1", lines(8, 10, 5, 8))
+    book.mark("n1", term=6, first=1, last=10, commit=8, follows=False)
+    assert sorted(book.nodes["n1"].lines) == [8, 9, 10]
+    book.mark("n1", term=6, first=1, last=10, commit=8)
+    assert sorted(book.nodes["n1"].lines) == [8]
+
+
+def test_the_loser_is_struck_out_and_the_cursor_stays_on_its_entry(ui):
+    async def scene(app, cluster, pilot):
+        grid, last = app.cluster.log_grid, app.model.log.last
+        await pilot.press("1", "up")
+        cluster.event("n4", "raft", "", what="truncated", after=last - 2, last=last - 1, entries=[[last - 1, 1, "red"]])
+        app.paint()
+        assert grid.chosen == last
+        await pilot.press("up")
+        assert grid.chosen == last - 1
+        assert [part.text for part in grid.render_line(grid.cursor_line()) if part.style.strike] == ["red", " 1 "]
+        await pilot.press("up")
+        assert grid.chosen == last - 1
+        grid.set_filter("overwritten")
+        assert grid.count == 2
+
+    ui(scene)
+
+
+def test_a_held_view_has_rows_up_to_the_highest_last_index(ui):
+    async def scene(app, cluster, pilot):
+        node = cluster.nodes["n1"]
+        cluster.ask_log = lambda *question: None
+        line = LogLine(node.last, node.term, "transactions", "put a = 1", 9, True)
+        cluster.say(LogSeen("n1", LogLines((line,), 1, node.last, node.last)))
+        cluster.say(MarkSeen("n1", attrs.evolve(cluster.mark(node), last=node.last + 5)))
+        await pilot.press("space")
+        app.paint()
+        await pilot.pause()
+        assert "waiting 0/" not in screen_text(app)
+        assert [str(node.last + 5), "…"] in [row.split()[:2] for row in screen_text(app).splitlines()]
+
+    ui(scene)

@@ -1,0 +1,234 @@
+"""A key acts on what one looks at, or on nothing: each scene is one in which it once acted on something else."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.commands.framework.effects import Effect
+from swarmtui.console.key_commands import Target, order_for, question_for
+from swarmtui.console.modals.confirm import Confirm
+from swarmtui.console.modals.text import TextPage
+from swarmtui.interpreter.answer import Answer
+from swarmtui.objects.states import TaskState
+from tests.console.test_keys import asked, settle, shown, until
+
+
+def add_service(cluster, name: str) -> None:
+    """Somebody else creates it."""
+    model = cluster.services[1]
+    new = attrs.evolve(model, id=f"{name}id", spec=attrs.evolve(model.spec, name=name))
+    cluster.services = (*cluster.services, new)
+    cluster.say_records()
+
+
+def test_the_selection_stays_on_its_service_when_another_comes(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.press("2", "down", "down")
+        assert app.cluster.target.name == "ticker"
+        add_service(cluster, "api")
+        await settle(app, pilot)
+        assert app.cluster.target.name == "ticker"
+        assert app.cluster.service_list.cursor == 3
+
+    ui(scene)
+
+
+def test_no_key_meets_the_neighbour_of_what_has_gone(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.press("2", "down")
+        cluster.services = tuple(service for service in cluster.services if service.name != "flaky")
+        cluster.say_records(reset=True)
+        await settle(app, pilot)
+        assert "choose a target ▸ ↑ ↓ here 0 nodes" in " ".join(shown(app).split())
+        await pilot.press("K")
+        await settle(app, pilot)
+        assert cluster.ran == []
+        assert [note.message for note in app._notifications] == [
+            "that key did nothing: what was chosen has gone; ↑ ↓ choose"
+        ]
+        await pilot.press("down", "K")
+        await asked(app, pilot, Confirm)
+
+    ui(scene, toasts=True)
+
+
+def test_in_the_output_of_a_service_keys_are_that_services(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.press("2", "end", "l")
+        await settle(app, pilot)
+        await pilot.press("R")
+        await settle(app, pilot)
+        assert cluster.ran == [("restart", "web")]
+
+    ui(scene)
+
+
+def test_where_nothing_is_chosen_change_keys_do_nothing(ui) -> None:
+    async def scene(app, cluster, pilot):
+        for pane in ("1", "5"):
+            await pilot.press(pane, "K", "down", "K", "X", "l", "enter")
+            await settle(app, pilot)
+            assert cluster.ran == []
+            assert not app.screen.is_modal
+            assert "choose a target ▸ 0 nodes 2 services 3 tasks" in " ".join(shown(app).split())
+        await pilot.press("0", "K")
+        await settle(app, pilot)
+        assert cluster.ran == [("kill", "n1")]
+
+    ui(scene)
+
+
+def test_three_nodes_are_killed_by_three_keys_with_arrows_between(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.press("down", "K", "down", "down", "K")
+        await settle(app, pilot)
+        assert cluster.ran == [("kill", "n2"), ("kill", "n4")]
+
+    ui(scene)
+
+
+def places(app) -> list[str]:
+    """The titles that are filled: where keys act."""
+    lines = [line for widget in app.cluster.line_widgets if widget.display for line in widget._lines]
+    return [text.strip() for line in lines for text, ink in line if ink == "title-focus"]
+
+
+def test_what_is_said_in_between_can_be_read_on_a_terminal_that_speaks_ascii_only(ui) -> None:
+    async def scene(app, cluster, pilot):
+        app.cluster.nodes.chosen, app.cluster.nodes._followed = "n9", False  # which has gone since
+        app.paint()
+        await pilot.press("K")
+        await settle(app, pilot)
+        assert [note.message for note in app._notifications] == [
+            "that key did nothing: what was chosen has gone; ^ v choose"
+        ]
+
+    ui(scene, ascii_only=True, toasts=True)
+
+
+def test_one_title_is_filled_whatever_has_the_focus(ui) -> None:
+    async def scene(app, cluster, pilot):
+        for size in ((80, 24), (160, 48)):
+            await pilot.resize_terminal(*size)
+            for key in ("0", "1", "2", "3", "4", "5", "tab", "tab", "escape", "colon", "escape"):
+                await pilot.press(key)
+                await settle(app, pilot)
+                assert len(" ".join(places(app)).split()) in (1, 2), (size, key, places(app))
+            app.cluster.set_focus(None)  # as when the terminal itself loses it
+            await settle(app, pilot)
+            assert places(app)
+        await pilot.press("0")
+        await settle(app, pilot)
+        assert places(app) == ["0 Nodes"]
+
+    ui(scene)
+
+
+def test_esc_leaves_the_target_as_it_is(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.press("2", "end")
+        for _ in range(3):
+            await pilot.press("escape")
+            assert app.cluster.target == Target("service", "web", "webid")
+        await pilot.press("0", "slash", "x", "escape")
+        await settle(app, pilot)
+        assert app.cluster.target.kind == "node"
+
+    ui(scene)
+
+
+def test_a_held_view_asks_before_it_kills_what_it_shows(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.press("down", "down", "down", "space")
+        cluster.order("pause", "n4")
+        await pilot.press("K")
+        await asked(app, pilot, Confirm)
+        assert app.screen.question.lines[1] == "n4 is PAUSED by now."
+        await pilot.press("n")
+        await settle(app, pilot)
+        assert cluster.ran == []
+        assert "HELD" in shown(app)
+        await pilot.press("K", "y")
+        await settle(app, pilot)
+        assert cluster.ran == [("kill", "n4")]
+        assert "HELD" not in shown(app)
+        assert "✗ n4 KILLED" in shown(app)
+
+    ui(scene)
+
+
+def test_who_answers_late_is_asked_what_has_become_of_the_question(ui) -> None:
+    """Ticker's last task was all that was at stake; two managers died while somebody thought it over."""
+
+    async def scene(app, cluster, pilot):
+        cluster.place("ticker", 1, "n3", cluster.now)
+        cluster.tasks = {
+            id: task for id, task in cluster.tasks.items() if task.service_name != "ticker" or "n3" in task.node_id
+        }
+        cluster.say_records(reset=True)
+        await pilot.press("down", "down", "K")
+        await asked(app, pilot, Confirm)
+        assert not any("quorum" in line for line in app.screen.question.lines)
+        cluster.order("kill", "n4")
+        cluster.order("kill", "n5")
+        await pilot.press("y")
+        await until(
+            app, pilot, lambda: any("quorum" in line for line in getattr(app.screen, "question", Confirm).lines)
+        )
+        await pilot.press("n")
+        await settle(app, pilot)
+        assert cluster.ran == []
+
+    ui(scene)
+
+
+def test_read_only_is_said_and_what_is_typed_is_text(ui) -> None:
+    async def scene(app, cluster, pilot):
+        cluster.answers["ps"] = Answer(0, ("one", "two"))
+        await pilot.press("colon")
+        await settle(app, pilot)
+        assert "read-only" in shown(app)
+        await pilot.press(*"kill n1", "enter")
+        await settle(app, pilot)
+        assert app._notifications
+        assert all("read-only: kill changes the cluster" in note.message for note in app._notifications)
+        assert cluster.ran == []
+        await pilot.press("colon", *"ps", "enter")
+        await asked(app, pilot, TextPage)
+
+    ui(scene, watch=True, toasts=True)
+
+
+def test_a_name_that_a_node_has_too_is_not_left_to_luck(observed) -> None:
+    """With a service called n1, K on the service killed the node."""
+    add_service(observed.cluster, "n1")
+    picture = observed.picture()
+    assert order_for("kill", Target("service", "n1", "n1id"), picture).words == ("kill", "service/n1")
+    assert order_for("kill", Target("node", "n1"), picture).words == ("kill", "node/n1")
+    assert order_for("kill", Target("service", "web", "webid"), picture).words == ("kill", "web")
+
+
+def test_an_attempt_that_is_over_does_not_stand_for_the_one_after_it(observed) -> None:
+    flaky = next(task for task in observed.cluster.tasks.values() if task.service_name == "flaky")
+    observed.cluster.change(flaky, TaskState.FAILED, "task: non-zero exit (1)")
+    observed.cluster.place("flaky", 1, "n3", observed.now)
+    observed.cluster.say_records()
+    refused = order_for("kill", Target("task", "flaky.1", flaky.id), observed.picture())
+    assert refused.reason == "this attempt of flaky.1 is over; the one that runs stands above it"
+
+
+def test_nothing_is_asked_where_nothing_is_at_stake(observed) -> None:
+    order = order_for("kill", Target("node", "n4"), observed.picture())
+    assert question_for(order, Effect(), observed.picture()) is None
+
+
+def test_the_keys_name_what_carries_the_cursor_from_the_first_picture_on(ui) -> None:
+    """The cursor had gone to the leader, and the line below still said n1."""
+
+    async def scene(app, cluster, pilot):
+        app.cluster.nodes.chosen, app.cluster.nodes._followed = "n4", True
+        app.paint()
+        assert "n1 ▸ K kill" in " ".join(shown(app).split())
+        assert "▸◆ n1 LEADER" in shown(app)
+
+    ui(scene)

@@ -1,0 +1,196 @@
+"""What the system refuses for now, and what a failed sync leaves behind.
+
+A refusal (no descriptor, no room, no permission) is no failure: the very same is asked again, and whatever the first try left on
+the disk does no harm. A failure is one: the kernel keeps what never reached the disk, shows it to the next process, and
+loses it with the power.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import random
+import resource
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+
+from swarmtui.raft.effects import HardState
+from swarmtui.raft.inputs import ChunkOutcome
+from swarmtui.raft.messages import SnapshotMark
+from swarmtui.sim.simulated_files import SimulatedDisk
+from swarmtui.storage.errors import DiskFailure, DiskRefuses
+from swarmtui.storage.log import RaftStorage
+from tests.storage.test_snapshots import STATE, arriving
+
+if TYPE_CHECKING:
+    from .conftest import Node
+
+LAST = 60  # entries, over several segments
+SPARE_FILES = 20
+NUMBERS = (errno.EMFILE, errno.ENFILE, errno.ENOSPC, errno.EACCES)
+
+
+class Refusing:
+    """From now on the operation of this number is refused, once. `what` it was, and the disk `halfway` through the next sync."""
+
+    def __init__(self, disk: SimulatedDisk, at: int, number: int) -> None:
+        self.disk, self.at, self.number = disk, at, number
+        self.steps = 0
+        self.what = ""
+        self.halfway: SimulatedDisk | None = None
+        disk.on_step = self.step
+
+    def step(self, what: str, path: Path, length: int) -> None:
+        self.steps += 1
+        if self.steps == self.at:
+            self.what = what
+            raise OSError(self.number, os.strerror(self.number), str(path))
+        if self.what and what == "sync" and self.halfway is None:
+            self.halfway = self.disk.copy()
+
+
+def patiently(action: Callable[[], object]) -> None:
+    try:
+        action()
+    except DiskRefuses:
+        action()
+
+
+def test_what_was_refused_is_written_when_asked_again_and_survives_power_cuts(any_node: type[Node]) -> None:
+    """Refused at every step in turn, and the power cut in the middle of the second try as well as after it."""
+    kinds = set()
+    for at in range(1, 80):
+        node, draw = any_node(), random.Random(at)
+        node.disk.draw = draw.random
+        storage = node.open()
+        refusing = Refusing(node.disk, at, NUMBERS[at % len(NUMBERS)])
+        for index in range(2, LAST, 3):
+            if index % 6 == 5:  # the next frame also says where the log begins
+                patiently(partial(storage.snapshots.save, index - 1, 1, node.configuration, [b"state"]))
+                patiently(partial(storage.compact, index - 1))
+            patiently(partial(storage.write, node.make(node.run(index, index + 2), HardState(1, "n1", index))))
+        kinds.add(refusing.what)
+        node.disk.on_step = None
+        for disk, last in ((node.disk, LAST + 1), (refusing.halfway, None)):
+            if disk is not None:
+                disk.lose_power(draw.random)
+                found = any_node(disk).open().restored
+                assert found.snapshot is None or found.snapshot.index <= found.entries[-1].index
+                assert found.entries[-1].index == last or last is None
+    assert {"write", "sync", "create", "rename", "sync directory", "unlink"} <= kinds
+
+
+def test_an_entry_that_only_the_page_cache_had_is_not_believed(any_node: type[Node]) -> None:
+    """A sync fails, the disk recovers, the manager starts again: it must find what a power cut would leave."""
+    for fate in range(20):
+        node = any_node()
+        node.disk.draw = random.Random(fate).random
+        node.open()
+        node.write(node.run(2, 4), HardState(2, "n1", 1))
+        Refusing(node.disk, 2, errno.EIO)  # the sync
+        with pytest.raises(DiskFailure):
+            node.write(node.run(5, 9), HardState(3, "n2", 1))
+        node.disk.on_step = None
+        node.disk.lose_process()
+        believed = node.open().restored
+        node.disk.lose_power(lambda: 1.0)
+        left = node.open().restored
+        assert (believed.entries, believed.hard_state) == (left.entries, left.hard_state)
+
+
+def test_pieces_of_a_snapshot_that_only_the_page_cache_had_are_not_believed(
+    node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("swarmtui.storage.snapshots.UNSYNCED_BYTES_MAX", 1000)
+    mark = arriving(node)
+    assert node.storage.snapshots.receive(mark, 0, STATE[:900]) == (ChunkOutcome.STORED, 900)
+    node.disk.on_step = lambda what, path, length: _fail(path) if what == "sync" else None
+    with pytest.raises(DiskFailure):
+        node.storage.snapshots.receive(mark, 900, STATE[900:2000])
+    node.disk.on_step = None
+    node.disk.lose_process()
+    whole = _receive_all(node.open(), mark)
+    node.disk.lose_power(lambda: 1.0)
+    assert b"".join(node.open().snapshots.open_chunks(whole)) == STATE
+
+
+def _fail(path: Path) -> None:
+    raise OSError(errno.EIO, os.strerror(errno.EIO), str(path))
+
+
+def _receive_all(storage: RaftStorage, mark: SnapshotMark) -> SnapshotMark:
+    """As a leader sends it: from where the last answer says."""
+    outcome, offset = storage.snapshots.receive(mark, mark.size_bytes, b"")
+    while outcome is not ChunkOutcome.COMPLETE:
+        outcome, offset = storage.snapshots.receive(mark, offset, STATE[offset : offset + 1000])
+    return mark
+
+
+@pytest.mark.parametrize("number", [errno.EMFILE, errno.EACCES, errno.ENOSPC])
+def test_a_snapshot_or_a_deletion_that_is_refused_changes_nothing(node: Node, number: int) -> None:
+    snapshots = node.storage.snapshots
+    for index in range(2, LAST, 3):
+        node.write(node.run(index, index + 2))
+    old = snapshots.save(10, 1, node.configuration, [STATE])
+    for step in ("create", "rename", "sync directory"):
+        _refuse(node.disk, step, number)
+        with pytest.raises(DiskRefuses):
+            snapshots.save(40, 1, node.configuration, [STATE])
+    assert snapshots.standing_on == old.index
+    node.disk.on_step = None
+    snapshots.save(41, 1, node.configuration, [STATE])
+    _refuse(node.disk, "unlink", number)
+    for delete in (snapshots.discard_older, lambda: node.storage.compact(40)):
+        with pytest.raises(DiskRefuses):
+            delete()
+    node.disk.on_step = None
+    node.write(node.run(LAST + 2, LAST + 3))
+    before = len(node.segments())
+    snapshots.discard_older()
+    node.storage.compact(40)
+    assert len(node.segments()) < before
+    assert node.open().restored.entries[-1].index == LAST + 3
+
+
+def _refuse(disk: SimulatedDisk, step: str, number: int) -> None:
+    def on_step(what: str, path: Path, length: int) -> None:
+        if what == step:
+            raise OSError(number, os.strerror(number), str(path))
+
+    disk.on_step = on_step
+
+
+@pytest.fixture
+def no_descriptors() -> Iterator[None]:
+    """All that this process may have are taken, by somebody who leaks them."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    highest = max(int(name) for name in os.listdir("/dev/fd"))
+    leaked: list[int] = []
+    resource.setrlimit(resource.RLIMIT_NOFILE, (highest + SPARE_FILES, hard))
+    try:
+        with suppress(OSError):
+            while True:
+                leaked.append(os.open(os.devnull, os.O_RDONLY))
+        yield
+    finally:
+        for descriptor in leaked:
+            os.close(descriptor)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
+
+
+def test_a_log_begins_new_segments_though_somebody_took_every_descriptor(
+    tmp_path: Path, node: Node, request: pytest.FixtureRequest
+) -> None:
+    path = tmp_path / "raft"
+    RaftStorage.create(path, "n1", node.configuration, segment_bytes=4096)
+    storage = RaftStorage.open(path, "n1", segment_bytes=4096)
+    request.getfixturevalue("no_descriptors")
+    for index in range(2, LAST, 3):
+        storage.write(node.make(node.run(index, index + 2)))
+    assert storage.size_bytes >= 3 * 4096
+    storage.close()

@@ -1,0 +1,95 @@
+"""A program that leaks connections crowds out nobody but itself, and is told so."""
+
+from __future__ import annotations
+
+from contextlib import AsyncExitStack
+
+import pytest
+import trio
+
+from swarmtui.wire import connection_slots
+from swarmtui.wire.calls import PeerRole
+from swarmtui.wire.connection import Connection
+from swarmtui.wire.dial import TooManyConnections, dial
+from swarmtui.wire.listener import ListenerLimits
+from tests.wire.conftest import N1, N2, W1
+from tests.wire.test_listener import Server, assert_unharmed
+
+
+@pytest.fixture
+async def small(certified, nursery, monkeypatch) -> Server:
+    """A manager with four connection_slots, where nobody is spared for having been heard a moment ago."""
+    monkeypatch.setattr(connection_slots, "IDLE_S", 0.0)
+    limits = ListenerLimits(connections_max=4)
+    return await Server(certified.credentials(PeerRole.MANAGER, N2), nursery, limits=limits).start()
+
+
+async def leak(server: Server, credentials, count: int, stack: AsyncExitStack) -> list[Connection]:
+    return [
+        await stack.enter_async_context(await dial(server.address, credentials, N2, timeout_s=5)) for _ in range(count)
+    ]
+
+
+def put_to_work(server: Server) -> None:
+    for connection in server.connections:
+        connection.answering = {1: "a call"}
+
+
+async def served(server: Server, count: int) -> None:
+    """Until so many connections have come: a dial ends a moment before."""
+    with trio.fail_after(5):
+        while len(server.connections) < count:
+            await trio.sleep(0.001)
+
+
+async def test_who_leaks_connections_loses_its_own_and_everybody_else_comes_in(small, certified):
+    async with AsyncExitStack() as stack:
+        leaked = await leak(small, certified.credentials(PeerRole.TASK, W1), 4, stack)
+        (admin,) = await leak(small, certified.credentials(PeerRole.ADMIN), 1, stack)
+        with trio.fail_after(5):
+            await leaked[0].hear(lambda messages: None)
+        assert leaked[0].ended == "too many connections: 4 stand, 4 of them of tasks on w1"
+        (observer,) = await leak(small, certified.credentials(PeerRole.OBSERVER), 1, stack)
+        await leak(small, certified.credentials(PeerRole.TASK, W1), 3, stack)
+        assert [one.ended for one in (admin, observer)] == [None, None]
+        await assert_unharmed(small, certified)
+        assert {str(refusal.peer) for refusal in small.refused} == {"a task on w1"}
+        assert {refusal.rule for refusal in small.refused} == {"too-many"}
+
+
+async def test_a_task_whose_connections_are_all_at_work_gets_no_more_and_hears_why(small, certified):
+    task = certified.credentials(PeerRole.TASK, W1)
+    async with AsyncExitStack() as stack:
+        busy = await leak(small, task, 4, stack)
+        await served(small, 4)
+        put_to_work(small)
+        with pytest.raises(TooManyConnections, match="too many connections: 4 stand, 4 of them of tasks on w1"):
+            await dial(small.address, task, N2)
+        assert [one.ended for one in busy] == [None] * 4
+        await leak(small, certified.credentials(PeerRole.TASK, N1), 1, stack)  # another node's tasks have their share
+
+
+async def test_an_admin_gets_in_whatever_its_own_programs_do(small, certified, monkeypatch):
+    """`status`, `heal` and `down` take the place of one that came late; who has been there for long may stay."""
+    monkeypatch.setattr(connection_slots, "LATE_COMERS", 2)
+    admin = certified.credentials(PeerRole.ADMIN)
+    async with AsyncExitStack() as stack:
+        watches = await leak(small, admin, 4, stack)
+        await served(small, 4)
+        put_to_work(small)
+        await leak(small, admin, 1, stack)
+        with trio.fail_after(5):
+            await watches[2].hear(lambda messages: None)
+        assert "too many connections" in watches[2].ended
+        assert [watches[at].ended for at in (0, 1, 3)] == [None] * 3
+
+
+async def test_a_place_is_free_again_when_its_connection_ends(small, certified):
+    task = certified.credentials(PeerRole.TASK, W1)
+    for _ in range(3):
+        async with AsyncExitStack() as stack:
+            await leak(small, task, 4, stack)
+        with trio.fail_after(5):
+            while any(connection.ended is None for connection in small.connections):
+                await trio.sleep(0.001)
+    assert small.refused == []

@@ -1,0 +1,99 @@
+"""Certificates end while everybody runs, and clocks are wrong: nobody is locked out by either."""
+
+from __future__ import annotations
+
+import time
+from pathlib import Path
+
+import pytest
+import trio
+
+from swarmtui.wire.authority import create_authority
+from swarmtui.wire.calls import PeerRole
+from swarmtui.wire.certificates import Credentials, load_credentials
+from swarmtui.wire.dial import DialFailed, dial
+from tests.wire.conftest import CLUSTER, N1, N2, tls_pair
+from tests.wire.test_listener import Server
+
+DAY_S = 86_400.0
+YEAR_S = 365 * DAY_S
+
+
+class Issuer:
+    """One cluster's authority, made at a time of our choice."""
+
+    def __init__(self, directory: Path, made_at: float) -> None:
+        self.directory = directory
+        self.authority = create_authority(CLUSTER, now=made_at)
+        self.ca = directory / "ca.pem"
+        self.ca.write_bytes(self.authority.certificate_pem)
+
+    def issue(self, role: PeerRole, node_id: str, at: float) -> Path:
+        """In place of the one that is there, as `replace_file` does."""
+        new = self.directory / "new"
+        new.write_bytes(self.authority.issue(role, node_id, now=at).pem)
+        return new.replace(self.directory / f"{node_id or role}.pem")
+
+    def credentials(self, role: PeerRole, node_id: str, at: float) -> Credentials:
+        return load_credentials(self.issue(role, node_id, at), self.ca)
+
+
+@pytest.mark.parametrize(
+    "made_at", [time.time() + 30 * YEAR_S, time.time() - 55 * YEAR_S], ids=["clock put back", "made on a board in 1971"]
+)
+async def test_the_dates_of_authority_and_listener_lock_nobody_out(tmp_path, made_at):
+    issuer = Issuer(tmp_path, made_at)
+    listener = issuer.credentials(PeerRole.MANAGER, N2, made_at)
+    dialler = issuer.credentials(PeerRole.MANAGER, N1, max(made_at, time.time()))
+    async with tls_pair(dialler, listener) as (there, here):
+        assert (there.identity.node_id, here.identity.node_id) == (N2, N1)
+
+
+async def test_who_dials_in_with_a_certificate_that_has_ended_is_told(tmp_path, nursery):
+    now = 1_800_000_000.0  # 2027-01-15
+    issuer = Issuer(tmp_path, now - YEAR_S)
+    admin = issuer.credentials(PeerRole.ADMIN, "", now - 90 * DAY_S)
+    clock = [now - 1]
+    listener = issuer.credentials(PeerRole.MANAGER, N2, now)
+    server = await Server(listener, nursery, wall=lambda: clock[0]).start()
+    async with await dial(server.address, admin, N2):
+        clock[0] = now
+        with pytest.raises(DialFailed, match="the certificate of the admin ended on 2027-01-15"):
+            await dial(server.address, admin, N2)
+    issuer.issue(PeerRole.ADMIN, "", now)
+    async with await dial(server.address, admin, N2) as connection:
+        assert connection.ended is None
+
+
+async def test_everybody_shows_the_certificate_that_is_in_the_file_by_now(tmp_path, nursery):
+    now = float(int(time.time()))
+    issuer = Issuer(tmp_path, now)
+    listener, dialler = issuer.credentials(PeerRole.MANAGER, N2, now), issuer.credentials(PeerRole.MANAGER, N1, now)
+    server = await Server(listener, nursery).start()
+    for days in (0, 10, 20):
+        for node_id in (N1, N2):
+            issuer.issue(PeerRole.MANAGER, node_id, now + days * DAY_S)
+        async with await dial(server.address, dialler, N2) as connection:
+            assert connection.identity.until == now + (90 + days) * DAY_S
+            with trio.fail_after(5):
+                while not server.connections:
+                    await trio.sleep(0.001)
+            assert server.connections.pop().identity.until == now + (90 + days) * DAY_S
+
+
+def test_neither_rubbish_nor_another_role_is_taken_from_the_file(tmp_path):
+    """A node shows a new role when it is told to act in it, and not before."""
+    issuer = Issuer(tmp_path, time.time())
+    node = issuer.credentials(PeerRole.WORKER, N1, time.time())
+    before = node.client
+    issuer.issue(PeerRole.MANAGER, N1, time.time())
+    node.look()
+    assert (node.identity.role, node.client) == (PeerRole.WORKER, before)
+    (tmp_path / f"{N1}.pem").write_text("rubbish")
+    node.look()
+    (tmp_path / f"{N1}.pem").unlink()
+    node.look()
+    assert node.client is before
+    issuer.issue(PeerRole.WORKER, N1, time.time())
+    node.look()
+    assert node.client is not before
