@@ -25,6 +25,6 @@ What always holds on one node (`invariants` checks it at every drain):
 
 Imports go one way: `core` on top, then the roles and their rules, then `state`, which they all share.
 
-docs/raft.md has the order in which things wait for the disk, and says which file answers which question. Messages, inputs, effects,
+docs/internals/raft.md has the order in which things wait for the disk, and says which file answers which question. Messages, inputs, effects,
 status, entries, configuration and options are plain data; `text` has one stable line for each.
 """

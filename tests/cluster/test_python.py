@@ -48,7 +48,7 @@ def end_lease(client: swarmtui.BlockingCluster, lock: str) -> None:
 @pytest.mark.parametrize("page", ["python-scripts.md", "python-asyncio.md"])
 def test_the_examples_of_the_manual_print_what_they_say(page, place, monkeypatch, capsys) -> None:
     monkeypatch.chdir(place)
-    examples = re.findall(r"```python\n(.*?)```", (ROOT / "docs" / page).read_text(), flags=re.DOTALL)
+    examples = re.findall(r"```python\n(.*?)```", (ROOT / "docs/guides" / page).read_text(), flags=re.DOTALL)
     text = "\n".join(example for example in examples if "fastapi" not in example)
     exec(text, {})
     assert capsys.readouterr().out.splitlines() == re.findall(r"print\(.*  # (.*)", text) != []

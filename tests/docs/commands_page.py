@@ -1,4 +1,4 @@
-"""`docs/commands.md` and `commands/index.json`, made from the registry of commands.
+"""`docs/reference/commands.md` and `commands/index.json`, made from the registry of commands.
 
 python -m tests.docs.commands_page        writes them anew
 """
@@ -13,7 +13,7 @@ from swarmtui.commands.framework.command import Command, Parameter
 from swarmtui.commands.registry import GROUPS, REGISTRY
 from swarmtui.interpreter.grammar import PROGRAM, usage
 
-PAGE = Path(__file__).parents[2] / "docs" / "commands.md"
+PAGE = Path(__file__).parents[2] / "docs/reference/commands.md"
 
 HEAD = """# Commands
 

@@ -71,7 +71,7 @@ def main() -> None:
         try:
             real.up((ROOT / "cluster.toml").read_text())
             for name, scene, size in (("console", partition, (160, 48)), ("console-services", services, (120, 35))):
-                (ROOT / "docs" / f"{name}.png").write_bytes(asyncio.run(draw(real, scene, size)))
+                (ROOT / "docs/images" / f"{name}.png").write_bytes(asyncio.run(draw(real, scene, size)))
                 real.run("heal")
         finally:
             ended(real)

@@ -19,7 +19,7 @@ from swarmtui.project.loader import FileText
 from tests.docs.commands_page import PAGE, page
 
 ROOT = Path(__file__).parents[2]
-PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
+PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 KEYS = {
     "[cluster]": cluster_file.CLUSTER_KEYS,
     "[raft]": cluster_file.RAFT_KEYS,
@@ -40,7 +40,7 @@ def test_the_index_of_commands_is_that_of_the_registry() -> None:
 
 @pytest.mark.parametrize("table", KEYS)
 def test_every_key_of_the_cluster_file_is_explained_and_no_other(table: str) -> None:
-    sections = re.split(r"^## ", (ROOT / "docs" / "cluster-file.md").read_text(), flags=re.MULTILINE)
+    sections = re.split(r"^## ", (ROOT / "docs/reference/cluster-file.md").read_text(), flags=re.MULTILINE)
     (section,) = [text for text in sections if text.startswith(f"`{table}`\n")]
     assert set(re.findall(r"^\| `(\w+)` \|", section, flags=re.MULTILINE)) == set(KEYS[table])
 
@@ -54,7 +54,7 @@ def test_every_key_of_the_cluster_file_is_explained_and_no_other(table: str) -> 
     ],
 )
 def test_so_is_every_key_of_a_table_within_a_service(table: str, keys: tuple[str, ...]) -> None:
-    text = (ROOT / "docs" / "cluster-file.md").read_text()
+    text = (ROOT / "docs/reference/cluster-file.md").read_text()
     rows = text.split(f"| key of `{table}` | default | unit | example |\n")[1].split("\n\n")[0].splitlines()
     assert {key for row in rows for key in re.findall(r"`(\w+)`", row.split("|")[1])} == set(keys)
 
@@ -79,7 +79,7 @@ def test_every_cluster_file_of_the_manual_is_valid() -> None:
 
 
 def test_every_compose_file_and_procfile_of_the_manual_is_valid() -> None:
-    text = (ROOT / "docs" / "development.md").read_text()
+    text = (ROOT / "docs/guides/compose-projects.md").read_text()
     files = [("compose.yaml", example) for example in re.findall(r"```yaml\n(.*?)```", text, flags=re.DOTALL)]
     files += [("Procfile", example) for example in re.findall(r"```\n(web: .*?)```", text, flags=re.DOTALL)]
     assert len(files) == 4

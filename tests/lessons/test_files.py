@@ -36,7 +36,7 @@ def test_each_of_nine_has_notes_a_reset_and_one_number_to_read():
 
 
 def test_the_example_for_teachers_is_a_lesson():
-    page = (Path(__file__).parents[2] / "docs/teaching.md").read_text()
+    page = (Path(__file__).parents[2] / "docs/guides/teaching.md").read_text()
     assert parse_lesson(page.split("```toml\n")[1].split("```")[0], "mine", check_command).steps
 
 

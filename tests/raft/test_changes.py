@@ -256,7 +256,7 @@ def test_members_are_told_in_the_order_of_their_names():
 
 
 def test_removals_are_kept_for_ever_and_bounded():
-    """At 26 bytes each: the bound and its bytes are what docs/raft.md says, and the configuration still fits into an entry."""
+    """At 26 bytes each: the bound and its bytes are what docs/internals/raft.md says, and the configuration still fits into an entry."""
     ids = tuple(f"{number:025}" for number in range(REMOVED_MAX))
     almost = configuration("123", removed=ids[1:])
     full = next_configuration(almost, (Remove("n3"),))

@@ -1,4 +1,4 @@
-"""docs/raft.md says nothing that is not there: every test, script, mutation, file and invariant that it names exists, and
+"""docs/internals/raft.md says nothing that is not there: every test, script, mutation, file and invariant that it names exists, and
 none of the sixty scenarios and thirty-four bugs is missing."""
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from tests.mutations.__main__ import load
 from tests.raft.script import scripts
 
 ROOT = Path(__file__).parents[2]
-PAGE = (ROOT / "docs/raft.md").read_text()
+PAGE = (ROOT / "docs/internals/raft.md").read_text()
 SCENARIOS = [f"S{number:02}" for number in range(1, 61)]
 BUGS = [f"B{number:02}" for number in range(1, 35)]
 

@@ -23,7 +23,7 @@ def places(spec) -> list[tuple[str, str]]:
 
 
 def test_the_manuals_example_is_read_and_written_again_without_a_value() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "secrets.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/guides/secrets.md").read_text()
     file = project(re.findall(r"```yaml\n(.*?)```", page, flags=re.DOTALL)[0], API_TOKEN="hunter2")
     assert [one.mode for one in file.services["db"].task_template.container_spec.secrets] == [None, 0o440]
     assert "hunter2" not in as_toml(file) + repr(file)
