@@ -12,7 +12,11 @@ from importlib import import_module
 from swarmtui.commands.framework.command import Command
 
 MODULES: tuple[tuple[str, str], ...] = (
-    ("cluster", "up, config, down, ls, console"),
+    ("up", "up"),
+    ("config", "config"),
+    ("down", "down"),
+    ("ls", "ls"),
+    ("console", "console"),
     ("status", "status"),
     ("tasks", "ps, logs"),
     ("run", "run"),

@@ -26,7 +26,7 @@ from swarmtui.commands.framework.command import (
 )
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_code_of
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.verbs.cluster import FILE_OPTIONS
+from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.objects.addresses import addresses_of
 from swarmtui.objects.quantities import SECOND_NS
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, positional
-from swarmtui.commands.verbs.cluster import FILE_OPTIONS
+from swarmtui.commands.options.project import FILE_OPTIONS
 
 
 async def run_watch(context: Context, arguments: Arguments) -> None:

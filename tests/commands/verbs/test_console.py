@@ -10,7 +10,7 @@ from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.output import Note, Recorder
 from swarmtui.commands.up.bring_up import bring_up
-from swarmtui.commands.verbs.cluster import run_console
+from swarmtui.commands.verbs.console import run_console
 from swarmtui.interpreter.grammar import parse, split_line
 
 FILE = """

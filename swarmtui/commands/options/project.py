@@ -1,0 +1,26 @@
+"""The options that select a project: its files, profiles and variables."""
+
+from __future__ import annotations
+
+from swarmtui.commands.framework.command import (
+    Completes,
+    option,
+)
+
+FILE_OPTIONS = (
+    option(
+        "-f --file",
+        "A cluster.toml, Compose file or Procfile; repeat to merge files; default: the nearest one in this directory or a parent",
+        metavar="FILE",
+        repeated=True,
+        completes=Completes.FILE,
+    ),
+    option("--profile", "Also enable the services in this profile", metavar="NAME", repeated=True),
+    option(
+        "--env-file",
+        "Read variables from this file instead of the project's .env",
+        metavar="FILE",
+        repeated=True,
+        completes=Completes.FILE,
+    ),
+)

@@ -1,0 +1,36 @@
+"""`config`: validate the project and print it. `config create` and its siblings are in `secret`."""
+
+from __future__ import annotations
+
+from swarmtui.commands.framework.command import (
+    Arguments,
+    Command,
+    Context,
+    Needs,
+    flag,
+)
+from swarmtui.commands.options.project import FILE_OPTIONS
+
+
+async def run_config(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.deploy.project_config import show_config
+
+    await show_config(context, arguments)
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("config",),
+        summary="Validate the project and print it as a cluster.toml",
+        detail="To manage configuration files for tasks, see: config create, config ls, config inspect, config update, config rm.",
+        parameters=(
+            *FILE_OPTIONS,
+            flag("-q --quiet", "Only validate; print nothing"),
+            flag("--services", "Only print service names"),
+        ),
+        run=run_config,
+        needs=Needs.NOTHING,
+        in_console=False,
+        examples=("config", "config -q", "config -f Procfile > cluster.toml"),
+    ),
+)

@@ -1,0 +1,38 @@
+"""`console`: open the console of a running cluster."""
+
+from __future__ import annotations
+
+from swarmtui.commands.framework.command import (
+    Arguments,
+    Command,
+    Context,
+    Needs,
+    flag,
+)
+from swarmtui.commands.framework.errors import CommandFailed, TryLater
+from swarmtui.commands.framework.follow_ups import OpenConsole
+
+
+async def run_console(context: Context, arguments: Arguments) -> None:
+    directory = context.machine.find(context.place.selector, context.place.start)
+    if not context.place.is_terminal:
+        raise CommandFailed("the console needs a terminal; for a script use: swarmtui status")
+    if not context.place.has_screen:
+        term = context.place.environment.get("TERM", "")
+        raise CommandFailed(f"the console cannot draw on this terminal, TERM is {term!r}; use: swarmtui status")
+    if not context.machine.is_running(directory):
+        name = context.machine.manifest(directory).name
+        raise TryLater(f"{name} is not running; start it with: swarmtui up")
+    context.follow_up = OpenConsole(directory, watch=arguments.flag("watch"))
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("console",),
+        summary="Open the console of a running cluster",
+        parameters=(flag("--watch", "Open the console read-only"),),
+        run=run_console,
+        needs=Needs.NOTHING,
+        in_console=False,
+    ),
+)
