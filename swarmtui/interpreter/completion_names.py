@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.cluster_api import ClusterPort
+    from swarmtui.client.cluster import Cluster
 
 ANSWER_LIMIT_S = 2.0  # for the cluster: a person waits for the word
 ROLES = ("leader", "follower", "worker")
@@ -83,7 +83,7 @@ async def _ask(cluster: str, kind: str, begun: str) -> list[Answer]:
     return []
 
 
-async def names_in(cluster: ClusterPort, kind: str, begun: str) -> list[Answer]:
+async def names_in(cluster: Cluster, kind: str, begun: str) -> list[Answer]:
     """Nodes, services, tasks, stacks, keys, secrets, configs, or all that can be a target."""
     from swarmtui.objects.records import Node, Service, Task
     from swarmtui.wire.node_calls import Consistency

@@ -14,7 +14,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Output
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.cluster_api import ClusterPort
+    from swarmtui.client.cluster import Cluster
     from swarmtui.commands.framework.effects import Effect, View
     from swarmtui.commands.framework.machine_api import Machine
 
@@ -184,7 +184,7 @@ class Context:
     out: Output
     place: Place
     machine: Machine
-    found: ClusterPort | None = None
+    found: Cluster | None = None
     follow_up: FollowUp | None = None
     interrupted: str = ""
     read_input: Callable[[int], bytes] = lambda limit: b""  # at most so many bytes: it may never end
@@ -193,7 +193,7 @@ class Context:
     wall: Callable[[], float] = time.time
 
     @property
-    def cluster(self) -> ClusterPort:
+    def cluster(self) -> Cluster:
         if self.found is None:
             raise CommandFailed("this command needs a running cluster; start one with: swarmtui up")
         return self.found

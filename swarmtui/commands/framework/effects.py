@@ -19,7 +19,7 @@ from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import TaskState
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.cluster_api import StatusView
+    from swarmtui.client.status import ClusterStatus
 
 LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # of `status`: a voter that answers
 
@@ -28,7 +28,7 @@ LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # of `status`: a vote
 class View:
     """What is known of the cluster when an order is looked at: enough to find its targets and work out its effect."""
 
-    status: StatusView
+    status: ClusterStatus
     nodes: tuple[Node, ...] = ()
     services: tuple[Service, ...] = ()
     tasks: tuple[Task, ...] = ()
@@ -164,7 +164,7 @@ def standing(view: View) -> str:
     return f"{quorum.reachable} of {quorum.voters} managers answer, {quorum.needed} needed: {spare_words(view.status)}"
 
 
-def spare_words(status: StatusView) -> str:
+def spare_words(status: ClusterStatus) -> str:
     """How many more managers may fail: `2 may fail`, `at risk`, `no quorum`; `no leader`, `electing`, and `not known`
     where the silent ones could have a leader."""
     quorum = quorum_of(status)

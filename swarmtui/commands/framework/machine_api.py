@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
     from swarmtui.agent.processes.usage import Usage
+    from swarmtui.client.cluster import Cluster
     from swarmtui.client.discovery import FoundCluster
-    from swarmtui.commands.framework.cluster_api import ClusterPort
     from swarmtui.commands.interactive.one_off import Program, Project
     from swarmtui.host.provision.recovery import Epoch
     from swarmtui.host.provision.restore import Backup
@@ -83,7 +83,7 @@ class Machine(Protocol):
         """Makes this manager, which must not run, the only one."""
         ...
 
-    def connect(self, directory: Path) -> AbstractAsyncContextManager[ClusterPort]: ...
+    def connect(self, directory: Path) -> AbstractAsyncContextManager[Cluster]: ...
     async def accepts(self, port: int) -> bool:
         """Something listens on this port."""
         ...

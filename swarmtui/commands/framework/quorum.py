@@ -14,7 +14,7 @@ import attrs
 from swarmtui.objects.membership import majority
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.cluster_api import StatusView
+    from swarmtui.client.status import ClusterStatus
 
 
 class Health(enum.Enum):
@@ -86,7 +86,7 @@ class Quorum:
         return start + ("none may fail" if not self.may_fail else f"{self.may_fail} may fail")
 
 
-def quorum_of(status: StatusView) -> Quorum:
+def quorum_of(status: ClusterStatus) -> Quorum:
     counted = status.quorum
     has_candidate = any(node.state == "candidate" for node in status.nodes)
     return Quorum(counted.voters, counted.reachable, counted.held, counted.known, has_candidate)

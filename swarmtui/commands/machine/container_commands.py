@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 import trio
 
 from swarmtui.agent.processes.usage import Usage
-from swarmtui.commands.framework.cluster_api import ClusterPort
+from swarmtui.client.cluster import Cluster
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_code_of
 from swarmtui.commands.framework.output import Note
@@ -51,7 +51,7 @@ async def attach_container(found: TaskSurroundings, *, is_terminal: bool, keys: 
         raise CommandFailed(str(error)) from None
 
 
-async def container_usage(cluster: ClusterPort, tasks: Sequence[Task], nodes: Mapping[str, str]) -> dict[str, Usage]:
+async def container_usage(cluster: Cluster, tasks: Sequence[Task], nodes: Mapping[str, str]) -> dict[str, Usage]:
     """By task id, without those that have ended or whose node or engine is silent. `nodes` are names by id."""
     used: dict[str, Usage] = {}
     limiter = trio.CapacityLimiter(ASKED_AT_ONCE)

@@ -18,8 +18,8 @@ from swarmtui.datadir.layout import DIRECTORY_NAME as CLUSTER_DIRECTORY
 
 if TYPE_CHECKING:
     from swarmtui.agent.processes.usage import Usage
+    from swarmtui.client.cluster import Cluster
     from swarmtui.client.discovery import FoundCluster
-    from swarmtui.commands.framework.cluster_api import ClusterPort
     from swarmtui.commands.interactive.one_off import Program, Project
     from swarmtui.host.provision.recovery import Epoch
     from swarmtui.host.provision.restore import Backup
@@ -206,7 +206,7 @@ class ThisMachine:
         except RecoveryRefused as error:
             raise CommandFailed(str(error)) from None
 
-    def connect(self, directory: Path) -> AbstractAsyncContextManager[ClusterPort]:
+    def connect(self, directory: Path) -> AbstractAsyncContextManager[Cluster]:
         from swarmtui.client.cluster import connect_to
         from swarmtui.datadir.host_info import is_held, running_host
         from swarmtui.datadir.layout import Layout

@@ -22,7 +22,7 @@ from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import TaskState
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.cluster_api import StatusView
+    from swarmtui.client.status import ClusterStatus
 
 STALE = {"Stale": True}
 
@@ -67,7 +67,7 @@ class Shown:
         return STALE if self.stale else {}
 
 
-def node_listing(nodes: Iterable[Node], status: StatusView, shown: Shown, answering: str = "") -> Listing:
+def node_listing(nodes: Iterable[Node], status: ClusterStatus, shown: Shown, answering: str = "") -> Listing:
     """`node ls`. `answering` is the id of the node that answered, docker's "self"."""
     rows = []
     for node in sorted(nodes, key=lambda node: natural(node.name)):
@@ -86,7 +86,7 @@ def node_listing(nodes: Iterable[Node], status: StatusView, shown: Shown, answer
     return Listing(NODE_COLUMNS, rows)
 
 
-def manager_status(node: Node, status: StatusView) -> str:
+def manager_status(node: Node, status: ClusterStatus) -> str:
     """Leader, Reachable, Unreachable or Unknown; nothing for a worker."""
     seen = next((entry for entry in status.nodes if entry.id == node.id), None)
     if seen is None or seen.role != "manager":

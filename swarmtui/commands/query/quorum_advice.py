@@ -27,14 +27,15 @@ from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import NodePower, Power
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.cluster_api import ClusterPort, StatusView
+    from swarmtui.client.cluster import Cluster
+    from swarmtui.client.status import ClusterStatus
 
 ANEW = "swarmtui swarm init --force-new-cluster"
 RESTORE = "swarmtui down --volumes && swarmtui up --restore FILE"
 OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
 
 
-async def way_back(cluster: ClusterPort, status: StatusView | None = None) -> str:
+async def way_back(cluster: Cluster, status: ClusterStatus | None = None) -> str:
     """One clause with one command; "" where there is a quorum, or nobody can tell."""
     look = await _look(cluster, status)
     if look is None:
@@ -54,7 +55,7 @@ async def way_back(cluster: ClusterPort, status: StatusView | None = None) -> st
     return f"{_names(silent)} running and not answering: swarmtui restart {' '.join(silent)}" if silent else ""
 
 
-async def only_way(cluster: ClusterPort) -> str:
+async def only_way(cluster: Cluster) -> str:
     """As `quorum_advice`, where the majority is lost for good; "" in any other state. Advice about a single node is in vain then."""
     look = await _look(cluster, None)
     return look.begin_anew if look is not None else ""
@@ -80,7 +81,7 @@ class _Look:
         return f"{lost}: begin anew from what is left: {ANEW}"
 
 
-async def _look(cluster: ClusterPort, status: StatusView | None) -> _Look | None:
+async def _look(cluster: Cluster, status: ClusterStatus | None) -> _Look | None:
     """None where there is a quorum, or nobody can tell."""
     try:
         status = status or await cluster.status()
@@ -97,7 +98,7 @@ async def _look(cluster: ClusterPort, status: StatusView | None) -> _Look | None
     return _Look(status.quorum.needed, voters, lost, bool(report.faults))
 
 
-async def _voters(cluster: ClusterPort, managers: Sequence[NodePower]) -> Sequence[NodePower]:
+async def _voters(cluster: Cluster, managers: Sequence[NodePower]) -> Sequence[NodePower]:
     """Those of whom a majority is needed, as the first says that answers; all managers if none does."""
     for node in managers:
         if node.power is Power.RUNNING and (report := await cluster.report(node.name)) is not None and report.voters:
@@ -106,7 +107,7 @@ async def _voters(cluster: ClusterPort, managers: Sequence[NodePower]) -> Sequen
     return managers
 
 
-def _lost(cluster: ClusterPort, voters: Sequence[NodePower]) -> Sequence[Survey]:
+def _lost(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[Survey]:
     from swarmtui.datadir.manifest_file import UnreadableCluster
     from swarmtui.host.provision.recovery import lost_managers
 

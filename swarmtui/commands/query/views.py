@@ -20,7 +20,8 @@ from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import Consistency, Records
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.cluster_api import ClusterPort, StatusView
+    from swarmtui import client
+    from swarmtui.client.status import ClusterStatus
 
 HOST_TIMEOUT_S = 0.3
 
@@ -90,7 +91,7 @@ def tables_of(records: Records) -> Tables:
     )
 
 
-def stale_line(status: StatusView, records: Records) -> str:
+def stale_line(status: ClusterStatus, records: Records) -> str:
     """`stale: no quorum, 2 of 5 managers answer, 3 needed; state as of index 412`."""
     quorum = status.quorum
     return (
@@ -99,7 +100,7 @@ def stale_line(status: StatusView, records: Records) -> str:
     )
 
 
-async def paused_nodes(cluster: ClusterPort) -> set[str]:
+async def paused_nodes(cluster: client.Cluster) -> set[str]:
     """Returns the ids of the nodes that the host knows to be paused, which need not be waited for."""
     try:
         with trio.move_on_after(HOST_TIMEOUT_S):

@@ -8,9 +8,9 @@ from functools import partial
 
 import trio
 
+from swarmtui.client.status import ClusterStatus
 from swarmtui.commands.deploy.apply_file import apply_file, differing_nodes, differing_settings
 from swarmtui.commands.deploy.plan import UpPlan
-from swarmtui.commands.framework.cluster_api import StatusView
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.output import Failure, Line, Note
@@ -122,7 +122,7 @@ async def _wait_for_leader(context: Context, missing: list[str]) -> None:
         pause_s = min(1.2 * pause_s, POLL_S)
 
 
-async def _give_up_on_lost(context: Context, status: StatusView, needed: int) -> None:
+async def _give_up_on_lost(context: Context, status: ClusterStatus, needed: int) -> None:
     """So many managers are refused for good, have ended by themselves since they were started here (as on a full disk), or are
     paused, that there can be no quorum: no use in waiting. How many are needed is known once one of them has
     said who votes; some of those refused may have been put out."""

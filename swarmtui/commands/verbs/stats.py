@@ -20,7 +20,7 @@ from swarmtui.objects.states import TaskState
 
 if TYPE_CHECKING:
     from swarmtui.agent.processes.usage import Usage
-    from swarmtui.commands.framework.cluster_api import ClusterPort
+    from swarmtui.client.cluster import Cluster
     from swarmtui.commands.framework.effects import View
     from swarmtui.commands.framework.machine_api import Machine
 
@@ -65,7 +65,7 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
 
 
 async def usage_of_tasks(
-    machine: Machine, cluster: ClusterPort, tasks: Sequence[Task], nodes: Mapping[str, str]
+    machine: Machine, cluster: Cluster, tasks: Sequence[Task], nodes: Mapping[str, str]
 ) -> dict[str, Usage]:
     """By task id."""
     ids = {task.status.pid: task.id for task in tasks if task.status.pid}

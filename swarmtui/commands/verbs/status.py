@@ -18,7 +18,7 @@ from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.version import FIRST_RELEASE, __version__, rank
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.cluster_api import NodeView, ServiceView, StatusView
+    from swarmtui.client.status import ClusterStatus, NodeStatus, ServiceStatus
     from swarmtui.wire.host_calls import HostReport
 
 HEADINGS = ("NODE", "ROLE", "STATE", "TERM", "COMMIT", "LAST", "AVAILABILITY", "STATUS", "PID")
@@ -48,7 +48,7 @@ def _waiting(tables: Tables, now: float) -> tuple[str, ...]:
     return tuple(sorted({f"{name} {'is ' if why.startswith('not') else ''}{why}" for name, why in found if why}))
 
 
-def status_values(status: StatusView, troubles: Sequence[Trouble] = ()) -> dict[str, Any]:
+def status_values(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> dict[str, Any]:
     """The JSON object that scripts read: its fields are a contract. `trouble` of a service is "" where all is well."""
     values: dict[str, Any] = attrs.asdict(status)  # type: ignore[arg-type]
     for service in values["services"]:
@@ -56,7 +56,7 @@ def status_values(status: StatusView, troubles: Sequence[Trouble] = ()) -> dict[
     return values
 
 
-def health_words(status: StatusView, troubles: Sequence[Trouble] = ()) -> str:
+def health_words(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> str:
     """The headline, which the console shows as its badge."""
     quorum = quorum_of(status)
     if quorum.health is Health.UNKNOWN:
@@ -66,7 +66,7 @@ def health_words(status: StatusView, troubles: Sequence[Trouble] = ()) -> str:
 
 
 def text_of_status(
-    status: StatusView, way: str = "", troubles: Sequence[Trouble] = (), waiting: Sequence[str] = ()
+    status: ClusterStatus, way: str = "", troubles: Sequence[Trouble] = (), waiting: Sequence[str] = ()
 ) -> str:
     """`way`: to a quorum, if there is none. `waiting`: a sentence for each service that is on its way."""
     quorum = status.quorum
@@ -101,7 +101,7 @@ def text_of_status(
     return "\n".join(lines)
 
 
-def _service_words(service: ServiceView) -> str:
+def _service_words(service: ServiceStatus) -> str:
     if service.job and not service.stopped:
         word = f"({service.job})"
     elif service.running:
@@ -113,7 +113,7 @@ def _service_words(service: ServiceView) -> str:
     return f"{service.name} {word}"
 
 
-def _consequence(status: StatusView) -> str:
+def _consequence(status: ClusterStatus) -> str:
     quorum = quorum_of(status)
     if quorum.health is Health.NO_QUORUM:
         return "no writes until more come back"
@@ -124,7 +124,7 @@ def _consequence(status: StatusView) -> str:
     return f"{quorum.may_fail or 'no more'} may fail"
 
 
-def _row(node: NodeView) -> tuple[str, ...]:
+def _row(node: NodeStatus) -> tuple[str, ...]:
     return (
         node.name,
         node.role,

@@ -27,7 +27,8 @@ from swarmtui.objects.membership import majority, node_of
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, LogLines, LogRange, NodeReport
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.cluster_api import ClusterPort, StatusView
+    from swarmtui.client.cluster import Cluster
+    from swarmtui.client.status import ClusterStatus
     from swarmtui.host.provision.recovery import Epoch
 
 LEADS_LIMIT_S = 15.0  # for the survivor to start and to elect itself
@@ -146,7 +147,7 @@ async def run_init(context: Context, arguments: Arguments) -> None:
         _tell(context, directory, plan, epoch, f"{plan.survivor.name} leads")
 
 
-def _refuse_a_quorum(status: StatusView) -> None:
+def _refuse_a_quorum(status: ClusterStatus) -> None:
     quorum = status.quorum
     if quorum.held or quorum.reachable >= quorum.needed:
         leads = f"{status.leader} leads, " if status.leader else ""
@@ -177,7 +178,7 @@ async def _agreed(context: Context, arguments: Arguments, directory: Path) -> Re
     return plan
 
 
-async def _asked(cluster: ClusterPort, one: Survey, members: Mapping[str, str]) -> Survey:
+async def _asked(cluster: Cluster, one: Survey, members: Mapping[str, str]) -> Survey:
     """What a running manager says of its own log; it counts as running also if it does not answer, as when paused. It
     speaks of nodes: `members` says as which member each of them was found here."""
     try:
@@ -211,7 +212,7 @@ async def _holds(context: Context, survivor: Survey) -> str:
     return ", ".join(counted(number, table) for table, number in count.items() if number)
 
 
-async def _stop(cluster: ClusterPort, names: Sequence[str]) -> None:
+async def _stop(cluster: Cluster, names: Sequence[str]) -> None:
     """All at once; they end their tasks in order."""
     async with trio.open_nursery() as nursery:
         for name in names:
@@ -222,7 +223,7 @@ async def _begin(context: Context, directory: Path, plan: RecoveryPlan) -> Epoch
     return await trio.to_thread.run_sync(context.machine.force_new_cluster, directory, plan.survivor.name)
 
 
-async def _until_it_leads(cluster: ClusterPort, name: str) -> None:
+async def _until_it_leads(cluster: Cluster, name: str) -> None:
     with trio.move_on_after(LEADS_LIMIT_S):
         while True:
             status = await cluster.status()

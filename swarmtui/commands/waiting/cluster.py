@@ -16,7 +16,7 @@ from typing import TypeVar
 import attrs
 import trio
 
-from swarmtui.commands.framework.cluster_api import NodeView, StatusView
+from swarmtui.client.status import ClusterStatus, NodeStatus
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES
@@ -226,7 +226,7 @@ class HealthWait:
         return [one for one in troubles if now - self._taken_since.get(one.text, now) >= PORT_PATIENCE_S]
 
     def _waiting(
-        self, status: StatusView, report: HostReport, standings: Sequence[_Standing], nodes: Collection[str]
+        self, status: ClusterStatus, report: HostReport, standings: Sequence[_Standing], nodes: Collection[str]
     ) -> list[str]:
         """What is on its way, these nodes first."""
         powers = {node.name: node for node in report.nodes}
@@ -270,7 +270,7 @@ class HealthWait:
         ages = [wall - status.timestamp for status in runs]
         return now - self._well_since >= STEADY_S or all(age >= STEADY_S for age in ages)
 
-    def _show(self, name: str, status: StatusView, text: str, done: bool) -> None:
+    def _show(self, name: str, status: ClusterStatus, text: str, done: bool) -> None:
         slots = tuple(
             SlotProgress(node.name, SlotMark.RUNNING if _is_ready(node) else SlotMark.MOVING, node.status)
             for node in status.nodes
@@ -303,7 +303,7 @@ async def once_it_answers(context: Context, missing: list[str], ask: Callable[[]
         await trio.sleep(POLL_S)
 
 
-async def status_now(context: Context) -> StatusView | None:
+async def status_now(context: Context) -> ClusterStatus | None:
     """What is known now; None while nothing answers yet."""
     try:
         return await context.cluster.status()
@@ -338,12 +338,12 @@ def _lasting_faults(node: NodePower, report: HostReport, *kinds: str) -> list[Fa
     ]
 
 
-def _is_ready(node: NodeView) -> bool:
+def _is_ready(node: NodeStatus) -> bool:
     """It answers, and the managers have it as ready: what is stored may be from before a power cut."""
     return node.status == "ready" and node.state in (*LIVE_MANAGER_STATES, "learner", "worker")
 
 
-def _why_not_ready(node: NodeView, power: NodePower | None) -> str:
+def _why_not_ready(node: NodeStatus, power: NodePower | None) -> str:
     if power is not None and power.power in OFF:
         return f"{power.power}, not ready" + (f" ({power.text})" if power.text else "")
     if node.state in ("paused", "stopped", "down", "unknown"):

@@ -16,16 +16,14 @@ from swarmtui.objects.states import TaskState
 
 if TYPE_CHECKING:
     from swarmtui.agent.processes.usage import Usage
-    from swarmtui.commands.framework.cluster_api import ClusterPort
+    from swarmtui.client.cluster import Cluster
     from swarmtui.commands.framework.machine_api import Machine
 
 FIRST_PAUSE_S, PAUSE_S, PAUSE_MAX_S = 0.5, 2.0, 15.0
 PAUSE_FACTOR = 30  # times as long as a look took: with thousands of processes it looks less often
 
 
-async def measure_usage(
-    machine: Machine, cluster: ClusterPort, records: RecordBook, sink: Sink, may_enter: bool
-) -> None:
+async def measure_usage(machine: Machine, cluster: Cluster, records: RecordBook, sink: Sink, may_enter: bool) -> None:
     """For ever, of the tasks that run by these records. Only who `may_enter` tasks is told where their containers are."""
     before: Mapping[str, Usage] = {}
     while True:
