@@ -26,7 +26,6 @@ from pathlib import Path
 from swarmtui.datadir.layout import Layout
 from swarmtui.host.forking import early
 from swarmtui.program import command
-from swarmtui.util.code_cache import cached_code
 
 LAZY = ("cli.start", "commands.bring_up", "host.main", "host.start", "host.create", "host.forced_end", "wire.authority")
 FORKS_HOSTS = sys.platform == "linux"  # a host is known by its command line, which a copy must write over
@@ -109,10 +108,9 @@ def _import_all() -> None:
     from swarmtui.host.forking import fork_server
 
     fork_server.prepare(fork_server.NODE_PROGRAM, fork_server.WARM)
-    with cached_code():
-        for name in LAZY:
-            import_module(f"swarmtui.{name}")
-        import_module("swarmtui.cli.warm").prepare(Path(os.devnull))
+    for name in LAZY:
+        import_module(f"swarmtui.{name}")
+    import_module("swarmtui.cli.warm").prepare(Path(os.devnull))
     gc.freeze()
 
 

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import cached_property
 
+from swarmtui.agent.containers.executor import ContainerExecutor
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.processes.executor import ProcessExecutor
 from swarmtui.agent.task.environment import Surroundings
@@ -19,18 +21,14 @@ class TaskExecutor:
         self._around, self._launcher = around, launcher
         self._ports = Ports(*around.manifest.task_ports)
         self._processes = ProcessExecutor(around, launcher, self._ports)
-        self._containers: Executor | None = None
 
     async def prepare(self, task: Task, addresses: Mapping[str, str], tell: Tell) -> Workload:
-        executor = self._for_containers() if task.spec.is_container else self._processes
+        executor = self._containers if task.spec.is_container else self._processes
         return await executor.prepare(task, addresses, tell)
 
     async def remove(self, task_id: str) -> None:
         await self._processes.remove(task_id)  # a container leaves no more than its directory
 
-    def _for_containers(self) -> Executor:
-        if self._containers is None:
-            from swarmtui.agent.containers.executor import ContainerExecutor  # see `host.forking.preload`
-
-            self._containers = ContainerExecutor(self._around, self._launcher, self._ports)
-        return self._containers
+    @cached_property
+    def _containers(self) -> Executor:
+        return ContainerExecutor(self._around, self._launcher, self._ports)

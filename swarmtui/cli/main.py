@@ -18,8 +18,8 @@ from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
 from swarmtui.interpreter.streams import open_missing_streams, replace_unsayable, silence
 
 
-def main(words: Sequence[str] | None = None, *, cache_code: bool = False) -> int:
-    """Runs one order; the process exits with what it returns. `cache_code`: with `code_cache`, once it is to run."""
+def main(words: Sequence[str] | None = None) -> int:
+    """Runs one command and returns its exit status."""
     open_missing_streams()
     try:
         parsed = parse(sys.argv[1:] if words is None else words)
@@ -28,12 +28,7 @@ def main(words: Sequence[str] | None = None, *, cache_code: bool = False) -> int
         return USAGE
     except KeyboardInterrupt:
         return INTERRUPTED
-    if parsed.help is not None or not cache_code:
-        return obey(parsed)
-    from swarmtui.util.code_cache import cached_code
-
-    with cached_code():
-        return obey(parsed)
+    return obey(parsed)
 
 
 def obey(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:

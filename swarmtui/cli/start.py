@@ -42,12 +42,7 @@ def main() -> int:
     from swarmtui.cli.main import main as obey
 
     atexit.register(gc.freeze)
-    if not is_up:
-        return obey(cache_code=True)
-    from swarmtui.util.code_cache import cached_code
-
-    with cached_code():  # already to read its options takes classes of attrs
-        return obey()
+    return obey()
 
 
 def asks_what_fits(words: list[str]) -> bool:

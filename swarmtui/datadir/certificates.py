@@ -16,17 +16,14 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from time import time as wall_time
-from typing import TYPE_CHECKING
 
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.files import replace_file
+from swarmtui.wire.authority import Authority
 from swarmtui.wire.certificates import Credentials, NotCertified, load_credentials, needs_renewal
 from swarmtui.wire.roles import PeerRole
-
-if TYPE_CHECKING:
-    from swarmtui.wire.authority import Authority
 
 CLIENT_ROLES = (PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST)  # who has a certificate without being a node
 LOOK_AGAIN_S = 3600.0
@@ -34,10 +31,6 @@ LOOK_AGAIN_S = 3600.0
 
 def read_authority(layout: Layout) -> Authority:
     """The cluster's own authority. Raises OSError, NotCertified."""
-    try:
-        from swarmtui.wire.authority import Authority
-    except ImportError as error:  # weeks after the start: short of memory, or Python was removed
-        raise OSError(str(error)) from None
     return Authority.from_pem(layout.authority_certificate.read_bytes(), layout.authority_key.read_bytes())
 
 

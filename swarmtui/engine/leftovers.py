@@ -37,13 +37,11 @@ async def _remove(
 ) -> bool:
     """False if some may be left: the next one tries again."""
     left = f"containers may be left at {address}, which is tried again at the next start"
-    try:
-        from swarmtui.engine.adopted_volumes import adopt_volumes
-        from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-        from swarmtui.engine.removal import remove_containers  # HTTP, for those alone who had containers
-    except (ImportError, OSError) as error:
-        tell(f"{left}: {error}")
-        return False
+    # Imported here so that commands load no HTTP client unless the cluster had containers.
+    from swarmtui.engine.adopted_volumes import adopt_volumes
+    from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+    from swarmtui.engine.removal import remove_containers
+
     try:
         async with aclosing(Engine(address)) as engine:
             await adopt_volumes(engine, cluster, labels)

@@ -18,7 +18,6 @@ from swarmtui.node.compaction import Compaction, resting
 from swarmtui.node.consensus import Consensus
 from swarmtui.node.disk import Disk
 from swarmtui.node.events import Events
-from swarmtui.node.heap import HeapMover
 from swarmtui.node.leadership import ConsensusMembers, LeadershipKeeper, NodeLeadership
 from swarmtui.node.peers import Peers
 from swarmtui.node.refusals import data_of, in_real_time
@@ -133,7 +132,6 @@ class ManagerSide:
         )
         self.consensus = Consensus(core, opened.store, events, election_timeout_s=raft.election_timeout_s)
         self.compaction = Compaction(self.consensus, opened.snapshots, snapshot_worker, events, raft)
-        self._heap_mover = HeapMover(snapshot_worker)
         self.disk = Disk(
             opened.storage,
             opened.snapshots,
@@ -217,7 +215,6 @@ class ManagerSide:
             nursery.start_soon(self.consensus.run, wiring)
             nursery.start_soon(self.keeper.run, self._lead)
             nursery.start_soon(self.compaction.run)
-            nursery.start_soon(self._heap_mover.run)
             nursery.start_soon(self._watch_disk)
             if self._is_first:
                 self.consensus.feed(CampaignAsked())
@@ -312,7 +309,6 @@ class ManagerSide:
         self.consensus.installed(effect, state)
         self.compaction.let_go(before)
         self.compaction.installed(effect.mark)
-        self._heap_mover.replaced()
         self.events.tell(
             "raft", f"snapshot {effect.mark.index} installed", term=effect.mark.term, index=effect.mark.index
         )

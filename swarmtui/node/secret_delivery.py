@@ -45,7 +45,7 @@ def _value_of(record: Secret | Config | None, directory: Path) -> bytes:
         raise _Unavailable(f"cannot be decrypted: {leader} has lost its {KEY_FILE}; run: swarmtui restart {leader}")
     try:
         value = key.decrypt(record.id, record.data)
-    except (ImportError, OSError) as error:  # the library is loaded for the first secret
+    except OSError as error:
         raise _Unavailable(f"cannot be decrypted: {error}") from None
     if value is None:
         raise _Unavailable(

@@ -9,12 +9,10 @@ import hashlib
 import hmac
 import os
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import attrs
-
-if TYPE_CHECKING:
-    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from cryptography.exceptions import InvalidTag
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 KEY_FILE = "secrets.key"
 KEY_BYTES = 32
@@ -47,8 +45,6 @@ class SecretsKey:
 
     def decrypt(self, id: str, data: bytes) -> bytes | None:
         """None if it was encrypted with another key, or for another record."""
-        from cryptography.exceptions import InvalidTag
-
         try:
             return self._cipher().decrypt(data[:NONCE_BYTES], data[NONCE_BYTES:], id.encode())
         except (InvalidTag, ValueError):
@@ -59,8 +55,6 @@ class SecretsKey:
         return hmac.digest(self._derived(f"fingerprint of {name.lower()}"), value, "sha256").hex()
 
     def _cipher(self) -> AESGCM:
-        from cryptography.hazmat.primitives.ciphers.aead import AESGCM  # most clusters have no secret
-
         return AESGCM(self._derived("encryption"))
 
     def _derived(self, purpose: str) -> bytes:

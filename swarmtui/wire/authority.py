@@ -1,7 +1,4 @@
-"""The cluster's own certificate authority. What its certificates say is in `certificates`.
-
-Imported only where one is issued: `cryptography` takes 50 ms and 8 MB.
-"""
+"""The cluster's certificate authority: issues and parses certificates. `certificates` explains their fields."""
 
 from __future__ import annotations
 

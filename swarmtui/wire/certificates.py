@@ -12,26 +12,24 @@ still the one that was meant.
 
 from __future__ import annotations
 
-import contextlib
 import hashlib
 import math
 import os
 import ssl
 from collections.abc import Mapping
 from datetime import datetime
-from functools import lru_cache
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 import attrs
 
+from swarmtui.wire.authority import describe_certificate
 from swarmtui.wire.roles import NotCertified as NotCertified
 from swarmtui.wire.roles import PeerRole
 
 NO_CHECK_TIME = 0x200000  # X509_V_FLAG_NO_CHECK_TIME of OpenSSL, for which the ssl module has no name
 KEY_EXCHANGE = "prime256v1"  # the curve of the certificates: systems may prefer one that costs ten times as much
 READ_AGAIN_MAX = 5  # times, when the file was replaced while it was read
-CERTIFICATES_KEPT = 256  # as they were read: a host looks at all before it starts any node
 MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 
 HOST_ID = "host"
@@ -146,7 +144,7 @@ def _load(certificate: Path, authority: Path) -> Credentials:
         return Credentials(found.identity, found.client, found.server, found.digest)
     try:
         client = client_context(certificate, authority)
-        identity = identity_of(read_certificate(certificate))
+        identity = identity_of(describe_certificate(pem))
         server = server_context(certificate, authority) if identity.listens else None
     except ssl.SSLError as error:
         raise NotCertified(f"{certificate} or {authority} is no certificate with its key: {error.reason}") from None
@@ -194,26 +192,11 @@ def _context(protocol: int, certificate: Path, authority: Path) -> ssl.SSLContex
 # ---------------------------------------------------------------------------------------------------------- identities
 
 
-def read_certificate(file: Path) -> Mapping[str, Any]:
-    """The first one in this file, as `getpeercert` describes one. Raises NotCertified, OSError."""
-    return _decoded(file, digest_of(file.read_bytes()))
-
-
-@lru_cache(CERTIFICATES_KEPT)
-def _decoded(file: Path, _digest: bytes) -> Mapping[str, Any]:
-    with contextlib.suppress(AttributeError, ssl.SSLError):
-        # Every Python has this and none promises it. It spares a process `cryptography`: 50 ms and 8 MB.
-        return cast(Mapping[str, Any], ssl._ssl._test_decode_cert(str(file)))  # type: ignore[attr-defined]
-    from swarmtui.wire.authority import describe_certificate
-
-    return describe_certificate(file.read_bytes())
-
-
 def needs_renewal(file: Path, now: float) -> bool:
     """True when its certificate is past half its life at `now` (seconds since the epoch), or before it: the clock was wrong then,
     or is now. Also if it cannot be read."""
     try:
-        certificate = read_certificate(file)
+        certificate = describe_certificate(file.read_bytes())
     except (NotCertified, OSError):
         return True
     begin, end = _seconds(certificate["notBefore"]), _seconds(certificate["notAfter"])

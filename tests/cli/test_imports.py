@@ -13,7 +13,7 @@ ROOT = Path(__file__).parents[2]
 STATUS = "from swarmtui.cli.main import main; main(['status']); import swarmtui.client.cluster"
 """Without a cluster it ends before it would connect to one."""
 
-PACKAGES = {"attr", "attrs", "cattrs", "click", "msgspec", "platformdirs", "psutil", "trio"}
+PACKAGES = {"attr", "attrs", "cattrs", "click", "cryptography", "msgspec", "platformdirs", "psutil", "trio"}
 OF_THOSE = {"idna", "outcome", "sniffio", "sortedcontainers", "typing_extensions"}
 TOO_HEAVY = {"asyncio", "concurrent", "http", "multiprocessing", "pydoc", "tomllib", "unittest", "xml"}
 NOT_FOR_STATUS = {f"swarmtui.{name}" for name in ("console", "demo", "manager", "node", "sim", "store")}

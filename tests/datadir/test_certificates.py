@@ -6,7 +6,6 @@ import errno
 import fcntl
 import os
 import stat
-import sys
 from pathlib import Path
 
 import pytest
@@ -133,9 +132,3 @@ def test_without_the_authoritys_key_there_is_what_there_is(cluster: Cluster) -> 
         credentials_of(directory, "admin")
     with pytest.raises(FileNotFoundError):
         credentials_of(directory, "king")
-
-
-def test_a_library_that_cannot_be_loaded_for_a_renewal_does_not_end_the_host(cluster: Cluster, monkeypatch) -> None:
-    monkeypatch.setitem(sys.modules, "swarmtui.wire.authority", None)
-    cluster.renewals.renew(cluster.manifest, cluster.manifest.created_at + 60 * DAY_S)
-    assert cluster.told[0].startswith("certificates cannot be renewed: import of")

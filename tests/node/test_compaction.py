@@ -205,14 +205,12 @@ async def test_a_follower_keeps_its_own_rows_where_its_leaders_snapshot_has_the_
     leader.apply(2, 1, encode_transactions([encode(Transaction((Put("b", b"changed"),)))], 2.0))
     own = follower.freeze().tables["kv"]
     let_go: list[Frozen] = []
-    to_move: list[str] = []
     side: Any = SimpleNamespace(
         opened=SimpleNamespace(snapshots=SimpleNamespace(open_chunks=lambda mark: leader.freeze().chunks())),
         store=follower,
         consensus=SimpleNamespace(installed=lambda effect, state: follower.adopt(state)),
         compaction=SimpleNamespace(let_go=let_go.append, installed=lambda mark: None),
         events=SimpleNamespace(tell=lambda *what, **about: None),
-        _heap_mover=SimpleNamespace(replaced=lambda: to_move.append("the heap")),
         disk=SimpleNamespace(patiently=AtOnce().run),
     )
     mark = SnapshotMark(2, 1, ALONE, 1, "")
@@ -221,4 +219,3 @@ async def test_a_follower_keeps_its_own_rows_where_its_leaders_snapshot_has_the_
     assert [key for key in now if now[key] is own[key]] == ["a"]
     assert follower.digest() == leader.digest()
     assert [list(frozen.tables["kv"]) for frozen in let_go] == [["a", "b"]]
-    assert to_move == ["the heap"]

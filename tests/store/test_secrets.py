@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import sys
-
 import attrs
 import pytest
 
@@ -47,7 +45,7 @@ def test_one_of_two_new_values_is_the_next_and_none_is_taken_unencrypted(log) ->
     assert "not encrypted" in check(Transaction((Create(attrs.evolve(SECRET, data=b"plain")),)))
 
 
-def test_a_node_is_given_what_its_live_task_names_and_nothing_else(log, tmp_path, monkeypatch) -> None:
+def test_a_node_is_given_what_its_live_task_names_and_nothing_else(log, tmp_path) -> None:
     def answer(node: str = "n1", task: str = "t1", id: str = "x1") -> ValueGiven | None:
         return give_value(log.store, tmp_path, node, ValueWanted("session", task, id))
 
@@ -58,9 +56,6 @@ def test_a_node_is_given_what_its_live_task_names_and_nothing_else(log, tmp_path
     (tmp_path / KEY_FILE).write_bytes(SecretsKey().encode())
     assert "a key that this cluster does not have" in answer().refused
     (tmp_path / KEY_FILE).write_bytes(key.encode())
-    with monkeypatch.context() as patch:
-        patch.setitem(sys.modules, "cryptography.exceptions", None)
-        assert "cannot be decrypted: import of cryptography" in answer().refused
     assert answer().data == b"value"
     assert [answer(node="n2"), answer(task="t2"), answer(id="x2")] == [None] * 3
     log.do(Advance("t1", TaskStatus(TaskState.FAILED)))

@@ -13,7 +13,6 @@ from swarmtui.wire.certificates import (
     identity_of,
     load_credentials,
     needs_renewal,
-    read_certificate,
 )
 from tests.certificates import identity_of_pem
 
@@ -41,17 +40,6 @@ def test_a_certificate_is_due_for_renewal_past_half_its_life(tmp_path):
     assert needs_renewal(pem, time.time() + 46 * DAY_S)
     pem.write_bytes(b"not a certificate")
     assert needs_renewal(pem, time.time())
-
-
-def test_a_certificate_is_read_alike_without_pythons_private_reader(certified, monkeypatch, tmp_path):
-    file = certified.pem(PeerRole.MANAGER, "node0")
-    by_openssl = read_certificate(file)
-    monkeypatch.delattr(ssl._ssl, "_test_decode_cert")
-    assert identity_of(by_openssl).until == ssl.cert_time_to_seconds(by_openssl["notAfter"])
-    (tmp_path / "copy.pem").write_bytes(file.read_bytes())
-    assert read_certificate(tmp_path / "copy.pem") == {
-        key: by_openssl[key] for key in ("subject", "notBefore", "notAfter")
-    }
 
 
 def test_an_authority_survives_its_files():

@@ -12,11 +12,12 @@ import os
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
 import trio
 
 from swarmtui.agent.containers.create import Made
+from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.engine.api import Engine
 from swarmtui.engine.hosts_file import BRIDGE_NAME, HostsFile, file_of, local_bridge, until_forwarded
@@ -31,11 +32,7 @@ REMOVAL = "swarmtui.engine.removal"
 LOCK_PAUSE_S = 0.01
 
 
-class Launcher(Protocol):
-    async def run_at_death(self, argv: list[str]) -> None: ...
-
-
-async def provide_removal(engine: Engine, around: Surroundings, run: str, launcher: Launcher) -> None:
+async def provide_removal(engine: Engine, around: Surroundings, run: str, launcher: LauncherLink) -> None:
     """To be called before each container is made: its launcher may be a new one. `run` tells this run of the node from the next,
     whose containers are to stay. Raises LauncherLost or LauncherRefused: then none may be made."""
     labels = {CLUSTER: around.manifest.id, NODE: around.node.id, RUN: run}

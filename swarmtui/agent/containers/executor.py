@@ -14,8 +14,9 @@ from typing import Any
 import trio
 
 from swarmtui.agent.containers.create import Made, add_secrets, make_config
-from swarmtui.agent.containers.lifecycle import ContainerWorkload, Launcher, patiently
+from swarmtui.agent.containers.lifecycle import ContainerWorkload, patiently
 from swarmtui.agent.containers.volumes import add_slot_volumes
+from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task.executor import TaskRejected, Tell
@@ -35,7 +36,7 @@ from swarmtui.util.threads import run_in_thread
 class ContainerExecutor:
     """Implements `executor.Executor`. `ports` are those of all the node's tasks."""
 
-    def __init__(self, around: Surroundings, launcher: Launcher, ports: Ports) -> None:
+    def __init__(self, around: Surroundings, launcher: LauncherLink, ports: Ports) -> None:
         self._around, self._launcher, self._ports = around, launcher, ports
         self._run = secrets.token_hex(8)
         self._tasks = around.directory / "tasks"

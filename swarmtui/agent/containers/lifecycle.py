@@ -12,7 +12,7 @@ import os
 import signal as signals
 import tempfile
 from collections.abc import Awaitable, Callable
-from typing import Any, Protocol, TypeVar
+from typing import Any, TypeVar
 
 import attrs
 import trio
@@ -22,7 +22,7 @@ from swarmtui.agent.containers.create import Made, on_network
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.volumes import check_volumes, wait_for_handover
 from swarmtui.agent.launcher.cgroups import out_of_memory
-from swarmtui.agent.launcher.client import Child, LauncherLost, LauncherRefused
+from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, Tell
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
@@ -42,13 +42,6 @@ SHUTDOWN_LIMIT_S = 15.0  # that an engine gives its containers
 _REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # as engines count
 KILLED_CODES = (137, 143, 255)  # by SIGKILL, by SIGTERM, and what an engine reports after its machine went down
 CANNOT_RUN = 125  # as the exit code of `docker run`
-
-
-class Launcher(Protocol):
-    """What containers need of a LauncherLink."""
-
-    async def record(self, task_id: str, output: str, pipes: tuple[int, int]) -> Child: ...
-    async def run_at_death(self, argv: list[str]) -> None: ...
 
 
 async def patiently(engine: Engine, tell: Tell, work: Callable[[], Awaitable[T]]) -> T:
@@ -83,7 +76,7 @@ class ContainerWorkload:
         self,
         made: Made,
         engine: Engine,
-        launcher: Launcher,
+        launcher: LauncherLink,
         around: Surroundings,
         tell: Tell,
         release: Callable[[], None],

@@ -7,13 +7,12 @@ import functools
 import signal as signals
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Protocol
 
 import attrs
 import trio
 
 from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Limits
-from swarmtui.agent.launcher.client import Child, LauncherLost, LauncherRefused
+from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.agent.processes.probes import Probe, ProcessPorts, make_probe
 from swarmtui.agent.task.credentials import make_task_credentials
@@ -33,31 +32,10 @@ GRACE_S_MAX = 3600.0
 NO_PROCESS = "no process can be had: too many run already (see ulimit -u, pids.max, and TasksMax of systemd)"
 
 
-class Launcher(Protocol):
-    """What this executor needs of a LauncherLink."""
-
-    async def spawn(
-        self,
-        task_id: str,
-        argv: list[str],
-        env: dict[str, str],
-        cwd: str,
-        output: str,
-        entry: str = "",
-        limits: Limits | None = None,
-        *,
-        owner: int = 0,
-    ) -> Child: ...
-    async def signal(self, task_id: str, number: int, patience_s: float) -> None: ...
-    async def kill(self, task_id: str) -> None: ...
-    async def freeze(self, task_id: str) -> None: ...
-    async def thaw(self, task_id: str) -> None: ...
-
-
 class ProcessExecutor:
     """Implements `executor.Executor`."""
 
-    def __init__(self, around: Surroundings, launcher: Launcher, ports: Ports | None = None) -> None:
+    def __init__(self, around: Surroundings, launcher: LauncherLink, ports: Ports | None = None) -> None:
         self._around = around
         self._launcher = launcher
         self._ports = ports or Ports(*around.manifest.task_ports)
@@ -135,7 +113,7 @@ class ProcessWorkload:
         check: HealthConfig | None,
         stop: StopOrder,
         limits: Limits,
-        launcher: Launcher,
+        launcher: LauncherLink,
         release: functools.partial[None],
     ) -> None:
         self._task_id, self._program, self._directory = task_id, program, directory

@@ -8,11 +8,10 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Protocol
 
 import trio
 
-from swarmtui.agent.launcher.client import Child, LauncherLost, LauncherRefused
+from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.launcher.output import OUTPUT_NAME
 from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.agent.task.environment import Program
@@ -29,13 +28,6 @@ OUTPUT_LINES = 10_000  # that are looked through for the word of readiness at th
 DIRECTORY = "health"  # in the task's: what the command of its health check writes
 
 Probe = Callable[[], Awaitable[str]]
-
-
-class Launcher(Protocol):
-    async def spawn(
-        self, task_id: str, argv: list[str], env: dict[str, str], cwd: str, output: str, *, owner: int = 0
-    ) -> Child: ...
-    async def kill(self, task_id: str) -> None: ...
 
 
 class ProcessPorts:
@@ -76,7 +68,7 @@ class ProcessPorts:
         raise NotConnected(f"port {port} is in use by another process")
 
 
-def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: Path, launcher: Launcher) -> Probe:
+def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: Path, launcher: LauncherLink) -> Probe:
     """What the health check of `program` asks for. `directory` is the task's."""
     match program.test:
         case (Kind.COMMAND, *argv):
@@ -123,7 +115,9 @@ class _Output:
 class _Command:
     """A program beside the task, with its environment and directory."""
 
-    def __init__(self, task_id: str, argv: list[str], program: Program, directory: Path, launcher: Launcher) -> None:
+    def __init__(
+        self, task_id: str, argv: list[str], program: Program, directory: Path, launcher: LauncherLink
+    ) -> None:
         self._name = f"{task_id}.health"
         self._argv, self._program, self._directory = argv, program, directory
         # Marked as one of its own: it is no part of the task, whose end it is not to bring about.

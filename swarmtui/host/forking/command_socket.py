@@ -17,7 +17,6 @@ from pathlib import Path
 from typing import NoReturn
 
 from swarmtui.host.forking.forks import close_files, forget_signals, set_title
-from swarmtui.util.code_cache import cached_code
 from swarmtui.util.local_sockets import STARTING, fingerprint, listen_at, remove
 
 WARM_PROGRAM = "swarmtui.cli.warm"
@@ -104,9 +103,8 @@ class CommandSocket:
             close_files(*(kept.fileno() for kept in (self._listener, first) if kept is not None))
             if fingerprint() == self._imported:  # else the package was replaced
                 gc.disable()
-                with cached_code():
-                    warm = importlib.import_module(WARM_PROGRAM)
-                    warm.prepare(self._directory)
+                warm = importlib.import_module(WARM_PROGRAM)
+                warm.prepare(self._directory)
                 gc.freeze()  # what is there now stays shared between all copies
                 gc.enable()
                 if fingerprint() == self._imported:  # nor while it was read

@@ -34,7 +34,6 @@ from typing import Any, NamedTuple, NoReturn
 
 from swarmtui.host.forking.command_socket import CommandSocket
 from swarmtui.host.forking.forks import ENDING_SIGNALS, close_files, forget_signals, set_title, tidy_memory
-from swarmtui.util.code_cache import cached_code
 from swarmtui.util.descriptors import nonblocking_pipe
 from swarmtui.util.local_sockets import fingerprint, remove_abandoned, runs_commands
 
@@ -62,10 +61,9 @@ def prepare(program: str, warm: tuple[str, ...]) -> Prepared:
     gc.set_threshold(
         *thresholds[:2], 1_000_000
     )  # the garbage of imports dies young: a look through everything finds none
-    with cached_code():
-        run = importlib.import_module(program).main
-        for name in warm:
-            getattr(importlib.import_module(name), "warm_up", _nothing)()
+    run = importlib.import_module(program).main
+    for name in warm:
+        getattr(importlib.import_module(name), "warm_up", _nothing)()
     gc.collect(1)
     gc.set_threshold(*thresholds)
     gc.freeze()  # what is there now stays shared between all copies

@@ -41,10 +41,9 @@ from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.storage.errors import DiskFailure
 from swarmtui.storage.files import REAL
+from swarmtui.storage.log import RaftStorage
+from swarmtui.wire.authority import Authority, create_authority
 from swarmtui.wire.roles import PeerRole
-
-if TYPE_CHECKING:
-    from swarmtui.wire.authority import Authority
 
 if TYPE_CHECKING:  # a host reads no cluster file, and is to start soon
     from swarmtui.project.cluster_file import ClusterFile
@@ -163,8 +162,6 @@ def _write(layout: Layout, manifest: Manifest, step: Step) -> None:
     step("cluster.json")
     write_new(layout.manifest, encode_manifest(manifest))
     step("authority")
-    from swarmtui.wire.authority import create_authority
-
     authority = create_authority(manifest.id)
     layout.authority.mkdir(mode=PRIVATE_DIRECTORY)
     write_new(layout.authority_certificate, authority.certificate_pem)
@@ -190,8 +187,6 @@ def write_node(
     write_new(layout.certificate, authority.issue(peerage_of(node), node.id, node.name).pem)
     write_new(layout.task_certificate, authority.issue(PeerRole.TASK, node.id, node.name).pem)
     if node.role is NodeRole.MANAGER:
-        from swarmtui.storage.log import RaftStorage  # the only package that a host never needs once it is created
-
         RaftStorage.create(
             layout.raft_of(node),
             node.member_id,

@@ -33,6 +33,7 @@ from swarmtui.objects.notations import check_address
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.files import REAL, replace_file
+from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.secrets_key import KEY_FILE
 from swarmtui.wire.certificates import NotCertified
 
@@ -157,8 +158,6 @@ def _is_already(own: NodeLayout, entry: NodeEntry) -> bool:
 
 
 def _make_empty_log(own: NodeLayout, entry: NodeEntry) -> None:
-    from swarmtui.storage.log import RaftStorage  # which a host seldom needs
-
     path = own.raft_of(entry)
     if not own.directory.is_dir():
         return  # lost: there is nothing to give a log to, and its start will say so

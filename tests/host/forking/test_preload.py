@@ -4,20 +4,17 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
 import socket
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
-import psutil
 import pytest
 
 from swarmtui.agent.launcher import bundle as launcher_program
 from swarmtui.agent.launcher.bundle import launcher_program as program
 from swarmtui.agent.launcher.frames import FrameReader, pack
-from swarmtui.engine.leftovers import ENGINE_NAME, remove_all_containers
-from swarmtui.host.forking.preload import SELDOM
 from swarmtui.manager.orchestrator.timetable import planned
 from swarmtui.objects.records import JobStatus
 from swarmtui.objects.specs import ReplicatedJobMode
@@ -55,46 +52,50 @@ def test_a_launcher_starts_from_memory(tmp_path: Path, monkeypatch: pytest.Monke
 WITHOUT_PACKAGES = """
 import importlib, sys, swarmtui.host.forking.fork_server as f
 f.prepare(f.NODE_PROGRAM, f.WARM)
-assert not {"cryptography", "httpcore", "cronsim"} & sys.modules.keys()
 class Removed:
     def find_spec(name, path, target):
         if name.partition(".")[0] not in sys.stdlib_module_names and not name.startswith("_sysconfig"):
             raise ModuleNotFoundError(name, name=name)
-sys.meta_path.insert(1, Removed)
+sys.meta_path.insert(0, Removed)
 for name in sys.argv[1:]:
     importlib.import_module(name)
 from swarmtui.storage.secrets_key import SecretsKey
 from swarmtui.wire.authority import create_authority
 create_authority("c").issue("admin")
 SecretsKey().encrypt("id", b"value")
+import contextlib, trio
+from swarmtui.engine.api import Engine, EngineAway
+with contextlib.suppress(EngineAway):
+    trio.run(Engine("unix:///dev/null/engine.sock").ping)
 """
+
+
+def imported_in_functions(path: Path) -> Iterator[str]:
+    source = re.sub(r"^if .*\n(( .*)?\n)+", "", path.read_text(), flags=re.MULTILINE)  # such as `if TYPE_CHECKING:`
+    for match in re.finditer(r"^ +(?:from (\S+) import |import (\S+)(?:$|  #))", source, flags=re.MULTILINE):
+        yield match[1] or match[2]
 
 
 @linux_only("the fork server")
 def test_what_a_node_imports_late_is_in_memory_before_it_serves() -> None:
     package = launcher_program.PACKAGE_PARENT / "swarmtui"
-    parts = ("agent", "manager", "node", "storage", "wire")
-    sources = [path.read_text() for part in parts for path in (package / part).glob("*.py")]
-    late = set(re.findall(r"^ +from (\S+) import", "".join(sources), flags=re.MULTILINE))
-    assert late
-    subprocess.run([sys.executable, "-c", WITHOUT_PACKAGES, *late, *SELDOM], check=True, timeout=60)
-
-
-@pytest.mark.parametrize("fate", ["left", "replaced", "removed"])
-@linux_only("the fork server")
-def test_a_deferred_module_is_imported_as_it_was(tmp_path: Path, fate: str) -> None:
-    package = tmp_path / "kept"
-    package.mkdir()
-    (package / "__init__.py").write_text("from kept import inner, _psutil_linux")
-    (package / "inner.py").write_text("AGE = 'old'")
-    shutil.copy(psutil._psutil_linux.__file__, package)
-    changes = {"left": "", "replaced": "rm kept/*.so; echo AGE = 0 > kept/inner.py", "removed": "rm -r kept"}
-    program = (
-        "import os, sys; from swarmtui.host.forking.deferred_imports import DeferredImports\n"
-        f"sys.meta_path.insert(0, DeferredImports(['kept', 'absent'])); os.system({changes[fate]!r})\n"
-        "import kept; assert kept.inner.AGE == 'old' and kept._psutil_linux.linux_sysinfo()"
+    parts = (
+        "agent",
+        "datadir",
+        "engine",
+        "host",
+        "manager",
+        "node",
+        "objects",
+        "placement",
+        "raft",
+        "storage",
+        "store",
+        "wire",
     )
-    subprocess.run([sys.executable, "-c", program], cwd=tmp_path, check=True, timeout=60)
+    late = {name for part in parts for path in (package / part).rglob("*.py") for name in imported_in_functions(path)}
+    assert "cronsim" in late
+    subprocess.run([sys.executable, "-c", WITHOUT_PACKAGES, *late], check=True, timeout=60)
 
 
 @pytest.mark.parametrize(("module", "zone"), [("cronsim", "UTC"), ("zoneinfo", "UTC"), ("zoneinfo", "")])
@@ -107,10 +108,10 @@ def test_a_leader_that_cannot_load_a_module_plans_a_job_later(monkeypatch, modul
     assert planned(status, mode, 1.0).next_at
 
 
-async def test_containers_are_removed_later_if_a_module_cannot_be_loaded(tmp_path: Path, monkeypatch) -> None:
-    monkeypatch.setitem(sys.modules, "swarmtui.engine.removal", None)
-    (tmp_path / ENGINE_NAME).write_text(f"unix://{tmp_path}/engine.sock")
-    told: list[str] = []
-    await remove_all_containers([tmp_path], "cluster", told.append)
-    assert "containers may be left" in told[0]
-    assert (tmp_path / ENGINE_NAME).exists()
+def test_the_removal_program_of_a_running_0_5_0_cluster_still_starts(tmp_path: Path) -> None:
+    engine = f"unix://{tmp_path}/engine.sock"
+    script = launcher_program.PACKAGE_PARENT / "swarmtui" / "program.py"
+    argv = [sys.executable, "-P", script, "swarmtui.agent.container_removal", engine, "swarmtui.cluster=c"]
+    done = subprocess.run(argv, capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 1
+    assert done.stderr.startswith(f"containers were left at {engine}: ")
