@@ -12,7 +12,7 @@ from swarmtui.client.errors import Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.secrets import binder
 from swarmtui.objects.identifiers import new_id
-from swarmtui.objects.notations import with_image_label
+from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.operations import Create, Remove, Transaction, Update
 from swarmtui.objects.records import Service, Task, started, stopped
 from swarmtui.objects.secret_references import references_of

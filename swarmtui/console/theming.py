@@ -6,7 +6,6 @@ In a wheel the files lie beside this module; in a checkout they are the reposito
 
 from __future__ import annotations
 
-import difflib
 from collections.abc import Iterable, Iterator, Mapping
 from importlib import resources
 from pathlib import Path
@@ -16,6 +15,7 @@ import platformdirs
 from textual.color import Color, ColorParseError
 from textual.theme import Theme
 
+from swarmtui.parsing.suggestions import did_you_mean
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.parsing.text_files import decode_text, foreign_byte
 from swarmtui.parsing.toml import line_of, read_toml
@@ -98,8 +98,8 @@ def parse_theme(name: str, text: str) -> Theme:
     for prefix, values, valid in (("", data, known[0]), ("variables.", variables, known[1])):
         for key, value in values.items():
             if key not in valid:
-                close = difflib.get_close_matches(key, valid, n=1)
-                raise broken(prefix + key, f"unknown {key}{f'; did you mean {close[0]}?' if close else ''}")
+                close = did_you_mean(key, valid)
+                raise broken(prefix + key, f"unknown {key}{f'; {close}' if close else ''}")
             try:
                 Color.parse(value if isinstance(value, str) else "")
             except ColorParseError:

@@ -9,7 +9,6 @@ All of it reads the index of commands. A command itself is imported when it is t
 
 from __future__ import annotations
 
-import difflib
 import shlex
 import shutil
 from collections.abc import Mapping, Sequence
@@ -20,6 +19,7 @@ import click
 
 from swarmtui.commands.index import GROUPS, INDEX, Entry, Word, common_of
 from swarmtui.interpreter.formats import Format, InvalidFormat, parse_format
+from swarmtui.parsing.suggestions import did_you_mean
 from swarmtui.version import __version__
 
 if TYPE_CHECKING:
@@ -27,8 +27,6 @@ if TYPE_CHECKING:
 
 PROGRAM = "swarmtui"
 HELP_WIDTH_MAX = 100  # columns
-
-_SUGGESTION_CUTOFF = 0.6
 
 
 class UsageProblem(Exception):
@@ -156,8 +154,8 @@ def _may_be_meant(word: str, name: tuple[str, ...]) -> bool:
 
 def _nearest(word: str, choices: Sequence[str]) -> str:
     begun = [choice for choice in choices if len(word) >= 2 and choice.startswith(word)]
-    close = begun if len(begun) == 1 else difflib.get_close_matches(word, choices, n=1, cutoff=_SUGGESTION_CUTOFF)
-    return f"; did you mean '{close[0]}'?" if close else ""
+    close = did_you_mean(word, begun, repr, cutoff=0) if len(begun) == 1 else did_you_mean(word, choices, repr)
+    return f"; {close}" if close else ""
 
 
 # ---------------------------------------------------------------------------------------------- one command, by click

@@ -13,18 +13,15 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import Any
 
 import attrs
 
 from swarmtui.objects.health import HEALTHY_AFTER_S, check_of, is_unhealthy
 from swarmtui.objects.jobs import run_of
 from swarmtui.objects.matching import is_clean, is_revived
-from swarmtui.objects.notations import with_image_label
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
 from swarmtui.objects.specs import Dependency, ReplicatedMode, ServiceSpec
-from swarmtui.objects.states import DependencyCondition, NodeState, RestartCondition, TaskState
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_choice, as_text, nearest, shown
+from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
 
 Condition = DependencyCondition
 
@@ -145,86 +142,12 @@ def _is_complete(service: Service, own: Iterable[Task]) -> bool:
     return len(done) >= wanted
 
 
-# ------------------------------------------------------------------------------------------------------- reading the file
-
-
-def read_dependencies(table: Table) -> tuple[Dependency, ...]:
-    """The key `depends_on` of a service: a list of names, or a table by name."""
-    value = table.raw("depends_on", [])
-    if isinstance(value, str):
-        value = [value]
-    if isinstance(value, list):
-        names: list[str] = []
-        with table.problems.collecting():
-            names = [_name(item, table) for item in value]
-        return tuple(Dependency(name) for name in dict.fromkeys(names))
-    if not isinstance(value, dict):
-        table.refuse("depends_on", f"must be a list of services or a table, not {shown(value)}")
-        return ()
-    return tuple(_dependency(name, item, table) for name, item in value.items())
-
-
-def _name(item: Any, table: Table) -> str:
-    try:
-        return as_text(item)
-    except ValueError as error:
-        raise InvalidClusterFile(table.at("depends_on"), str(error)) from None
-
-
-def _dependency(name: str, value: Any, table: Table) -> Dependency:
-    one = Table(value, f"{table.at('depends_on')}.{name}", ("condition", "required", "restart"), table.problems)
-    return Dependency(
-        name,
-        one.read("condition", _condition, Condition.STARTED),
-        one.flag("required", True),
-        one.flag("restart", False),
-    )
-
-
-def _condition(value: Any) -> Condition:
-    """`service_healthy`, or `healthy`: Compose's words with or without their first."""
-    word = as_text(value).strip().lower()
-    return as_choice(word if word.startswith("service_") else f"service_{word}", Condition)
-
-
-def refuse_vain_waiting(services: Mapping[str, ServiceSpec], problems: Problems) -> None:
-    """For a service that is not in the file, and in a circle."""
-    depends_on = names_of(services.values())
-    told: set[str] = set()
-    for name, spec in services.items():
-        key = f"services.{name}.depends_on"
-        for one in spec.depends_on:
-            if one.service not in services and one.required:
-                problems.add(key, f"there is no service {one.service!r}", nearest(one.service, services))
-        circle = circle_from(name, depends_on)
-        if circle and told.isdisjoint(circle):
-            problems.add(key, f"each would wait for the next for ever: {' -> '.join(circle)}")
-        told.update(circle)
-
-
-def with_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
-    """What others wait for to complete is a job, and as swarm's jobs not run again once it has ended well."""
-    jobs = {
-        one.service for spec in services.values() for one in spec.depends_on if one.condition is Condition.COMPLETED
-    }
-    return {name: _as_job(spec) if name in jobs else spec for name, spec in services.items()}
-
-
-def _as_job(spec: ServiceSpec) -> ServiceSpec:
-    template = spec.task_template
-    if template.restart_policy.condition is not RestartCondition.ANY:
-        return spec
-    policy = attrs.evolve(template.restart_policy, condition=RestartCondition.ON_FAILURE)
-    changed = with_image_label(attrs.evolve(template, restart_policy=policy), before=template)
-    return attrs.evolve(spec, task_template=changed)
-
-
 def names_of(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]:
     """What each service depends on, by name."""
     return {spec.name: tuple(one.service for one in spec.depends_on) for spec in specs}
 
 
-def circle_from(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
+def cycle_from(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
     """The way from a service back to itself, itself at both ends; [] if there is none."""
     way: dict[str, str] = {}  # each service that was reached, and from where
     reached = [name]
@@ -232,11 +155,11 @@ def circle_from(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]
         at = reached.pop()
         for following in depends_on.get(at, ()):
             if following == name:
-                circle = [name, at]
+                cycle = [name, at]
                 while at != name:
                     at = way[at]
-                    circle.append(at)
-                return circle[::-1]
+                    cycle.append(at)
+                return cycle[::-1]
             if following not in way and following in depends_on:
                 way[following] = at
                 reached.append(following)
@@ -251,7 +174,7 @@ def in_order(names: Iterable[str], depends_on: Mapping[str, Iterable[str]]) -> l
         ready = [
             name for name in left if not any(other in left and other != name for other in depends_on.get(name, ()))
         ]
-        ready = ready or list(left)  # a circle, made by hand
+        ready = ready or list(left)  # a cycle, made by hand
         groups.append(ready)
         for name in ready:
             del left[name]

@@ -7,14 +7,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 from swarmtui.objects.specs import PortConfig, ReplicatedJobMode, ReplicatedMode, ServiceSpec
-from swarmtui.objects.states import PublishMode, UpdateOrder
-from swarmtui.parsing.tables import Problems
+from swarmtui.objects.states import PublishMode
 
 
-def _way_out(port: PortConfig) -> str:
+def auto_port_hint(port: PortConfig) -> str:
     return f'write "{port.published_port}:auto" and let the program listen on $PORT'
 
 
@@ -25,12 +22,12 @@ def is_own(port: PortConfig) -> bool:
     return port.publish_mode is PublishMode.HOST
 
 
-def _taken_by_program(port: PortConfig) -> int:
+def taken_by_program(port: PortConfig) -> int:
     """The port of this machine that the program listens on, 0 if that is no fixed one. A container has all ports for itself."""
     return port.target_port if port.publish_mode is PublishMode.UNSET else 0
 
 
-def _runs_alone(spec: ServiceSpec) -> bool:
+def runs_alone(spec: ServiceSpec) -> bool:
     if isinstance(spec.mode, ReplicatedJobMode):
         return spec.mode.at_once <= 1
     return isinstance(spec.mode, ReplicatedMode) and spec.mode.replicas <= 1
@@ -38,52 +35,18 @@ def _runs_alone(spec: ServiceSpec) -> bool:
 
 def fixed_port(spec: ServiceSpec) -> int:
     """A port of this machine that each of its tasks listens on, so that a new one cannot start beside the old one; 0: none."""
-    taken = (port.published_port if is_own(port) else _taken_by_program(port) for port in spec.endpoint_spec.ports)
+    taken = (port.published_port if is_own(port) else taken_by_program(port) for port in spec.endpoint_spec.ports)
     return next(filter(None, taken), 0)
 
 
 def why_one_task(spec: ServiceSpec) -> str:
     """Why this service cannot have as many tasks as it asks for, with the way out; "" if it can."""
     own = next(filter(is_own, spec.endpoint_spec.ports), None)
-    if own is None or _runs_alone(spec):
+    if own is None or runs_alone(spec):
         return ""
     if own.publish_mode is PublishMode.HOST:
         way_out = (
             "" if own.protocol != "tcp" else f'; write "{own.published_port}:{own.target_port}" without an address'
         )
         return f"the engine listens on port {own.published_port} for each of its containers, which one alone can have{way_out}"
-    return f"its program listens on port {own.published_port} itself, which one task alone can; {_way_out(own)}"
-
-
-def sharing_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
-    """One sentence for each service whose tasks all listen on one port, which few programs can share."""
-    return [
-        f"{name}: all its tasks listen on port {port.target_port}, which most programs cannot share; {_way_out(port)}"
-        for name, spec in services.items()
-        if not _runs_alone(spec)
-        for port in spec.endpoint_spec.ports
-        if _taken_by_program(port)
-    ]
-
-
-def start_first_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
-    """One sentence for each service that asks for start-first and cannot have it."""
-    return [
-        f"{name}: updates use stop-first instead of start-first, because two tasks cannot listen on port {port}"
-        for name, spec in services.items()
-        if spec.update_config.order is UpdateOrder.START_FIRST and (port := fixed_port(spec))
-    ]
-
-
-def refuse_shared_ports(services: Mapping[str, ServiceSpec], problems: Problems) -> None:
-    """Two services that need the same port: the second would fail for ever."""
-    owners: dict[tuple[int, str], tuple[str, str]] = {}
-    for name, service in services.items():
-        for port in service.endpoint_spec.ports:
-            fixed = _taken_by_program(port)
-            ours = {fixed: f"the program of {name} listens on port {fixed} already"} if fixed else {}
-            ours[port.published_port] = f"port {port.published_port} is published by {name} already"
-            for number, said in ours.items():
-                owner, why = owners.setdefault((number, port.protocol), (name, said))
-                if owner != name:
-                    problems.add(f"services.{name}.ports", why, "" if number == port.published_port else _way_out(port))
+    return f"its program listens on port {own.published_port} itself, which one task alone can; {auto_port_hint(own)}"

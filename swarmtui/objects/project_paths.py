@@ -12,7 +12,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.objects.notations import with_image_label
+from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.specs import Mount, ServiceSpec, TaskSpec
 from swarmtui.objects.states import MountType
 

@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 
 import attrs
 
-from swarmtui.objects.notations import with_image_label
+from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.specs import ContainerSpec, FileReference, ServiceSpec
 

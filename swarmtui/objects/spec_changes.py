@@ -5,17 +5,33 @@ Adding a variable and adding a label go together, and so do two variables; two c
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from operator import attrgetter
 from typing import Any
 
 import attrs
 
-from swarmtui.objects.notations import image_label
+from swarmtui.objects.image_label import without_image_label
 from swarmtui.objects.specs import TaskSpec
 
 Leaf = tuple[str, ...]
-_SETS = ("constraints", "preferences")
 _COUNTERS = ("force_update",)  # each change adds to it
+
+KEYED_FIELDS: Mapping[str, Callable[[Any], str]] = {
+    "env": lambda entry: entry.partition("=")[0],
+    "ports": lambda port: f"{port.published_port}/{port.protocol}",
+    "constraints": str,
+    "preferences": str,
+    "secrets": attrgetter("target"),
+    "configs": attrgetter("target"),
+    "depends_on": attrgetter("service"),
+}
+"""The list fields whose entries change independently, each with the function that returns an entry's key."""
+
+
+def entries_by_key(name: str, value: Any) -> dict[str, Any]:
+    """Returns the entries of a keyed field or a mapping."""
+    return {KEYED_FIELDS[name](one): one for one in value} if name in KEYED_FIELDS else dict(value)
 
 
 def contradictions(before: Any, ours: Any, theirs: Any) -> list[str]:
@@ -32,20 +48,12 @@ def contradictions(before: Any, ours: Any, theirs: Any) -> list[str]:
 def _leaves(value: Any, at: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:
     """All that can be changed by itself: a field, one variable, one label, one constraint, one port."""
     name = at[-1] if at else ""
-    if isinstance(value, TaskSpec) and value.container_spec.image == image_label(value):
-        value = attrs.evolve(value, container_spec=attrs.evolve(value.container_spec, image=""))  # it follows the rest
+    if isinstance(value, TaskSpec):
+        value = without_image_label(value)
     if name in _COUNTERS:
         return
-    if name == "env" and isinstance(value, tuple):
-        yield from (((*at, entry.partition("=")[0]), entry) for entry in value)
-    elif name == "ports" and isinstance(value, tuple):
-        yield from (((*at, f"{port.published_port}/{port.protocol}".removesuffix("/tcp")), port) for port in value)
-    elif name in ("secrets", "configs") and isinstance(value, tuple):
-        yield from (((*at, reference.target), reference) for reference in value)
-    elif name in _SETS:
-        yield from (((*at, each), each) for each in value)
-    elif isinstance(value, Mapping):
-        yield from (((*at, key), each) for key, each in value.items())
+    if name in KEYED_FIELDS or isinstance(value, Mapping):
+        yield from (((*at, key), each) for key, each in entries_by_key(name, value).items())
     elif attrs.has(type(value)):
         yield (*at, "kind"), type(value)
         for field in attrs.fields(type(value)):

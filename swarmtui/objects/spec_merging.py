@@ -13,19 +13,9 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.notations import image_label, with_image_label
+from swarmtui.objects.image_label import with_image_label, without_image_label
+from swarmtui.objects.spec_changes import KEYED_FIELDS, entries_by_key
 from swarmtui.objects.specs import ServiceSpec
-
-_BY_KEY: Mapping[str, Callable[[Any], str]] = {
-    "env": lambda entry: entry.partition("=")[0],
-    "ports": lambda port: f"{port.published_port}/{port.protocol}",
-    "constraints": str,
-    "preferences": str,
-    "secrets": attrgetter("target"),
-    "configs": attrgetter("target"),
-    "depends_on": lambda dependency: dependency.service,
-}
-"""Lists whose entries are changed one by one, and what each is known by."""
 
 _GONE = object()  # in the place of what one side does not have
 
@@ -44,12 +34,7 @@ def differences(file: ServiceSpec, now: ServiceSpec) -> tuple[str, ...]:
 
 
 def _without_label(spec: ServiceSpec) -> ServiceSpec:
-    """The default label of the image follows all else."""
-    template = spec.task_template
-    if template.container_spec.image != image_label(template):
-        return spec
-    container = attrs.evolve(template.container_spec, image="")
-    return attrs.evolve(spec, task_template=attrs.evolve(template, container_spec=container))
+    return attrs.evolve(spec, task_template=without_image_label(spec.task_template))
 
 
 @attrs.frozen
@@ -75,8 +60,8 @@ def _merge(name: str, sides: _Sides, taken_back: list[str]) -> Any:
         fields = [field.name for field in attrs.fields(type(file))]
         chosen = {field: _merge(_within(name, field), sides.each(attrgetter(field)), taken_back) for field in fields}
         return attrs.evolve(file, **chosen)
-    if name in _BY_KEY or all(issubclass(kind, Mapping) for kind in kinds):
-        return _merge_entries(name, sides.each(partial(_parts, name)), taken_back)
+    if name in KEYED_FIELDS or all(issubclass(kind, Mapping) for kind in kinds):
+        return _merge_entries(name, sides.each(partial(entries_by_key, name)), taken_back)
     taken_back.append(_word(name))
     return file
 
@@ -91,12 +76,7 @@ def _merge_entries(name: str, parts: _Sides, taken_back: list[str]) -> Any:
         value = by_hand if file == base else file
         if value is not _GONE:
             left[key] = value
-    return tuple(left.values()) if name in _BY_KEY else left
-
-
-def _parts(name: str, value: Any) -> dict[str, Any]:
-    """Its entries by what each is known by."""
-    return {_BY_KEY[name](one): one for one in value} if name in _BY_KEY else dict(value)
+    return tuple(left.values()) if name in KEYED_FIELDS else left
 
 
 def _differences(name: str, file: Any, now: Any) -> Iterator[str]:
@@ -105,8 +85,8 @@ def _differences(name: str, file: Any, now: Any) -> Iterator[str]:
     if type(file) is type(now) and attrs.has(type(file)):
         for field in attrs.fields(type(file)):
             yield from _differences(_within(name, field.name), getattr(file, field.name), getattr(now, field.name))
-    elif name in _BY_KEY or isinstance(file, Mapping):
-        parts, others = _parts(name, file), _parts(name, now)
+    elif name in KEYED_FIELDS or isinstance(file, Mapping):
+        parts, others = entries_by_key(name, file), entries_by_key(name, now)
         keys = (key for key in (*parts, *others) if parts.get(key, _GONE) != others.get(key, _GONE))
         yield from (f"{_word(name)} {key}" for key in keys)
     else:

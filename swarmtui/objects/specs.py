@@ -27,6 +27,8 @@ from swarmtui.objects.states import (
 
 NAME_LENGTH_MAX = 63  # characters; a service's name must fit a DNS label (swarmkit controlapi)
 SERVICE_NAME = re.compile(r"(?!-)[_.-]*[A-Za-z0-9][A-Za-z0-9_.-]*")  # as in Compose, but nothing like an option or `..`
+ALIASES_LABEL = "swarmtui.aliases"  # a container's other names on its network
+HOSTNAME_LABEL = "swarmtui.hostname"
 PORT_MAX = 65_535
 REPLICAS_MAX = 10_000  # of one service
 

@@ -6,7 +6,8 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.objects.notations import check_name, check_service_name, with_image_label
+from swarmtui.objects.image_label import with_image_label
+from swarmtui.objects.notations import check_name, check_service_name
 from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec
 from swarmtui.objects.states import MountType
 

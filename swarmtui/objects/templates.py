@@ -11,6 +11,8 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 
+from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
+
 TEMPLATE_FIELDS = (
     "Service.ID",
     "Service.Name",
@@ -46,10 +48,10 @@ def check_template(text: str) -> None:
             raise ValueError("a template lacks its closing }}; write one such as {{.Task.Slot}}")
         field = _FIELD.fullmatch(template)
         if field is None or field[1] not in TEMPLATE_FIELDS or field[1] == "Service.Labels":
-            import difflib  # which a node never needs
-
-            nearest = difflib.get_close_matches(field[1] if field else template, TEMPLATE_FIELDS, n=1, cutoff=0.5)
-            hint = f"did you mean {{{{.{nearest[0]}}}}}? " if nearest else ""
+            close = did_you_mean(
+                field[1] if field else template, TEMPLATE_FIELDS, lambda name: "{{." + name + "}}", LOOSELY_SIMILAR
+            )
+            hint = f"{close} " if close else ""
             fields = ", ".join("." + name for name in TEMPLATE_FIELDS)
             raise ValueError(f"template {template} is not known; {hint}there are {fields}")
 

@@ -62,3 +62,15 @@ def _split(text: str) -> tuple[str, ...]:
 def _needs_shell(word: str, text: str) -> str:
     written = json.dumps(text.replace(TASK_PORT, "$PORT"), ensure_ascii=False)
     return f'{word!r} is for a shell, and none runs here; write ["sh", "-c", {written}]'
+
+
+def read_words(value: Any) -> tuple[str, ...]:
+    """Raises ValueError."""
+    if isinstance(value, str):
+        return split_words(value)
+    if not isinstance(value, list):
+        raise ValueError(f"must be a list of words or one text, not {shown(value)}")
+    words = tuple(as_scalar_text(word) for word in value)
+    if any("\0" in word for word in words):
+        raise ValueError("must not hold a zero byte")
+    return words

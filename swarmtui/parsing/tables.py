@@ -12,6 +12,8 @@ from contextlib import contextmanager
 from datetime import date, time
 from typing import Any, TypeVar
 
+from swarmtui.parsing.suggestions import did_you_mean
+
 T = TypeVar("T")
 E = TypeVar("E", bound=enum.Enum)
 
@@ -165,11 +167,7 @@ class Table:
 def nearest(word: str, valid: Iterable[str]) -> str:
     """`did you mean replicas? valid: mode, replicas`."""
     names = list(valid)
-    import difflib  # which a node never needs
-
-    close = difflib.get_close_matches(word, names, n=1, cutoff=0.6)
-    listed = f"valid: {', '.join(names)}"
-    return f"did you mean {close[0]}? {listed}" if close else listed
+    return f"{did_you_mean(word, names)} valid: {', '.join(names)}".lstrip()
 
 
 def listed(names: Sequence[str]) -> str:

@@ -20,8 +20,6 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.dependencies import refuse_vain_waiting, with_jobs
-from swarmtui.objects.fixed_ports import refuse_shared_ports, sharing_notes, start_first_notes
 from swarmtui.objects.manifest import RaftSettings
 from swarmtui.objects.notations import check_name, parse_port_range
 from swarmtui.objects.quantities import format_duration_ns, parse_duration_s, parse_size_bytes
@@ -39,6 +37,8 @@ from swarmtui.parsing.tables import (
 )
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
+from swarmtui.project.compose.depends_on import check_dependencies, with_jobs
+from swarmtui.project.compose.ports import refuse_shared_ports, sharing_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
 from swarmtui.project.compose.service import ReadFile, Surroundings, read_service
 from swarmtui.project.loader import FileText, ProjectReader, is_cluster_file
@@ -240,7 +240,7 @@ def _services(top: Table, surroundings: Surroundings) -> dict[str, ServiceSpec]:
         with top.problems.collecting():
             services[key] = read_service(key, value, f"services.{key}", surroundings, top.problems)
     refuse_shared_ports(services, top.problems)
-    refuse_vain_waiting(services, top.problems)
+    check_dependencies(services, top.problems)
     return with_jobs(services)
 
 

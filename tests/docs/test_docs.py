@@ -10,9 +10,9 @@ import pytest
 
 from swarmtui.commands import index
 from swarmtui.commands.registry import GROUPS, REGISTRY
-from swarmtui.objects import health
 from swarmtui.project import cluster_file, cluster_nodes
 from swarmtui.project.cluster_file import parse_cluster_file, parse_project
+from swarmtui.project.compose import healthcheck
 from swarmtui.project.compose import keys as compose_keys
 from swarmtui.project.compose import watch as watching
 from swarmtui.project.loader import FileText
@@ -49,7 +49,7 @@ def test_every_key_of_the_cluster_file_is_explained_and_no_other(table: str) -> 
     ("table", "keys"),
     [
         ("update_config", compose_keys.UPDATE_KEYS),
-        ("healthcheck", health.HEALTH_KEYS),
+        ("healthcheck", healthcheck.HEALTH_KEYS),
         ("develop.watch", watching._KEYS),
     ],
 )

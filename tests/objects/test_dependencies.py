@@ -10,7 +10,7 @@ import pytest
 
 from swarmtui.objects.dependencies import (
     Known,
-    circle_from,
+    cycle_from,
     in_order,
     known_from,
     unmet,
@@ -126,9 +126,9 @@ def test_the_reason_is_said_in_plain_words() -> None:
 
 def test_circles_are_found_and_the_rest_is_in_order() -> None:
     graph = {"a": ["b", "c"], "b": ["c"], "c": [], "x": ["y"], "y": ["z"], "z": ["y"], "own": ["own"]}
-    assert circle_from("a", graph) == []
-    assert circle_from("x", graph) == []  # it leads into one
-    assert circle_from("y", graph) == ["y", "z", "y"]
-    assert circle_from("own", graph) == ["own", "own"]
+    assert cycle_from("a", graph) == []
+    assert cycle_from("x", graph) == []  # it leads into one
+    assert cycle_from("y", graph) == ["y", "z", "y"]
+    assert cycle_from("own", graph) == ["own", "own"]
     assert in_order("abc", graph) == [["c"], ["b"], ["a"]]
     assert in_order(["own", "y", "z"], graph) == [["own"], ["y", "z"]]

@@ -8,10 +8,11 @@ from types import MappingProxyType
 import attrs
 import pytest
 
-from swarmtui.objects.notations import with_image_label
+from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.spec_changes import contradictions
 from swarmtui.objects.specs import (
     ContainerSpec,
+    Dependency,
     EndpointSpec,
     GlobalMode,
     NodeSpec,
@@ -64,3 +65,12 @@ def test_of_a_node() -> None:
     assert contradictions(NodeSpec("n1"), drained, labelled) == []
     paused = NodeSpec("n1", availability=Availability.PAUSE)
     assert contradictions(NodeSpec("n1"), drained, paused) == ["availability"]
+
+
+def test_dependencies_are_compared_one_by_one() -> None:
+    def needing(*dependencies: Dependency) -> ServiceSpec:
+        return attrs.evolve(web(), depends_on=dependencies)
+
+    ours = needing(Dependency("db"))
+    assert contradictions(web(), ours, needing(Dependency("cache"))) == []
+    assert contradictions(web(), ours, needing(Dependency("db", required=False))) == ["depends_on db"]

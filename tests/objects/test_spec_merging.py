@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects.notations import with_image_label
+from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.spec_merging import differences, merged
 from swarmtui.objects.specs import (
     ContainerSpec,

@@ -6,7 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects.notations import check_signal, merge_env, with_image_label
+from swarmtui.objects.image_label import with_image_label
+from swarmtui.objects.notations import check_signal, merge_env
 from swarmtui.objects.quantities import format_duration_ns, parse_duration_ns, parse_nano_cpus, parse_size_bytes
 from swarmtui.objects.specs import ContainerSpec, TaskSpec
 from swarmtui.objects.templates import TEMPLATE_FIELDS, check_template, fill_template

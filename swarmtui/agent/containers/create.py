@@ -17,10 +17,9 @@ from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
 from swarmtui.engine.hosts_file import HostsFile
 from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, own_name
-from swarmtui.objects.containers import ALIASES_LABEL, HOSTNAME_LABEL
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_DIRECTORY, SECRETS_VARIABLE
-from swarmtui.objects.specs import HealthConfig, PortConfig
+from swarmtui.objects.specs import ALIASES_LABEL, HOSTNAME_LABEL, HealthConfig, PortConfig
 from swarmtui.objects.stacks import names_within, stack_of
 from swarmtui.objects.states import MountType, PublishMode
 

@@ -6,9 +6,9 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments, Parameter, flag, option
 from swarmtui.commands.framework.errors import WrongUsage
-from swarmtui.objects.health import parse_retries, parse_test
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import ContainerSpec, HealthConfig
+from swarmtui.project.compose.healthcheck import parse_retries, parse_test
 
 HEALTH: tuple[Parameter, ...] = (
     option("--health-cmd", "Command that tells whether a task is healthy", metavar="COMMAND", reader=parse_test),

@@ -19,17 +19,8 @@ from swarmtui.commands.options.mode import JOB, MODE, created_mode, with_job_opt
 from swarmtui.commands.options.secrets import CREATE_FILES, UPDATE_FILES, with_files
 from swarmtui.commands.options.update import POLICIES, with_policies
 from swarmtui.objects.fixed_ports import why_one_task
-from swarmtui.objects.notations import (
-    check_constraint,
-    check_service_name,
-    check_signal,
-    merge_env,
-    parse_port,
-    parse_port_number,
-    parse_preference,
-    parse_replicas,
-    with_image_label,
-)
+from swarmtui.objects.image_label import with_image_label
+from swarmtui.objects.notations import check_service_name, check_signal, merge_env, parse_port_number, parse_replicas
 from swarmtui.objects.quantities import parse_duration_ns, parse_memory_bytes, parse_nano_cpus
 from swarmtui.objects.specs import (
     ContainerSpec,
@@ -43,7 +34,9 @@ from swarmtui.objects.templates import as_template, check_template
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.tables import as_choice
 from swarmtui.parsing.text_files import foreign_byte
+from swarmtui.project.compose.deploy import check_constraint, parse_preference
 from swarmtui.project.compose.modes import with_setting
+from swarmtui.project.compose.ports import parse_port
 from swarmtui.project.compose.resources import parse_pids
 from swarmtui.project.compose.service import Surroundings
 

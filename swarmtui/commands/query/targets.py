@@ -8,7 +8,6 @@ is the node even where a service has that name.
 
 from __future__ import annotations
 
-import difflib
 import enum
 from collections.abc import Collection, Iterable, Sequence
 
@@ -18,6 +17,7 @@ from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES, View
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
 ROLES = ("leader", "follower", "worker")
 KIND_SEPARATOR = "/"  # no name has one
@@ -191,17 +191,17 @@ def _unknown(word: str, candidates: Sequence[Target], kinds: Collection[Kind]) -
     wanted = [kind for kind in Kind if kind in kinds]
     kind_words = " or ".join(filter(None, (", ".join(wanted[:-1]), wanted[-1])))
     names = [target.name for target in candidates] + ([*ROLES] if Kind.NODE in kinds else [])
-    close = difflib.get_close_matches(word, names, n=1, cutoff=0.5)
+    close = did_you_mean(word, names, cutoff=LOOSELY_SIMILAR)
     known = sorted({target.name for target in candidates if target.kind is not Kind.TASK})
     more = " …" if len(known) > KNOWN_MAX else ""
     there = f"; there are {', '.join(known[:KNOWN_MAX])}{more}" if known else ""
-    hint = f"; did you mean {close[0]}?" if close else there
+    hint = f"; {close}" if close else there
     return f"no such {kind_words}: {word or repr(word)}{hint}"
 
 
 def _hint(word: str, names: Iterable[str]) -> str:
     known = sorted(set(names))
-    close = difflib.get_close_matches(word, known, n=1, cutoff=0.5)
+    close = did_you_mean(word, known, cutoff=LOOSELY_SIMILAR)
     if close:
-        return f"; did you mean {close[0]}?"
+        return f"; {close}"
     return f"; there are {', '.join(known[:8])}" if known and len(known) <= 8 else ""

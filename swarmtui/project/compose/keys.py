@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from swarmtui.objects.containers import CONTAINER_KEYS
-
 SERVICE_KEYS = (
     "image",
     "runtime",
@@ -36,7 +34,9 @@ SERVICE_KEYS = (
     "mem_limit",
     "pids_limit",
     "deploy",
-    *CONTAINER_KEYS,
+    "user",
+    "volumes",
+    "tmpfs",
 )
 DEPLOY_KEYS = (
     "mode",

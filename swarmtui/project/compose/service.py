@@ -7,66 +7,52 @@ named; a key that Compose does not know is refused.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any
 
 import attrs
 
-from swarmtui.objects.containers import (
-    NO_ENTRYPOINT,
-    parse_container_port,
-    read_container_port,
-    read_mounts,
-    read_words,
-)
-from swarmtui.objects.dependencies import read_dependencies
 from swarmtui.objects.fixed_ports import why_one_task
-from swarmtui.objects.health import has_own_port, needs_own_port, read_health
+from swarmtui.objects.health import has_own_port, needs_own_port
+from swarmtui.objects.image_label import image_label
 from swarmtui.objects.jobs import check_job
-from swarmtui.objects.notations import (
-    check_constraint,
-    check_service_name,
-    check_signal,
-    check_spread,
-    image_label,
-    merge_env,
-    parse_port,
-    without_own_variables,
-)
+from swarmtui.objects.notations import check_service_name, check_signal, merge_env
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.secret_references import CONFIG, SECRET, reference_faults
 from swarmtui.objects.specs import (
-    PORT_MAX,
-    REPLICAS_MAX,
     ContainerSpec,
     EndpointSpec,
-    Placement,
-    PortConfig,
-    RestartPolicy,
     ServiceSpec,
     TaskSpec,
-    UpdateConfig,
 )
-from swarmtui.objects.states import FailureAction, MountType, RestartCondition, Runtime, UpdateOrder
+from swarmtui.objects.states import MountType, Runtime
 from swarmtui.objects.templates import as_template, check_template
-from swarmtui.parsing.command_text import read_argv, read_program
+from swarmtui.parsing.command_text import read_argv, read_program, read_words
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.tables import (
     InvalidClusterFile,
     Problems,
     Table,
     as_entries,
-    as_integer,
     as_scalar_text,
-    as_text,
     shown,
 )
 from swarmtui.parsing.text_files import foreign_byte
-from swarmtui.project.compose.keys import DEPLOY_KEYS, MEANINGLESS, NOT_HERE, SERVICE_KEYS, UPDATE_KEYS
+from swarmtui.project.compose.depends_on import read_dependencies
+from swarmtui.project.compose.deploy import (
+    read_placement,
+    read_restart_policy,
+    read_update_config,
+)
+from swarmtui.project.compose.healthcheck import read_health
+from swarmtui.project.compose.keys import DEPLOY_KEYS, MEANINGLESS, NOT_HERE, SERVICE_KEYS
 from swarmtui.project.compose.modes import read_mode
+from swarmtui.project.compose.ports import read_ports
 from swarmtui.project.compose.resources import read_resources
 from swarmtui.project.compose.secrets import ValueSource, read_references, secret_variables
+from swarmtui.project.compose.volumes import read_mounts
 
-ATTEMPTS_MAX = 2**31 - 1
+NO_ENTRYPOINT = ("",)  # tells the engine to ignore the image's entrypoint
+OWN_VARIABLES = ("PORT", "PYTHONUNBUFFERED")
+OWN_VARIABLE_PREFIX = "SWARMTUI_"
 
 _WHICH_PORT = 'publish one with ports, or name it: tcp = 5432, http = "http://localhost:9200/"'
 ReadFile = Callable[[str], str]
@@ -100,11 +86,11 @@ def read_service(name: str, value: object, path: str, surroundings: Surroundings
     task = TaskSpec(
         container_spec=_with_files(program, table, surroundings),
         resources=read_resources(table, deploy),
-        restart_policy=_restart_policy(table, deploy),
-        placement=_placement(deploy),
+        restart_policy=read_restart_policy(table, deploy),
+        placement=read_placement(deploy),
         runtime=runtime,
     )
-    ports = _ports(table, is_container)
+    ports = read_ports(table, is_container)
     if needs_own_port(task.container_spec.healthcheck) and not has_own_port(ports, task.container_spec):
         table.refuse("healthcheck", "asks at the task's port, and the service has none", _WHICH_PORT)
     if not task.container_spec.image:
@@ -114,8 +100,8 @@ def read_service(name: str, value: object, path: str, surroundings: Surroundings
         labels=deploy.pairs("labels"),
         task_template=task,
         mode=read_mode(table, deploy),
-        update_config=_update_config(deploy, "update_config"),
-        rollback_config=_update_config(deploy, "rollback_config"),
+        update_config=read_update_config(deploy, "update_config"),
+        rollback_config=read_update_config(deploy, "rollback_config"),
         endpoint_spec=EndpointSpec(ports),
         depends_on=read_dependencies(table),
     )
@@ -126,9 +112,6 @@ def read_service(name: str, value: object, path: str, surroundings: Surroundings
     except ValueError as error:
         table.refuse("deploy", str(error))
     return spec
-
-
-# ------------------------------------------------------------------------------------------------------- the program
 
 
 def _process(table: Table, surroundings: Surroundings) -> ContainerSpec:
@@ -254,117 +237,10 @@ def _env_file(name: object, surroundings: Surroundings) -> dict[str, str]:
     return read.variables
 
 
-# --------------------------------------------------------------------------------------------------- how it is deployed
-
-
-def _restart_policy(service: Table, deploy: Table) -> RestartPolicy:
-    """`deploy.restart_policy` says all that `restart` can, and stands above it."""
-    plain = service.read("restart", read_restart, RestartPolicy())
-    if "restart_policy" not in deploy:
-        return plain
-    table = deploy.table("restart_policy", ("condition", "delay", "max_attempts", "window"))
-    return RestartPolicy(
-        condition=table.choice("condition", RestartCondition, RestartCondition.ANY),
-        delay_ns=table.read("delay", parse_duration_ns, None),
-        max_attempts=table.integer("max_attempts", 0, high=ATTEMPTS_MAX),
-        window_ns=table.read("window", parse_duration_ns, 0),
-    )
-
-
-_RESTARTS = {
-    "no": RestartCondition.NONE,
-    "always": RestartCondition.ANY,
-    "unless-stopped": RestartCondition.ANY,
-    "on-failure": RestartCondition.ON_FAILURE,
-}
-
-
-def read_restart(value: Any) -> RestartPolicy:
-    """Compose's short form; `on-failure:3` gives up after three."""
-    word, colon, attempts = ("no" if value is False else str(value)).strip().lower().partition(":")
-    if word not in _RESTARTS or (colon and (word != "on-failure" or not attempts.isdecimal())):
-        raise ValueError(f"must be one of {', '.join(_RESTARTS)} or on-failure:3, not {shown(value)}")
-    return RestartPolicy(_RESTARTS[word], max_attempts=as_integer(attempts or 0, 0, ATTEMPTS_MAX))
-
-
-def _placement(deploy: Table) -> Placement:
-    table = deploy.table("placement", ("constraints", "preferences", "max_replicas_per_node"))
-    return Placement(
-        constraints=table.read("constraints", _constraints, ()),
-        preferences=table.read("preferences", _preferences, ()),
-        max_replicas=table.integer("max_replicas_per_node", 0, high=REPLICAS_MAX),
-    )
-
-
-def _constraints(value: Any) -> tuple[str, ...]:
-    if not isinstance(value, list):
-        raise ValueError(f'must be a list such as ["node.labels.zone != c"], not {shown(value)}')
-    return tuple(check_constraint(as_text(item)) for item in value)
-
-
-def _preferences(value: Any) -> tuple[str, ...]:
-    if not isinstance(value, list) or not all(isinstance(item, dict) and set(item) == {"spread"} for item in value):
-        raise ValueError(f'must be a list such as [{{ spread = "node.labels.zone" }}], not {shown(value)}')
-    return tuple(check_spread(as_text(item["spread"])) for item in value)
-
-
-def _update_config(deploy: Table, key: str) -> UpdateConfig:
-    table, default = deploy.table(key, UPDATE_KEYS), UpdateConfig()
-    action = table.choice("failure_action", FailureAction, default.failure_action)
-    if key == "rollback_config" and action is FailureAction.ROLLBACK:
-        table.refuse("failure_action", "must be pause or continue: a rollback is not rolled back")
-    return UpdateConfig(
-        parallelism=table.integer("parallelism", default.parallelism, high=REPLICAS_MAX),
-        delay_ns=table.read("delay", parse_duration_ns, default.delay_ns),
-        failure_action=action,
-        monitor_ns=table.read("monitor", parse_duration_ns, default.monitor_ns),
-        max_failure_ratio=table.read("max_failure_ratio", _ratio, default.max_failure_ratio),
-        order=table.choice("order", UpdateOrder, default.order),
-    )
-
-
-def _ratio(value: Any) -> float:
-    try:
-        ratio = -1.0 if isinstance(value, bool) else float(value)
-    except (TypeError, ValueError):
-        ratio = -1.0
-    if not 0 <= ratio <= 1:
-        raise ValueError(f"must be a number from 0 to 1, not {shown(value)}")
-    return ratio
-
-
-def _ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
-    value = table.raw("ports", [])
-    if not isinstance(value, list):
-        value = [value]  # one port is a list of one
-    ports: list[PortConfig] = []
-    for position, item in enumerate(value):
-        path = table.at("ports") + (f"[{position}]" if len(value) > 1 or isinstance(item, dict) else "")
-        with table.problems.collecting():
-            if isinstance(item, dict):
-                ports.append((read_container_port if is_container else _long_port)(item, path, table.problems))
-            else:
-                ports.append(_short_port(item, path, parse_container_port if is_container else parse_port))
-    published = [(port.published_port, port.protocol) for port in ports]
-    for port, _ in sorted({port for port in published if published.count(port) > 1}):
-        table.refuse("ports", f"port {port} is published twice")
-    return tuple(ports)
-
-
-def _short_port(value: Any, path: str, parse: Callable[[Any], PortConfig]) -> PortConfig:
-    try:
-        return parse(value)
-    except ValueError as error:
-        raise InvalidClusterFile(path, str(error)) from None
-
-
-def _long_port(value: object, path: str, problems: Problems) -> PortConfig:
-    """Compose's long form: `{ published = 8080, target = 80 }`."""
-    table = Table(
-        value, path, ("published", "target", "protocol", "mode", "name", "app_protocol"), problems, skipped=("host_ip",)
-    )
-    published = table.integer("published", low=1, high=PORT_MAX)
-    target = 0 if table.raw("target", "auto") == "auto" else table.integer("target", low=1, high=PORT_MAX)
-    if table.text("protocol", "tcp") != "tcp":
-        table.refuse("protocol", "only tcp can be published")
-    return PortConfig(published, target)
+def without_own_variables(variables: dict[str, str]) -> dict[str, str]:
+    """An env file ranks below swarmtui's own variables (`agent.task.environment`), but a spec's `env` above them: so drop those."""
+    return {
+        key: value
+        for key, value in variables.items()
+        if key not in OWN_VARIABLES and not key.startswith(OWN_VARIABLE_PREFIX)
+    }

@@ -17,7 +17,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.containers import read_words
+from swarmtui.parsing.command_text import read_words
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_entries, shown
 
 ACTIONS = {"restart": True, "rebuild": True, "sync+restart": True, "sync+exec": False, "sync": False}

@@ -13,13 +13,13 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.containers import is_path
 from swarmtui.objects.states import Runtime
 from swarmtui.parsing.located import Source, Written
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, shown
 from swarmtui.project.cluster_file import all_of
 from swarmtui.project.compose.build import default_image
 from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.compose.volumes import is_path
 from swarmtui.project.export.cluster_toml import escaped
 from swarmtui.project.export.stack_schema import (
     DECLARED,

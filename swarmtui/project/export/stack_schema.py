@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from swarmtui.objects.containers import read_words
 from swarmtui.objects.quantities import format_duration_ns, parse_duration_ns, parse_size_bytes
 from swarmtui.objects.secret_references import parse_mode
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
+from swarmtui.parsing.command_text import read_words
 from swarmtui.parsing.tables import as_choice, as_integer, shown
 from swarmtui.parsing.tables import as_scalar_text as text
 from swarmtui.project.compose.modes import check_mode

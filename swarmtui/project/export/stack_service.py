@@ -10,15 +10,17 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.containers import is_path
 from swarmtui.objects.templates import as_template
 from swarmtui.parsing.located import Written, written
 from swarmtui.parsing.merging import as_table, merged
 from swarmtui.parsing.tables import Problems, Table, as_scalar_text
+from swarmtui.project.compose.deploy import read_restart
 from swarmtui.project.compose.keys import MEANINGLESS, NOT_HERE, SERVICE_KEYS
-from swarmtui.project.compose.service import Surroundings, read_env_files, read_restart
+from swarmtui.project.compose.ports import with_published_port
+from swarmtui.project.compose.service import Surroundings, read_env_files
+from swarmtui.project.compose.volumes import is_path
 from swarmtui.project.loader import ProjectReader
-from swarmtui.project.normalize.containers import items_of, port_words
+from swarmtui.project.normalize.containers import items_of
 from swarmtui.project.normalize.services import OWN_KEY, with_variables
 
 _RESOURCES = {
@@ -141,7 +143,7 @@ def _port(item: Written, said: list[str]) -> Written | None:
         port = item.without("host_ip").with_keys(published=item.get("published") or target)
         shown = str(port.plain().get("published"))
     elif isinstance(item.value, str | int):
-        *before, published, inner = port_words(as_scalar_text(item.value)).rsplit(":", 2)
+        *before, published, inner = with_published_port(as_scalar_text(item.value)).rsplit(":", 2)
         address, shown = "".join(before).strip("[]"), published or inner
         port = item.with_value(f"{shown.partition('/')[0]}:{inner}")
     else:

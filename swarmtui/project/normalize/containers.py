@@ -5,11 +5,12 @@ from __future__ import annotations
 import posixpath
 from typing import Any
 
-from swarmtui.objects.containers import ALIASES_LABEL, HOSTNAME_LABEL, VOLUME_KEYS, is_path
 from swarmtui.objects.project_paths import bound_device
+from swarmtui.objects.specs import ALIASES_LABEL, HOSTNAME_LABEL
 from swarmtui.objects.states import MountType
 from swarmtui.parsing.located import Written
 from swarmtui.parsing.merging import as_table
+from swarmtui.project.compose.volumes import VOLUME_KEYS, is_path
 
 
 def project_mounts(service: Written, root: Written) -> Written | None:
@@ -88,10 +89,3 @@ def with_other_names(service: Written) -> Written:
         return service
     added = {ALIASES_LABEL: " ".join(dict.fromkeys(names)), HOSTNAME_LABEL: hostname}
     return service.without("container_name", "hostname").with_keys(labels=labels.with_keys(**added))
-
-
-def port_words(text: str) -> str:
-    """`80`, `:80` and `127.0.0.1::80` are 80 outside as well."""
-    words, slash, protocol = text.partition("/")
-    outer, _, target = words.rpartition(":")
-    return text if outer.rpartition(":")[2] else f"{outer}{target}:{target}{slash}{protocol}"

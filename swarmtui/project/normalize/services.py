@@ -7,7 +7,6 @@ something else: nothing is restarted unless it says so, and `8000` is the port t
 from __future__ import annotations
 
 import posixpath
-import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
@@ -18,18 +17,16 @@ from swarmtui.parsing.command_text import TASK_PORT
 from swarmtui.parsing.located import Written
 from swarmtui.parsing.merging import as_table, merged
 from swarmtui.project.compose.build import Build, default_image, read_build
+from swarmtui.project.compose.ports import normalize_ports
 from swarmtui.project.loader import ProjectReader, is_cluster_file
-from swarmtui.project.normalize.containers import ignored_by_process, port_words, project_mounts, with_other_names
+from swarmtui.project.normalize.containers import ignored_by_process, project_mounts, with_other_names
 from swarmtui.project.procfile import is_procfile
 
 OWN_KEY = "x-swarmtui"
 ALL_PROFILES = "*"
-RANGE_PORTS_MAX = 100
 
 _OF_A_CONTAINER = ("image", "build", "runtime")
 _COMMANDS = ("command", "entrypoint")
-_ANY_ADDRESS = re.compile(r"(?:0\.0\.0\.0|\[::\]):(?=\d)")
-_RANGES = re.compile(r"(.+:)?(\d{1,5})-(\d{1,5}):(\d{1,5})-(\d{1,5})(/\w+)?")
 
 
 @attrs.frozen
@@ -167,7 +164,7 @@ def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader:
         changed["working_dir"] = service.source.directory
     if not is_cluster_file(service.source.name):
         if ports := service.get("ports"):
-            changed["ports"] = ports.with_value(_ports(ports, is_container, reader))
+            changed["ports"] = ports.with_value(normalize_ports(ports, is_container, reader))
         if "restart" not in service.table() and not (service.get("deploy") or service).get("restart_policy"):
             changed["restart"] = "no"
     return service.with_keys(**changed)
@@ -226,33 +223,3 @@ def _from_project(path: Written) -> Written:
     if not path.source.directory or not isinstance(path.value, str) or path.value.startswith("~"):
         return path
     return path.with_value(posixpath.normpath(posixpath.join(path.source.directory, path.value)))
-
-
-def _ports(ports: Written, is_container: bool, reader: ProjectReader) -> list[Written]:
-    """In a Compose file `8000` is what the program listens on, and a range is many ports. For a process a port is everybody's unless
-    it names an address, and what is sent over udp reaches it by itself."""
-    found: list[Written] = []
-    for port in ports.value if isinstance(ports.value, list) else [ports]:
-        if isinstance(port.value, dict):
-            found.append(port if port.get("published") else port.with_keys(published=port.get("target")))
-            continue
-        text = port_words(str(port.value))
-        if not is_container:
-            text = _ANY_ADDRESS.sub("", text)
-            if text.endswith("/udp"):
-                reader.skip("ports over udp")
-                continue
-        found += [port.with_value(one) for one in _one_by_one(text)]
-    return found
-
-
-def _one_by_one(text: str) -> list[str]:
-    """`8000-8002:80-82` as three ports; anything else as it is."""
-    found = _RANGES.fullmatch(text)
-    if found is None:
-        return [text]
-    address, *numbers, protocol = found.groups("")
-    first, last, inner, inner_last = map(int, numbers)
-    if last - first != inner_last - inner or not 0 <= last - first < RANGE_PORTS_MAX:
-        return [text]
-    return [f"{address}{first + step}:{inner + step}{protocol}" for step in range(last - first + 1)]

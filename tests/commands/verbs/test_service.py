@@ -8,7 +8,7 @@ import trio
 
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed, TryLater, WrongUsage, exit_code_of
 from swarmtui.commands.framework.output import Failure, Inspection, Line, Listing, Note, Progress
-from swarmtui.objects.notations import image_label
+from swarmtui.objects.image_label import image_label
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Cluster, Service
 from swarmtui.objects.specs import GlobalMode, HealthConfig, PortConfig, ReplicatedMode

@@ -118,7 +118,7 @@ def test_paths_are_seen_from_the_file_that_names_them() -> None:
 @pytest.mark.parametrize(
     ("service", "sentence"),
     [
-        ("{image: x, ports: ['80:a']}", "services.db.ports: '80:a' is no port"),
+        ("{image: x, ports: ['80:a']}", "services.db.ports: invalid port '80:a'"),
         ("{image: x, ports: ['80:80/sctp']}", "there are tcp and udp"),
         ("{image: x, volumes: ['a:b']}", "'b' is no path in a container"),
         ("{image: x, volumes: ['a:/b', 'c:/b/']}", "two things are to be found at /b"),

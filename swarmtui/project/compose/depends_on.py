@@ -1,0 +1,88 @@
+"""Parses the `depends_on` of a service, and checks a project for unknown dependencies and cycles."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import attrs
+
+from swarmtui.objects.dependencies import cycle_from, names_of
+from swarmtui.objects.image_label import with_image_label
+from swarmtui.objects.specs import Dependency, ServiceSpec
+from swarmtui.objects.states import DependencyCondition, RestartCondition
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_choice, as_text, nearest, shown
+
+
+def read_dependencies(table: Table) -> tuple[Dependency, ...]:
+    """The key `depends_on` of a service: a list of names, or a table by name."""
+    value = table.raw("depends_on", [])
+    if isinstance(value, str):
+        value = [value]
+    if isinstance(value, list):
+        names: list[str] = []
+        with table.problems.collecting():
+            names = [_name(item, table) for item in value]
+        return tuple(Dependency(name) for name in dict.fromkeys(names))
+    if not isinstance(value, dict):
+        table.refuse("depends_on", f"must be a list of services or a table, not {shown(value)}")
+        return ()
+    return tuple(_dependency(name, item, table) for name, item in value.items())
+
+
+def _name(item: Any, table: Table) -> str:
+    try:
+        return as_text(item)
+    except ValueError as error:
+        raise InvalidClusterFile(table.at("depends_on"), str(error)) from None
+
+
+def _dependency(name: str, value: Any, table: Table) -> Dependency:
+    one = Table(value, f"{table.at('depends_on')}.{name}", ("condition", "required", "restart"), table.problems)
+    return Dependency(
+        name,
+        one.read("condition", _condition, DependencyCondition.STARTED),
+        one.flag("required", True),
+        one.flag("restart", False),
+    )
+
+
+def _condition(value: Any) -> DependencyCondition:
+    """`service_healthy`, or `healthy`: Compose's words with or without their first."""
+    word = as_text(value).strip().lower()
+    return as_choice(word if word.startswith("service_") else f"service_{word}", DependencyCondition)
+
+
+def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) -> None:
+    """For a service that is not in the file, and in a cycle."""
+    depends_on = names_of(services.values())
+    told: set[str] = set()
+    for name, spec in services.items():
+        key = f"services.{name}.depends_on"
+        for one in spec.depends_on:
+            if one.service not in services and one.required:
+                problems.add(key, f"there is no service {one.service!r}", nearest(one.service, services))
+        cycle = cycle_from(name, depends_on)
+        if cycle and told.isdisjoint(cycle):
+            problems.add(key, f"each would wait for the next for ever: {' -> '.join(cycle)}")
+        told.update(cycle)
+
+
+def with_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
+    """What others wait for to complete is a job, and as swarm's jobs not run again once it has ended well."""
+    jobs = {
+        one.service
+        for spec in services.values()
+        for one in spec.depends_on
+        if one.condition is DependencyCondition.COMPLETED
+    }
+    return {name: _as_job(spec) if name in jobs else spec for name, spec in services.items()}
+
+
+def _as_job(spec: ServiceSpec) -> ServiceSpec:
+    template = spec.task_template
+    if template.restart_policy.condition is not RestartCondition.ANY:
+        return spec
+    policy = attrs.evolve(template.restart_policy, condition=RestartCondition.ON_FAILURE)
+    changed = with_image_label(attrs.evolve(template, restart_policy=policy), before=template)
+    return attrs.evolve(spec, task_template=changed)

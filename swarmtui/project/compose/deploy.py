@@ -1,0 +1,121 @@
+"""Parses the restart policy, placement and update settings under `deploy`."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from swarmtui.objects.quantities import parse_duration_ns
+from swarmtui.objects.specs import REPLICAS_MAX, Placement, RestartPolicy, UpdateConfig
+from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
+from swarmtui.parsing.tables import Table, as_integer, as_text, nearest, shown
+from swarmtui.project.compose.keys import UPDATE_KEYS
+
+ATTEMPTS_MAX = 2**31 - 1
+_RESTARTS = {
+    "no": RestartCondition.NONE,
+    "always": RestartCondition.ANY,
+    "unless-stopped": RestartCondition.ANY,
+    "on-failure": RestartCondition.ON_FAILURE,
+}
+
+_CONSTRAINT = re.compile(r"([a-z][a-zA-Z0-9\-_.]*)\s*(==|!=)\s*(\S(?:.*\S)?)")
+_CONSTRAINT_KEYS = ("node.id", "node.hostname", "node.ip", "node.role", "node.platform.os", "node.platform.arch")
+_LABEL_KEYS = ("node.labels.", "engine.labels.")
+
+
+def read_restart_policy(service: Table, deploy: Table) -> RestartPolicy:
+    """`deploy.restart_policy` says all that `restart` can, and stands above it."""
+    plain = service.read("restart", read_restart, RestartPolicy())
+    if "restart_policy" not in deploy:
+        return plain
+    table = deploy.table("restart_policy", ("condition", "delay", "max_attempts", "window"))
+    return RestartPolicy(
+        condition=table.choice("condition", RestartCondition, RestartCondition.ANY),
+        delay_ns=table.read("delay", parse_duration_ns, None),
+        max_attempts=table.integer("max_attempts", 0, high=ATTEMPTS_MAX),
+        window_ns=table.read("window", parse_duration_ns, 0),
+    )
+
+
+def read_restart(value: Any) -> RestartPolicy:
+    """Compose's short form; `on-failure:3` gives up after three."""
+    word, colon, attempts = ("no" if value is False else str(value)).strip().lower().partition(":")
+    if word not in _RESTARTS or (colon and (word != "on-failure" or not attempts.isdecimal())):
+        raise ValueError(f"must be one of {', '.join(_RESTARTS)} or on-failure:3, not {shown(value)}")
+    return RestartPolicy(_RESTARTS[word], max_attempts=as_integer(attempts or 0, 0, ATTEMPTS_MAX))
+
+
+def read_placement(deploy: Table) -> Placement:
+    table = deploy.table("placement", ("constraints", "preferences", "max_replicas_per_node"))
+    return Placement(
+        constraints=table.read("constraints", _constraints, ()),
+        preferences=table.read("preferences", _preferences, ()),
+        max_replicas=table.integer("max_replicas_per_node", 0, high=REPLICAS_MAX),
+    )
+
+
+def _constraints(value: Any) -> tuple[str, ...]:
+    if not isinstance(value, list):
+        raise ValueError(f'must be a list such as ["node.labels.zone != c"], not {shown(value)}')
+    return tuple(check_constraint(as_text(item)) for item in value)
+
+
+def _preferences(value: Any) -> tuple[str, ...]:
+    if not isinstance(value, list) or not all(isinstance(item, dict) and set(item) == {"spread"} for item in value):
+        raise ValueError(f'must be a list such as [{{ spread = "node.labels.zone" }}], not {shown(value)}')
+    return tuple(check_spread(as_text(item["spread"])) for item in value)
+
+
+def check_constraint(text: str) -> str:
+    """`node.labels.zone != c`. Docker accepts unknown keys and then never finds a node; here they are refused."""
+    match = _CONSTRAINT.fullmatch(text.strip())
+    if match is None:
+        raise ValueError(f'{text!r} is no constraint; write one such as "node.labels.zone != c", with == or !=')
+    key = match[1]
+    is_label = any(key.startswith(prefix) and len(key) > len(prefix) for prefix in _LABEL_KEYS)
+    if key not in _CONSTRAINT_KEYS and not is_label:
+        raise ValueError(f"{text!r}: no node has {key!r}; {nearest(key, [*_CONSTRAINT_KEYS, 'node.labels.NAME'])}")
+    if key == "node.role" and match[3].lower() not in ("manager", "worker"):
+        raise ValueError(f"{text!r}: node.role is manager or worker")
+    return f"{key} {match[2]} {match[3]}"
+
+
+def check_spread(text: str) -> str:
+    """The label descriptor of a placement preference: `node.labels.zone`."""
+    if not any(text.startswith(prefix) and len(text) > len(prefix) for prefix in _LABEL_KEYS):
+        raise ValueError(f'{text!r} is nothing to spread over; write a label of nodes such as "node.labels.zone"')
+    return text
+
+
+def parse_preference(text: str) -> str:
+    """The command line's `spread=node.labels.zone`."""
+    strategy, equals, descriptor = text.partition("=")
+    if strategy.strip() != "spread" or not equals:
+        raise ValueError(f'{text!r} is no placement preference; write one such as "spread=node.labels.zone"')
+    return check_spread(descriptor.strip())
+
+
+def read_update_config(deploy: Table, key: str) -> UpdateConfig:
+    table, default = deploy.table(key, UPDATE_KEYS), UpdateConfig()
+    action = table.choice("failure_action", FailureAction, default.failure_action)
+    if key == "rollback_config" and action is FailureAction.ROLLBACK:
+        table.refuse("failure_action", "must be pause or continue: a rollback is not rolled back")
+    return UpdateConfig(
+        parallelism=table.integer("parallelism", default.parallelism, high=REPLICAS_MAX),
+        delay_ns=table.read("delay", parse_duration_ns, default.delay_ns),
+        failure_action=action,
+        monitor_ns=table.read("monitor", parse_duration_ns, default.monitor_ns),
+        max_failure_ratio=table.read("max_failure_ratio", _ratio, default.max_failure_ratio),
+        order=table.choice("order", UpdateOrder, default.order),
+    )
+
+
+def _ratio(value: Any) -> float:
+    try:
+        ratio = -1.0 if isinstance(value, bool) else float(value)
+    except (TypeError, ValueError):
+        ratio = -1.0
+    if not 0 <= ratio <= 1:
+        raise ValueError(f"must be a number from 0 to 1, not {shown(value)}")
+    return ratio

@@ -1,0 +1,118 @@
+"""Parses the `healthcheck` of a service: Compose's `test`, or one of three shortcuts.
+
+    test = "curl -f localhost"      a shell command, or ["CMD", ...], ["CMD-SHELL", "..."], ["NONE"]
+    http = "/health"                a path on the task's own port, or a loopback URL
+    tcp = true                      the task's own port, or the given port, accepts connections
+    output = "ready to accept"      text that the task prints once it is ready
+
+Each becomes a `HealthConfig.test` whose first item names the kind of check.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+from urllib.parse import urlsplit
+
+from swarmtui.objects.health import Kind
+from swarmtui.objects.quantities import parse_duration_ns
+from swarmtui.objects.specs import PORT_MAX, HealthConfig
+from swarmtui.objects.templates import check_template
+from swarmtui.parsing.tables import Table, as_entries, as_integer, as_text, shown
+
+RETRIES_MAX = 1000
+HEALTH_KEYS = (
+    "test",
+    "http",
+    "tcp",
+    "output",
+    "interval",
+    "timeout",
+    "retries",
+    "start_period",
+    "start_interval",
+    "disable",
+)
+_TESTS = ("test", "http", "tcp", "output")
+_LOOPBACK = ("localhost", "127.0.0.1", "::1")
+_TEST_VALID = 'write a text for the shell, or a list such as ["CMD", "pg_isready"]'
+
+
+def read_health(table: Table, has_image: bool) -> HealthConfig | None:
+    """The table `healthcheck` of a service; None if it has none."""
+    if "healthcheck" not in table:
+        return None
+    health = table.table("healthcheck", HEALTH_KEYS)
+    if health.flag("disable", False):
+        return HealthConfig((Kind.NONE,))
+    tests = [key for key in _TESTS if key in health]
+    if len(tests) > 1 or not (tests or has_image):
+        said = f"has {' and '.join(tests)}; keep one" if tests else f"says nothing to test; {_TEST_VALID}"
+        table.refuse("healthcheck", said)
+    none: tuple[str, ...] = ()
+    readers = {"test": parse_test, "http": _http, "tcp": _tcp, "output": _output}
+    test = health.read(tests[0], readers[tests[0]], none) if tests else none
+    return HealthConfig(
+        test,
+        health.read("interval", parse_duration_ns, 0),
+        health.read("timeout", parse_duration_ns, 0),
+        health.read("retries", parse_retries, 0),
+        health.read("start_period", parse_duration_ns, 0),
+        health.read("start_interval", parse_duration_ns, 0),
+    )
+
+
+def parse_test(value: Any) -> tuple[str, ...]:
+    """Compose's `test`."""
+    if isinstance(value, str):
+        value = [Kind.SHELL.value, value]
+    if not isinstance(value, list):
+        raise ValueError(f"must be a text or a list, not {shown(value)}; {_TEST_VALID}")
+    kind, *words = as_entries(value) or [""]
+    if kind == Kind.NONE:
+        return (kind,)
+    if kind not in (Kind.COMMAND, Kind.SHELL):
+        raise ValueError(f"must begin with CMD, CMD-SHELL or NONE, not {kind!r}; {_TEST_VALID}")
+    if not any(word.strip() for word in words[:1]):
+        raise ValueError(f"names no program; {_TEST_VALID}")
+    if any("\0" in word for word in words):
+        raise ValueError("must not hold a zero byte")
+    for word in words:
+        check_template(word)
+    return (kind, " ".join(words)) if kind == Kind.SHELL else (kind, *words)
+
+
+def parse_retries(value: str | int) -> int:
+    """How many failures in a row make a task unhealthy; 0 is the default."""
+    return as_integer(value, 0, RETRIES_MAX)
+
+
+def _http(value: Any) -> tuple[str, ...]:
+    address = as_text(value)
+    valid = 'write a path such as "/health", or an address of this machine such as "http://localhost:9200/"'
+    if not address.isprintable() or " " in address:
+        raise ValueError(f"{address!r} is no address; {valid}")
+    if address.startswith("/"):
+        return (Kind.HTTP, address)
+    try:
+        parts = urlsplit(address)
+        port = parts.port
+    except ValueError:
+        raise ValueError(f"{address!r} is no address; {valid}") from None
+    if parts.scheme != "http" or parts.hostname not in _LOOPBACK or port == 0:
+        raise ValueError(f"{address!r} cannot be asked; {valid}")
+    return (Kind.HTTP, address)
+
+
+def _tcp(value: Any) -> tuple[str, ...]:
+    if value is True:
+        return (Kind.TCP,)
+    if value is False:
+        raise ValueError("must be true, for the task's own port, or a port; leave it out for no health check")
+    return (Kind.TCP, str(as_integer(value, 1, PORT_MAX)))
+
+
+def _output(value: Any) -> tuple[str, ...]:
+    text = as_text(value)
+    if not text.strip() or "\n" in text:
+        raise ValueError("must be a part of one line that the program writes once it is ready")
+    return (Kind.OUTPUT, text)

@@ -1,0 +1,205 @@
+"""Parses the `ports` of a service.
+
+    process      8080 or "8080:auto" (each task listens on $PORT), "8080:80", or the long syntax
+    container    "8080:80", "0.0.0.0:8080:80", "53:53/udp", or the long syntax
+
+Ports from a Compose file first go through `normalize_ports`, which expands ranges and fills in the published port.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+from collections.abc import Callable, Mapping
+from typing import Any
+
+import attrs
+
+from swarmtui.objects.fixed_ports import auto_port_hint, fixed_port, runs_alone, taken_by_program
+from swarmtui.objects.specs import PORT_MAX, PortConfig, ServiceSpec
+from swarmtui.objects.states import PublishMode, UpdateOrder
+from swarmtui.parsing.located import Written
+from swarmtui.parsing.tables import DIGITS_MAX, InvalidClusterFile, Problems, Table, as_text
+from swarmtui.project.loader import ProjectReader
+
+RANGE_PORTS_MAX = 100
+_ANY_ADDRESS = re.compile(r"(?:0\.0\.0\.0|\[::\]):(?=\d)")
+_RANGES = re.compile(r"(.+:)?(\d{1,5})-(\d{1,5}):(\d{1,5})-(\d{1,5})(/\w+)?")
+
+_LOOPBACK = ("127.0.0.1", "localhost")
+_PROCESS_PORT_HINT = '"8080:auto" (each task listens on $PORT), "8080:80" or 8080'
+
+_CONTAINER_PORT_HINT = 'PUBLISHED:TARGET such as "8080:80"'
+_PROTOCOLS = ("tcp", "udp")
+
+
+def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
+    value = table.raw("ports", [])
+    if not isinstance(value, list):
+        value = [value]  # one port is a list of one
+    ports: list[PortConfig] = []
+    for position, item in enumerate(value):
+        path = table.at("ports") + (f"[{position}]" if len(value) > 1 or isinstance(item, dict) else "")
+        with table.problems.collecting():
+            if isinstance(item, dict):
+                ports.append((_long_container_port if is_container else _long_port)(item, path, table.problems))
+            else:
+                ports.append(_short_port(item, path, parse_container_port if is_container else parse_port))
+    published = [(port.published_port, port.protocol) for port in ports]
+    for port, _ in sorted({port for port in published if published.count(port) > 1}):
+        table.refuse("ports", f"port {port} is published twice")
+    return tuple(ports)
+
+
+def _short_port(value: Any, path: str, parse: Callable[[Any], PortConfig]) -> PortConfig:
+    try:
+        return parse(value)
+    except ValueError as error:
+        raise InvalidClusterFile(path, str(error)) from None
+
+
+def parse_port(text: str | int) -> PortConfig:
+    """Docker's short form. `8080` and `8080:auto` publish 8080 and let every task listen on a free port of its own;
+    `8080:80` says that tasks listen on 80, `8000:8000` that the program listens on the published port itself.
+    """
+    words, _, protocol = str(text).strip().partition("/")
+    if (protocol or "tcp") != "tcp":
+        raise ValueError(f"{text!r}: only tcp can be published; write {_PROCESS_PORT_HINT}")
+    parts = words.split(":")
+    if len(parts) == 3 and parts[0] in _LOOPBACK:
+        parts = parts[1:]
+    elif len(parts) == 3:
+        raise ValueError(f"{text!r}: published ports listen on 127.0.0.1 only; write {_PROCESS_PORT_HINT}")
+    if isinstance(text, bool) or not 1 <= len(parts) <= 2:
+        raise ValueError(f"{text!r} is no port; write {_PROCESS_PORT_HINT}")
+    target = parts[1] if len(parts) == 2 else "auto"
+    return PortConfig(_port_number(parts[0], text), 0 if target == "auto" else _port_number(target, text))
+
+
+def _long_port(value: object, path: str, problems: Problems) -> PortConfig:
+    """Compose's long form: `{ published = 8080, target = 80 }`."""
+    table = Table(
+        value, path, ("published", "target", "protocol", "mode", "name", "app_protocol"), problems, skipped=("host_ip",)
+    )
+    published = table.integer("published", low=1, high=PORT_MAX)
+    target = 0 if table.raw("target", "auto") == "auto" else table.integer("target", low=1, high=PORT_MAX)
+    if table.text("protocol", "tcp") != "tcp":
+        table.refuse("protocol", "only tcp can be published")
+    return PortConfig(published, target)
+
+
+def parse_container_port(text: str | int) -> PortConfig:
+    """`[ADDRESS:]PUBLISHED:TARGET[/udp]`. Raises ValueError."""
+    words, slash, protocol = str(text).strip().partition("/")
+    outer, _, target = words.rpartition(":")
+    address, _, published = outer.rpartition(":")
+    outside, inside = (_port_number(word, text, _CONTAINER_PORT_HINT) for word in (published, target))
+    port = PortConfig(outside, inside, protocol if slash else "tcp")
+    return _published_at(port, address.strip("[]"))
+
+
+def _long_container_port(value: object, path: str, problems: Problems) -> PortConfig:
+    """Compose's long form."""
+    table = Table(
+        value, path, ("published", "target", "protocol", "host_ip"), problems, skipped=("mode", "name", "app_protocol")
+    )
+    target = table.integer("target", low=1, high=PORT_MAX)
+    port = PortConfig(table.integer("published", target, low=1, high=PORT_MAX), target, table.text("protocol", "tcp"))
+    return table.read("host_ip", lambda address: _published_at(port, as_text(address)), _published_at(port, ""))
+
+
+def _published_at(port: PortConfig, address: str) -> PortConfig:
+    """Who listens there: the host on 127.0.0.1; for any other address, and for what is no TCP, the engine. Raises ValueError."""
+    if port.protocol not in _PROTOCOLS:
+        raise ValueError(f"{port.protocol!r} is no protocol; there are {' and '.join(_PROTOCOLS)}")
+    if address in ("", "localhost", "127.0.0.1"):
+        mode = PublishMode.INGRESS if port.protocol == "tcp" else PublishMode.HOST
+        return attrs.evolve(port, publish_mode=mode)
+    return attrs.evolve(port, publish_mode=PublishMode.HOST, address=str(ipaddress.ip_address(address)))
+
+
+def _is_port(word: str) -> bool:
+    return word.isdecimal() and len(word) <= DIGITS_MAX and 1 <= int(word) <= PORT_MAX
+
+
+def _port_number(word: str, text: object, hint: str = _PROCESS_PORT_HINT) -> int:
+    if not _is_port(word):
+        raise ValueError(f"invalid port {text!r}: expected {hint}, with ports from 1 to {PORT_MAX}")
+    return int(word)
+
+
+def normalize_ports(ports: Written, is_container: bool, reader: ProjectReader) -> list[Written]:
+    """In a Compose file `8000` is what the program listens on, and a range is many ports. For a process a port is everybody's unless
+    it names an address, and what is sent over udp reaches it by itself."""
+    found: list[Written] = []
+    for port in ports.value if isinstance(ports.value, list) else [ports]:
+        if isinstance(port.value, dict):
+            found.append(port if port.get("published") else port.with_keys(published=port.get("target")))
+            continue
+        written = str(port.value)
+        text = completed = with_published_port(written)
+        if not is_container:
+            text = _ANY_ADDRESS.sub("", text)
+            if text.endswith("/udp"):
+                reader.skip("ports over udp")
+                continue
+        expanded = _expand_range(text)
+        if completed != written and not _is_port(expanded[-1].partition("/")[0].rpartition(":")[2]):
+            expanded = [written]  # so that the error quotes what the user wrote
+        found += [port.with_value(one) for one in expanded]
+    return found
+
+
+def with_published_port(text: str) -> str:
+    """`80`, `:80` and `127.0.0.1::80` are 80 outside as well."""
+    words, slash, protocol = text.partition("/")
+    outer, _, target = words.rpartition(":")
+    return text if outer.rpartition(":")[2] else f"{outer}{target}:{target}{slash}{protocol}"
+
+
+def _expand_range(text: str) -> list[str]:
+    """`8000-8002:80-82` as three ports; anything else as it is."""
+    found = _RANGES.fullmatch(text)
+    if found is None:
+        return [text]
+    address, *numbers, protocol = found.groups("")
+    first, last, inner, inner_last = map(int, numbers)
+    if last - first != inner_last - inner or not 0 <= last - first < RANGE_PORTS_MAX:
+        return [text]
+    return [f"{address}{first + step}:{inner + step}{protocol}" for step in range(last - first + 1)]
+
+
+def refuse_shared_ports(services: Mapping[str, ServiceSpec], problems: Problems) -> None:
+    """Two services that need the same port: the second would fail for ever."""
+    owners: dict[tuple[int, str], tuple[str, str]] = {}
+    for name, service in services.items():
+        for port in service.endpoint_spec.ports:
+            fixed = taken_by_program(port)
+            ours = {fixed: f"the program of {name} listens on port {fixed} already"} if fixed else {}
+            ours[port.published_port] = f"port {port.published_port} is published by {name} already"
+            for number, said in ours.items():
+                owner, why = owners.setdefault((number, port.protocol), (name, said))
+                if owner != name:
+                    problems.add(
+                        f"services.{name}.ports", why, "" if number == port.published_port else auto_port_hint(port)
+                    )
+
+
+def sharing_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
+    """One sentence for each service whose tasks all listen on one port, which few programs can share."""
+    return [
+        f"{name}: all its tasks listen on port {port.target_port}, which most programs cannot share; {auto_port_hint(port)}"
+        for name, spec in services.items()
+        if not runs_alone(spec)
+        for port in spec.endpoint_spec.ports
+        if taken_by_program(port)
+    ]
+
+
+def start_first_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
+    """One sentence for each service that asks for start-first and cannot have it."""
+    return [
+        f"{name}: updates use stop-first instead of start-first, because two tasks cannot listen on port {port}"
+        for name, spec in services.items()
+        if spec.update_config.order is UpdateOrder.START_FIRST and (port := fixed_port(spec))
+    ]

@@ -1,0 +1,96 @@
+"""Parses the `volumes` and `tmpfs` of a service: "./data:/data:ro", "pgdata:/data", "/cache", or the long syntax."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import attrs
+
+from swarmtui.objects.notations import check_name
+from swarmtui.objects.specs import Mount
+from swarmtui.objects.states import MountType
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, shown
+
+VOLUME_KEYS = ("name", "external", "driver", "driver_opts")
+"""What a top-level `volumes` entry says of a volume. The long form of a mount takes the same keys."""
+_VOLUME_VALID = 'write one such as "./data:/data", "name:/data" or "/data"'
+
+
+def read_mounts(table: Table) -> tuple[Mount, ...]:
+    """`volumes` and `tmpfs`. Two at one place are refused."""
+    mounts: list[Mount] = []
+    for position, item in enumerate(table.read("volumes", _as_list, list[Any]())):
+        path = f"{table.at('volumes')}[{position}]"
+        with table.problems.collecting():
+            mounts.append(
+                _long_mount(item, path, table.problems) if isinstance(item, dict) else _short_mount(item, path)
+            )
+    for item in table.read("tmpfs", _as_list, list[Any]()):
+        target, _, options = str(item).partition(":")
+        mounts.append(Mount(MountType.TMPFS, "", target))
+        if options:
+            table.problems.skipped.add("options of tmpfs")
+    for mount in mounts:
+        if not mount.target.startswith("/"):
+            table.refuse("volumes", f"{mount.target!r} is no path in a container", _VOLUME_VALID)
+    targets = [mount.target.rstrip("/") for mount in mounts]
+    for target in sorted({target for target in targets if targets.count(target) > 1}):
+        table.refuse("volumes", f"two things are to be found at {target}")
+    return tuple(mounts)
+
+
+def is_path(source: str) -> bool:
+    """Or else it is a volume's name."""
+    return source.startswith((".", "/", "~"))
+
+
+def _as_list(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else [value]
+
+
+def _short_mount(value: Any, path: str) -> Mount:
+    if not isinstance(value, str) or not value:
+        raise InvalidClusterFile(path, f"{shown(value)} is no volume", _VOLUME_VALID)
+    source, colon, rest = value.partition(":")
+    if not colon:
+        return Mount(MountType.VOLUME, "", source)
+    target, _, options = rest.partition(":")
+    is_bind = is_path(source)
+    return Mount(
+        MountType.BIND if is_bind else MountType.VOLUME,
+        source if is_bind else _volume(source, path),
+        target,
+        read_only="ro" in options.split(","),
+    )
+
+
+def _long_mount(value: object, path: str, problems: Problems) -> Mount:
+    skipped = ("bind", "volume", "tmpfs", "consistency", "labels")
+    table = Table(value, path, ("type", "source", "target", "read_only", *VOLUME_KEYS), problems, skipped=skipped)
+    kind, source = table.choice("type", MountType, MountType.VOLUME), table.text("source", "")
+    if kind is MountType.BIND and not source:
+        table.refuse("source", "is missing", _VOLUME_VALID)
+    name, external = table.text("name", ""), table.flag("external", False)
+    driver, options = table.text("driver", ""), table.pairs("driver_opts")
+    if external and options:
+        table.refuse("driver_opts", "cannot be set for an external volume")
+    if kind is MountType.VOLUME and source and not (external or name):
+        source = _volume(source, path)
+    mount = Mount(kind, source, table.text("target"), table.flag("read_only", False))
+    if kind is not MountType.VOLUME or not source:
+        return mount
+    return attrs.evolve(
+        mount,
+        source=name or source,
+        external=external or bool(name),
+        must_exist=external,
+        driver="" if external or driver == "local" else driver,
+        driver_opts=options,
+    )
+
+
+def _volume(name: str, path: str) -> str:
+    try:
+        return check_name(name.replace(".", "-"), "a volume's name") and name
+    except ValueError as error:
+        raise InvalidClusterFile(path, str(error)) from None
