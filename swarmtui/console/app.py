@@ -10,22 +10,23 @@ from textual.binding import Binding, BindingType
 from textual.widgets import Input
 
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.console.actions.developer_keys import DeveloperKeys
 from swarmtui.console.actions.dispatch import ON_TERMINAL, OrderDispatch
+from swarmtui.console.actions.history_keys import HistoryKeys
+from swarmtui.console.actions.pace_keys import PaceKeys
 from swarmtui.console.backend import Backend
+from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.console.details import detail_lines
-from swarmtui.console.developer_keys import DeveloperKeys
 from swarmtui.console.explaining import explanation_of, subjects
 from swarmtui.console.help_text import help_lines
-from swarmtui.console.history_app import HistoryApp
-from swarmtui.console.key_commands import NoOrder, Order, Target, in_full, order_for
-from swarmtui.console.keys import ALIASES, KEY_BY_ID, KEYS
+from swarmtui.console.keys.commands import NoOrder, Order, Target, in_full, order_for
+from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS
+from swarmtui.console.keys.user_keys import load_own_keys
 from swarmtui.console.layouts import OUTPUT
 from swarmtui.console.listener import EVERYTHING
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import WhyPage
-from swarmtui.console.own_keys import load_own_keys
-from swarmtui.console.pace_keys import PaceKeys
 from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_strip import NodeStrip
@@ -36,7 +37,7 @@ from swarmtui.objects.manifest import Manifest
 DETAIL_LINES = 10  # of output, on the page of a task
 
 
-class ConsoleApp(HistoryApp):
+class ConsoleApp(ClusterApp):
     """One cluster on one screen, with its keys."""
 
     IS_REPLAY: ClassVar[bool] = False
@@ -57,6 +58,7 @@ class ConsoleApp(HistoryApp):
     def __init__(self, manifest: Manifest, backend: Backend, **options: Any) -> None:
         super().__init__(manifest, backend, **options)
         self.orders = OrderDispatch(self)
+        self._history_keys = HistoryKeys(self, self._prompt)
         self._pace_keys = PaceKeys(self, self.orders)
         self._typed_from: ListPane | NodeStrip = self.cluster.nodes
         self.developer_keys = DeveloperKeys(
@@ -218,7 +220,31 @@ class ConsoleApp(HistoryApp):
         self.clear_notifications()
         self.paint()
 
+    # ------------------------------------------------------------------------------------------------------- history
+
+    def action_hold(self) -> None:
+        self._history_keys.hold()
+
+    def action_step(self, direction: int) -> None:
+        self._history_keys.step(direction)
+
+    def action_leap(self, direction: int) -> None:
+        self._history_keys.leap(direction)
+
+    def action_go_to(self) -> None:
+        self._history_keys.go_to()
+
+    def action_marker(self) -> None:
+        self._history_keys.marker()
+
+    def action_record(self, name: str = "") -> None:
+        self._history_keys.record(name)
+
     # -------------------------------------------------------------------------------------------------------- typing
+
+    def _prompt(self, sign: str, hint: str) -> None:
+        self._typed_from = self.cluster.place
+        self.cluster.command_line.open(sign, "", hint)
 
     def action_command(self, begun: str = "") -> None:
         from swarmtui.console.actions.completion import Completer  # no frame waits for it
@@ -249,7 +275,7 @@ class ConsoleApp(HistoryApp):
 
     def on_command_line_entered(self, message: CommandLine.Entered) -> None:
         if message.sign != ":":
-            self.took_line(message.sign, message.text)
+            self._history_keys.entered(message.sign, message.text)
             return
         try:
             words = split_line(message.text)

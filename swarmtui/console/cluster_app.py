@@ -20,7 +20,7 @@ from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.feed import Buffer
 from swarmtui.console.history.recorder import Recorder, log_ends
 from swarmtui.console.history.travel import Travel
-from swarmtui.console.key_commands import Order
+from swarmtui.console.keys.commands import Order
 from swarmtui.console.layouts import WIDE, first_layout
 from swarmtui.console.listener import EVERYTHING, Listener
 from swarmtui.console.model.fold import Model
@@ -46,7 +46,10 @@ TOAST_TITLE_LETTERS_MAX, TOAST_LETTERS_MAX = 70, 400
 
 
 class ClusterApp(App[int]):
-    """One cluster on one screen. `paint_interval_s` None: nothing is painted but by `paint()` (tests)."""
+    """The display without its keys. Handlers in `actions/` depend on this class, so `ConsoleApp` can import them without a cycle.
+
+    If `paint_interval_s` is None, only an explicit `paint()` repaints.
+    """
 
     CSS_PATH = "console.tcss"
     TITLE = "swarmtui"

@@ -12,8 +12,8 @@ from textual.content import Content
 from textual.screen import Screen
 from textual.widgets import Input
 
-from swarmtui.console.key_commands import Target
-from swarmtui.console.keys import MOVE_KEYS
+from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.table import MOVE_KEYS
 from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, RAFT, SERVICES, TASKS, WIDE, Layout, panes_shown
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.panes.banner import BannerLine
@@ -21,7 +21,6 @@ from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.event_stream import EventStream
 from swarmtui.console.panes.ink import INKS
 from swarmtui.console.panes.key_bar import KeyBar
-from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.log_grid import LogGrid
 from swarmtui.console.panes.node_strip import NodeStrip
@@ -153,19 +152,6 @@ class ClusterScreen(Screen[None]):
         self.time_bar.show(view)
         if (title := frame_title(view)) != self._frame_title:
             self._frame_title, self.border_title = title, Content(title)
-
-    @property
-    def line_widgets(self) -> tuple[LineWidget, ...]:
-        return (
-            self.status,
-            self.nodes,
-            self.banner,
-            *self.panes.values(),
-            self.tabs,
-            self.key_bar,
-            self.time_bar,
-            self.too_small,
-        )
 
     def show_again(self) -> None:
         """Paint the last view once more: something about how it is shown has changed."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.console.cluster_screen import ClusterScreen
-from swarmtui.console.key_commands import Target
+from swarmtui.console.keys.commands import Target
 from swarmtui.console.model.log_book import NO_COMMIT
 from swarmtui.console.view import View
 from swarmtui.explain.cluster import explain_cluster

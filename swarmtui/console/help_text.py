@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from swarmtui.console.keys import (
+from swarmtui.console.keys.table import (
     CHANGE_KEYS,
     HEAL_KEYS,
     LOOK_KEYS,
@@ -16,8 +16,8 @@ from swarmtui.console.keys import (
     TIME_KEYS,
     Key,
 )
+from swarmtui.console.keys.user_keys import OwnKey, shown_key
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
-from swarmtui.console.own_keys import OwnKey, shown_key
 
 SIGNS_OF_NODES = (
     (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarmtui.console.backend import Backend
-from swarmtui.console.key_commands import Target
+from swarmtui.console.keys.commands import Target
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import TaskRow

@@ -17,7 +17,7 @@ from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import LazyBackend
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.history.travel import NoSuchMoment
-from swarmtui.console.key_commands import Order
+from swarmtui.console.keys.commands import Order
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
 from swarmtui.console.terminal.screen_files import save_screen, screen_text

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from swarmtui.commands.framework.quorum import Health, Quorum
 from swarmtui.console.actions.risk import judge
-from swarmtui.console.key_commands import Order
+from swarmtui.console.keys.commands import Order
 from swarmtui.console.model.faults import largest_side
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.lanes import Lane, lane_cells

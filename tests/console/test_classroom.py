@@ -10,7 +10,7 @@ from rich.cells import cell_len
 from textual.events import Key
 
 from swarmtui.commands.framework.effects import Effect, Ending, Voters
-from swarmtui.console.key_commands import Order, question_for
+from swarmtui.console.keys.commands import Order, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_book import Cell, LogRow

@@ -9,11 +9,12 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.up_behind_console import RestOfUp
 from swarmtui.console.actions import programs
 from swarmtui.console.actions.answers import sentences
-from swarmtui.console.keys import ALIASES, KEYS
+from swarmtui.console.keys.table import ALIASES, KEYS
+from swarmtui.console.keys.user_keys import parse_own_keys
 from swarmtui.console.layouts import Layout, first_layout
 from swarmtui.console.model.observations import OutputSeen, TaskUsage, UsageSeen
-from swarmtui.console.own_keys import parse_own_keys
 from swarmtui.console.panes.ink import needs_ascii
+from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.grammar import parse
@@ -91,11 +92,11 @@ def test_nothing_moves_when_a_fault_begins_and_only_differences_are_bright(ui):
             return any(ink.endswith("-cell") for line in app.cluster.log_grid._lines for _, ink in line)
 
         await see(app, pilot, "committed 5/5")
-        before = [widget.region for widget in app.cluster.line_widgets]
+        before = [widget.region for widget in app.cluster.query(LineWidget)]
         assert not is_bright()
         cluster.order("kill", "n1")
         await see(app, pilot, "committed 4/5")
-        assert [widget.region for widget in app.cluster.line_widgets] == before
+        assert [widget.region for widget in app.cluster.query(LineWidget)] == before
         assert is_bright()
 
     ui(scene)

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.framework.effects import Effect
-from swarmtui.console.key_commands import Order, question_for
+from swarmtui.console.keys.commands import Order, question_for
 from swarmtui.interpreter.captured_run import run_order
 from swarmtui.objects.records import Service
 from tests.commands.fakes import FakeCluster

@@ -8,7 +8,7 @@ import pytest
 from textual import events
 
 from swarmtui.console.actions.completion import Completer
-from swarmtui.console.keys import KEYS
+from swarmtui.console.keys.table import KEYS
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage

@@ -11,7 +11,7 @@ import pytest
 import swarmtui.console.model
 from swarmtui.commands.framework.quorum import Health, Quorum
 from swarmtui.console.actions.risk import judge
-from swarmtui.console.key_commands import Order
+from swarmtui.console.keys.commands import Order
 from swarmtui.console.model.faults import largest_side
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost

@@ -5,9 +5,10 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.commands.framework.effects import Effect
-from swarmtui.console.key_commands import Target, order_for, question_for
+from swarmtui.console.keys.commands import Target, order_for, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
+from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.interpreter.answer import Answer
 from swarmtui.objects.states import TaskState
 from tests.console.test_keys import asked, settle, shown, until
@@ -89,7 +90,7 @@ def test_three_nodes_are_killed_by_three_keys_with_arrows_between(ui) -> None:
 
 def places(app) -> list[str]:
     """The titles that are filled: where keys act."""
-    lines = [line for widget in app.cluster.line_widgets if widget.display for line in widget._lines]
+    lines = [line for widget in app.cluster.query(LineWidget) if widget.display for line in widget._lines]
     return [text.strip() for line in lines for text, ink in line if ink == "title-focus"]
 
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from textual.suggester import Suggester
 
 from swarmtui.console.backend import Backend
-from swarmtui.console.key_commands import SHORT_FORMS, in_full
+from swarmtui.console.keys.commands import SHORT_FORMS, in_full
 from swarmtui.console.model.picture import Picture
 from swarmtui.interpreter.completion import answers
 from swarmtui.interpreter.completion_names import ROLES, Answer

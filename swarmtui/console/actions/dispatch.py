@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarmtui.console.actions.answers import sentences
 from swarmtui.console.actions.programs import run_behind, run_on_terminal, swarmtui_argv
 from swarmtui.console.cluster_app import ClusterApp
-from swarmtui.console.key_commands import Order, Question, question_for
+from swarmtui.console.keys.commands import Order, Question, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.interpreter.answer import Answer

@@ -12,7 +12,7 @@ from swarmtui.commands.framework.command import Command, Risk
 from swarmtui.commands.framework.effects import Effect, View
 from swarmtui.commands.query.target_effects import effect_of
 from swarmtui.commands.query.targets import resolve
-from swarmtui.console.key_commands import Order, Target
+from swarmtui.console.keys.commands import Order, Target
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture

@@ -10,7 +10,7 @@ from textual.containers import Horizontal, Vertical
 from textual.markup import escape
 from textual.widgets import Button, Label
 
-from swarmtui.console.key_commands import Question
+from swarmtui.console.keys.commands import Question
 from swarmtui.console.modals.dialog import Dialog
 
 

@@ -9,7 +9,7 @@ from textual.binding import Binding, BindingType
 from textual.containers import Vertical
 from textual.widgets import Label
 
-from swarmtui.console.key_commands import Order, side_sentence
+from swarmtui.console.keys.commands import Order, side_sentence
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.model.picture import Picture
 

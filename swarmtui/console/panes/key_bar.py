@@ -6,11 +6,11 @@ from collections.abc import Sequence
 
 from textual import events
 
-from swarmtui.console.key_commands import Target
-from swarmtui.console.keys import CHANGE_KEYS, KEY_BY_ID, KEYS, LOOK_KEYS, OUTPUT_KEYS, SERVICE_KEYS, Key
+from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.table import CHANGE_KEYS, KEY_BY_ID, KEYS, LOOK_KEYS, OUTPUT_KEYS, SERVICE_KEYS, Key
+from swarmtui.console.keys.user_keys import OwnKey, shown_key
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.services import ServiceState
-from swarmtui.console.own_keys import OwnKey, shown_key
 from swarmtui.console.panes.ink import Line, Pen, shorten
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View

@@ -13,7 +13,7 @@ import platformdirs
 from textual.binding import Binding
 from textual.keys import Keys
 
-from swarmtui.console.keys import KEYS, Key
+from swarmtui.console.keys.table import KEYS, Key
 from swarmtui.parsing.tables import nearest
 from swarmtui.parsing.toml import line_of
 from swarmtui.parsing.user_files import read_user_file

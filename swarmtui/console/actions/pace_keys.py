@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarmtui.console.actions.dispatch import OrderDispatch
 from swarmtui.console.cluster_app import ClusterApp
-from swarmtui.console.key_commands import Order
+from swarmtui.console.keys.commands import Order
 from swarmtui.console.model.faults import pace_of
 from swarmtui.objects.slow_motion import stepped
 

@@ -8,12 +8,12 @@ from string import Template
 from swarmtui.console.actions.dispatch import OrderDispatch
 from swarmtui.console.actions.programs import open_in_browser, run_on_terminal
 from swarmtui.console.cluster_app import ClusterApp
-from swarmtui.console.key_commands import Order, Target, word_for
+from swarmtui.console.keys.commands import Order, Target, word_for
+from swarmtui.console.keys.user_keys import OwnKey
 from swarmtui.console.layouts import OUTPUT, Layout, remember_layout
 from swarmtui.console.listener import last_ended
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import ServiceRow
-from swarmtui.console.own_keys import OwnKey
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.objects.states import TaskState
 

@@ -1,0 +1,103 @@
+"""The application's keys for time: hold, step, go to, mark, record."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+from swarmtui.client.recording_file import RecordingError
+from swarmtui.console.cluster_app import ClusterApp
+from swarmtui.console.history.journals import read_into
+from swarmtui.console.history.travel import NoSuchMoment
+from swarmtui.console.model.observations import EventSeen
+from swarmtui.console.terminal.screen_files import free_names
+
+GO_TO, MARK = "@", "m"  # the signs before what is typed
+RECORDING_SUFFIX = ".rec"
+
+
+class HistoryKeys:
+    """Reads the journals only when the view is first held, because most users never go back in time.
+
+    `prompt(sign, hint)` opens the command line; what the user enters there is passed to `entered`.
+    """
+
+    def __init__(self, app: ClusterApp, prompt: Callable[[str, str], None]) -> None:
+        self._app, self._prompt = app, prompt
+        self._wants_journals = True
+        self._reads_journals = False
+        self._waiting_move: Callable[[], None] | None = None
+        self._last_typed = ""
+        self._marked_at = 0.0
+
+    def hold(self) -> None:
+        self._move(self._app.travel.toggle)
+
+    def step(self, direction: int) -> None:
+        self._move(partial(self._app.travel.step, direction, self._app.cluster.event_stream.filter))
+
+    def leap(self, direction: int) -> None:
+        self._move(partial(self._app.travel.leap, direction))
+
+    def go_to(self) -> None:
+        again = f"; enter: {self._last_typed}" if self._last_typed else ""
+        self._prompt(GO_TO, f"14:02:11, -30s, +2m, or words of an event{again}")
+
+    def marker(self) -> None:
+        app = self._app
+        self._marked_at = app.travel.ends if app.held is None else app.held.moment  # not when the title is done
+        self._prompt(MARK, "a title for this moment")
+
+    def entered(self, sign: str, text: str) -> None:
+        """Handles the text typed after `@` or `m`."""
+        app = self._app
+        if sign == MARK:
+            app.observe(EventSeen(app.travel.mark(text, self._marked_at)))
+            app.notify("marker set; { and } come back to it")
+        elif text or self._last_typed:
+            self._last_typed = text or self._last_typed
+            self._move(partial(app.travel.go_to, self._last_typed))
+
+    def record(self, name: str = "") -> None:
+        """Start a recording, or end the one that runs."""
+        app = self._app
+        app.drain()
+        try:
+            if (path := app.recorder.path) is not None:
+                app.recorder.stop()
+                app.notify(f"recorded; to see it: swarmtui replay {path}")
+            else:
+                (free,) = free_names(app.model.manifest.name, app.now(), (RECORDING_SUFFIX,))
+                app.recorder.start(Path(os.path.expanduser(name)) if name else free, app.now())
+                app.notify(f"recording to {app.recorder.path}; m sets a marker, ctrl+r ends it")
+        except RecordingError as error:
+            app.notify(str(error), severity="error")
+        app.paint()
+
+    def _move(self, move: Callable[[], None]) -> None:
+        app = self._app
+        app.drain()
+        self._waiting_move = None
+        if app.held is None and self._wants_journals and not self._reads_journals:
+            self._reads_journals = True
+            app.run_worker(self._read_journals(), group="journals")
+        try:
+            move()
+        except NoSuchMoment as error:
+            self._waiting_move = move if self._reads_journals else None
+            app.notify("reading what the nodes have kept …" if self._reads_journals else str(error))
+        else:
+            app.clear_notifications()  # they would hide what the banner said then
+        app.paint()
+
+    async def _read_journals(self) -> None:
+        app = self._app
+        journals = await app.backend.journals()
+        for _ in read_into(app.travel.timeline, app.model.manifest, journals, app.now()):
+            await asyncio.sleep(0.001)
+        self._reads_journals, self._wants_journals = False, not journals  # a silent host is asked again next time
+        if self._waiting_move is not None and app.held is not None:
+            self._move(self._waiting_move)
