@@ -1,4 +1,4 @@
-"""Commands that show what comes end as soon as nobody reads it. A write would tell, but `logs -f web | head -2` may have
+"""Stops a streaming command as soon as its output pipe is closed. A write would tell, but `logs -f web | head -2` may have
 nothing to write for hours."""
 
 from __future__ import annotations

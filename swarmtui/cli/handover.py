@@ -1,4 +1,4 @@
-"""Having a command run by a warm process (`warm`), which has everything imported: a copy of it does so in our place.
+"""Hands a command to the warm process (`warm`), which has everything imported and runs it in a fork.
 
     words, environment, umask -->
                               <-- starting, if the warm process has to be made first
@@ -131,7 +131,7 @@ def _run(connection: socket, pid: int) -> int | None:
         answer = b""
     connection.close()
     if not answer:
-        sys.stderr.write("swarmtui: the process that ran this has ended, and how far it came is unknown\n")
+        sys.stderr.write("swarmtui: the process running this command exited unexpectedly; the outcome is unknown\n")
         return UNKNOWN
     if answer == NOT_BEGUN:
         for number, handler in before.items():

@@ -1,4 +1,4 @@
-"""A lesson from its file to its end: read, given a cluster, and then shown in the console or played through as a check."""
+"""Loads a lesson, starts its cluster, and opens it in the console or runs it as a check."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def open_lesson(context: Context, order: OpenLesson) -> int:
     if order.only_read:
         steps = counted(len(lesson.steps), "step")
         context.out.show(
-            Line(f"{order.word} is a lesson of {steps}; play it through with: swarmtui lesson run --check {order.word}")
+            Line(f"{order.word} is a valid lesson with {steps}; test it with: swarmtui lesson run --check {order.word}")
         )
         return DONE
     if order.check:
@@ -52,7 +52,7 @@ def open_lesson(context: Context, order: OpenLesson) -> int:
             code = show_lesson(directory, lesson, player, notes=order.notes)
     if code == DONE:
         after = f"; next: swarmtui lesson run {lesson.number + 1}" if 0 < lesson.number < len(packaged()) else ""
-        context.out.show(Line(f"the lesson's cluster is deleted{after}"))
+        context.out.show(Line(f"deleted the lesson's cluster{after}"))
     return code
 
 
@@ -62,7 +62,7 @@ def check_command(words: Sequence[str]) -> None:
     except UsageProblem as problem:
         raise ValueError(str(problem)) from None
     if parsed.command is None or not parsed.command.in_console or parsed.cluster:
-        raise ValueError(f"{' '.join(words)!r} is not for a lesson, which takes the commands of the console's : line")
+        raise ValueError(f"{' '.join(words)!r} cannot be used in a lesson; only console commands are allowed")
 
 
 async def _run_command(cluster: Cluster, words: Sequence[str]) -> str:

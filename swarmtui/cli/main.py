@@ -1,4 +1,4 @@
-"""One order from beginning to exit code.
+"""Parses and runs one command line and returns its exit code.
 
     0 done    1 refused or failed, nothing changed    2 wrong usage    3 outcome unknown
     4 no cluster or no quorum, try later    130 interrupted

@@ -1,4 +1,4 @@
-"""Runs one command that was parsed: finds the cluster, shows what comes, and ends with the exit code.
+"""Runs a parsed command in the shell: finds the cluster, prints the output and returns the exit code.
 
 A traceback is never shown: an error that nobody expected is written to a file, and the line says where.
 """

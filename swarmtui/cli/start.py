@@ -1,4 +1,4 @@
-"""Starting and ending a command fast.
+"""The `swarmtui` entry point, which keeps startup and exit fast.
 
 Where a cluster runs, its warm process runs most commands (`handover`). Else what is imported stays until the process
 ends: nobody looks for garbage in it, neither while it is made nor, as Python otherwise does with every object there is,

@@ -1,4 +1,4 @@
-"""The warm process of a cluster has everything imported that a command needs, and runs commands by copying itself.
+"""A cluster's warm process, which preloads the commands and forks to run each one.
 
 It is itself a copy of the host's fork server, whose memory it shares (`host/forking/command_socket`). `handover` is the other side,
 and says what passes between the two; `warm_copy` is what a copy does. One copy is always made before it is asked for.

@@ -1,4 +1,4 @@
-"""A copy of the warm process becomes the command that somebody asked for, and ends with it.
+"""Runs one command in a fork of the warm process.
 
 It takes from whoever asked all that makes an ordinary process of it: open files, directory, environment, umask, limits,
 priority, locale and time zone. Only `brief` commands are run here. What keeps the copy from being an exact one is

@@ -1,4 +1,4 @@
-"""What all commands are called and say, without the commands: help, mistakes and completion need no more, and so start at once.
+"""A precomputed index of the commands, so that help, usage errors and completion need not import them.
 
 `index.json` is written from the registry, together with the manual's page: `python -m tests.docs.commands_page`.
 """
@@ -52,7 +52,7 @@ class Entry(NamedTuple):
 
 
 COMMON = (
-    Word("cluster", "Which cluster, by name or directory", ("--cluster",), metavar="NAME|DIR", completes="cluster"),
+    Word("cluster", "Cluster name or directory", ("--cluster",), metavar="NAME|DIR", completes="cluster"),
     Word(
         "format", "table, json, plain or a template such as {{.ID}}", ("--format",), metavar="table|json|plain|TEMPLATE"
     ),

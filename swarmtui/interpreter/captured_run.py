@@ -1,4 +1,4 @@
-"""One command of the registry, run for the console: the same words, the same `run`, its output as lines."""
+"""Runs a command for the console or a lesson and captures its output."""
 
 from __future__ import annotations
 
@@ -42,7 +42,9 @@ async def run_order(cluster: Cluster, words: Sequence[str], *, stays: bool = Tru
         return Answer(0, tuple(parsed.help.splitlines()))
     command = parsed.command
     if command is None or not command.in_console:
-        return Answer(2, error=f"`{' '.join(words)}` is not for the console: leave with q and run it in the shell")
+        return Answer(
+            2, error=f"`{' '.join(words)}` is not available in the console: quit with q and run it in the shell"
+        )
     out, error_stream = io.StringIO(), io.StringIO()
     width = max(OUTPUT_WIDTH_MIN, shutil.get_terminal_size().columns - PAGE_FRAME_WIDTH)
     terminal = WithoutProgress(out, error_stream, parsed.format, parsed.arguments.flag("quiet"), width)
@@ -58,7 +60,11 @@ async def run_order(cluster: Cluster, words: Sequence[str], *, stays: bool = Tru
             code = 1 if known is None else known
             terminal.fail(str(reason) if known is not None else f"internal error: {type(reason).__name__}: {reason}")
     if limit.cancelled_caught:
-        return Answer(3, tuple(out.getvalue().splitlines()), f"still not done after {ORDER_SECONDS:g} s; it may go on")
+        return Answer(
+            3,
+            tuple(out.getvalue().splitlines()),
+            f"timed out after {ORDER_SECONDS:g} s; the operation may still complete",
+        )
     said = error_stream.getvalue().strip()
     return Answer(code, tuple(out.getvalue().splitlines()), said.replace("swarmtui: ", ""))
 

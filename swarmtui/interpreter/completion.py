@@ -1,4 +1,4 @@
-"""What may follow the words of an order: the shells ask at every press of Tab, through the scripts of `shell_scripts`.
+"""Computes Tab completions for the shell scripts in `commands.verbs.completion`.
 
 Commands and options come from the index, names from the cluster that is meant (`completion_names`).
 """

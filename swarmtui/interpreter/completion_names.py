@@ -1,4 +1,4 @@
-"""The names that a running cluster has, for completion. What takes long to import is imported only where one seems to run."""
+"""Fetches names from a running cluster for completion. What takes long to import is imported only where one seems to run."""
 
 from __future__ import annotations
 

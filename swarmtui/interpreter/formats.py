@@ -1,4 +1,4 @@
-"""From what a command shows to text: `--format table|json|plain|TEMPLATE`.
+"""Renders command output for `--format table|json|plain|TEMPLATE`.
 
 A template knows `{{.Field}}` (nested with dots), `{{json .Field}}`, `\\t` and `\\n`, and text; `table TEMPLATE` adds headings,
 as docker's does. Anything more is refused before the command runs.
@@ -63,7 +63,9 @@ def parse_format(text: str | None) -> Format:
     headings = text.startswith("table ")
     template = text.removeprefix("table ").strip() if headings else text
     if "{{" not in template:
-        raise InvalidFormat(f"--format {text!r} is none of table, json, plain or a template such as '{{{{.ID}}}}'")
+        raise InvalidFormat(
+            f"invalid --format {text!r}: expected table, json, plain or a template such as '{{{{.ID}}}}'"
+        )
     return Format(Style.TEMPLATE, _template_parts(template), headings)
 
 
@@ -76,12 +78,12 @@ def _template_parts(template: str) -> tuple[str | Field, ...]:
         field = _FIELD.fullmatch(tag[1])
         if field is None or (field[2] == "." and not field[1]):
             raise InvalidFormat(
-                f"--format: {tag[0]} is not known; a template has {{{{.Field}}}}, {{{{json .Field}}}}, \\t and text"
+                f"--format: unsupported tag {tag[0]}; use {{{{.Field}}}}, {{{{json .Field}}}}, \\t and text"
             )
         parts.append(Field(tuple(filter(None, field[2].split("."))), as_json=bool(field[1])))
     rest = template[position:]
     if "{{" in rest or "}}" in "".join(part for part in parts if isinstance(part, str)):
-        raise InvalidFormat(f"--format: {template!r} lacks a closing }}}}")
+        raise InvalidFormat(f"--format: {template!r} is missing a closing }}}}")
     parts.append(_unescaped(rest))
     return tuple(part for part in parts if part != "")
 
@@ -111,7 +113,7 @@ def _field(field: Field, value: Mapping[str, Any]) -> str:
             where = "." + ".".join(path[: position + 1])
             plain = "none, it is a list" if isinstance(found, (list, tuple)) else "none, it is a plain value"
             known = ", ".join(found) if isinstance(found, Mapping) else plain
-            raise WrongUsage(f"--format: there is no field {where}; there are {known}")
+            raise WrongUsage(f"--format: unknown field {where}; available: {known}")
         found = found[name]
     if field.as_json:
         return to_json(found)

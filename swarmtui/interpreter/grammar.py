@@ -1,4 +1,4 @@
-"""The words of an order, read by the registry: for the shell and for the console's `:` line alike.
+"""Parses command lines, for both the shell and the console's `:` line.
 
 `parse(["service", "scale", "web=5"])` gives a `Parsed`; `UsageProblem` says in one sentence what is wrong with the words and
 which help to read. Neither runs, prints or exits. click reads the options of one command at a time, made from its
@@ -72,7 +72,7 @@ def split_line(line: str) -> list[str]:
     try:
         words = shlex.split(line)
     except ValueError as error:
-        raise UsageProblem(f"the line cannot be split into words: {error}") from None
+        raise UsageProblem(f"cannot parse the command line: {error}") from None
     if words[:1] == [PROGRAM]:
         del words[0]
     return words
@@ -172,7 +172,7 @@ def _parsed(command: Entry, words: list[str], cluster: str | None, form: str | N
     bytes_allowed = any(parameter.is_bytes for parameter in command.parameters)
     for word in (*words, *after):
         if not bytes_allowed and not _is_utf8(word):
-            raise UsageProblem(f"{word.encode(errors='surrogateescape')!r} is no UTF-8 text", command.name)
+            raise UsageProblem(f"{word.encode(errors='surrogateescape')!r} is not valid UTF-8", command.name)
     if "--help" in words or "-h" in words:
         stop = words.index("--") if "--" in words else len(words)
         if {"--help", "-h"} & set(words[:stop]):
@@ -185,7 +185,7 @@ def _parsed(command: Entry, words: list[str], cluster: str | None, form: str | N
     except click.UsageError as error:
         text = _lower(error.format_message())
         if rest_parameter is not None and not after and text.startswith("got unexpected"):
-            text = f"the command to run goes after --, as in: {usage(command)}"
+            text = f"the command to run goes after --: {usage(command)}"
         raise UsageProblem(text, command.name) from None
     values: dict[str, Any] = {**context.params, **switched}
     if rest_parameter is not None:
@@ -239,9 +239,12 @@ def _no_such_option(command: Entry, error: click.NoSuchOption) -> str:
         text = _lower(error.format_message())
         values = [word.metavar for word in command.parameters if not word.flags]
         if values and error.option_name[1:2].isdecimal():
-            text = f"{text.rstrip('.')}; a value that begins with a dash follows --: {PROGRAM} {command.words} -- {' '.join(values)}"
+            text = (
+                f"{text.rstrip('.')}; put -- before a value that starts with a dash: {PROGRAM} {command.words} -- "
+                f"{' '.join(values)}"
+            )
         return text
-    return f"docker's {error.option_name} is not supported here: {reason}"
+    return f"Docker's {error.option_name} is not supported: {reason}"
 
 
 def _format(text: str | None, help_words: Sequence[str]) -> Format:
@@ -376,15 +379,15 @@ def group_help(prefix: tuple[str, ...] = ()) -> str:
             formatter.write_dl(verbs)
     else:
         formatter.write_text(
-            "A swarm of real processes on this machine: Raft, tasks that are replaced when they die, a live console. "
-            "Without a command the console opens; 'swarmtui up' starts a cluster first."
+            "Run a swarm on this machine, with Raft, self-healing services and a live console. Start a cluster "
+            "with 'swarmtui up'. Without a command, swarmtui opens the console."
         )
         singles = [(command.words, command.summary) for name, command in INDEX.items() if len(name) == 1]
         with formatter.section("Commands"):
             formatter.write_dl(singles)
         with formatter.section("Nouns with commands of their own"):
             formatter.write_dl([(f"{noun} ({', '.join(words_after((noun,)))})", text) for noun, text in GROUPS.items()])
-    formatter.write(f"\nRun '{' '.join((PROGRAM, *prefix))} COMMAND --help' for more about a command.\n")
+    formatter.write(f"\nRun '{' '.join((PROGRAM, *prefix))} COMMAND --help' for more information on a command.\n")
     return formatter.getvalue().rstrip("\n")
 
 

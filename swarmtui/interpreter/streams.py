@@ -1,4 +1,4 @@
-"""The standard streams of this process, made fit for use, and given up when nobody reads them."""
+"""Sets up the standard streams and handles closed pipes."""
 
 from __future__ import annotations
 

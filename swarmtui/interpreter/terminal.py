@@ -1,4 +1,4 @@
-"""The `Output` of a shell: answers on standard output, notes and progress on standard error.
+"""Writes command results to standard output, and notes and progress to standard error.
 
 Progress redraws itself on a terminal, and elsewhere says one line when its figures change. A table is cut to the width of
 a terminal, never in a pipe. What a stream's encoding cannot say is replaced, never an error. Of what programs print only
@@ -54,7 +54,7 @@ class OutputLost(CommandFailed):
 
     @classmethod
     def of(cls, error: OSError) -> OutputLost:
-        return cls(f"the output cannot be written: {error.strerror}")
+        return cls(f"cannot write output: {error.strerror}")
 
 
 @attrs.define

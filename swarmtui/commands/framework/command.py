@@ -1,4 +1,4 @@
-"""A command as data: what the registry holds and what every front end reads."""
+"""Defines a command, its parameters and the context it runs in."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Asking several at once: results in order, and the first error as itself rather than inside a group."""
+"""Runs calls concurrently, keeps their results in sequence, and unwraps the first error from its group."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Docker's small words: `3 minutes ago`, `*:8080->80/tcp`, twelve letters of an id."""
+"""Formats values as Docker does: `3 minutes ago`, `*:8080->80/tcp`, 12-character IDs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a step would do: to the quorum, and to services that would lose their last running task. Pure arithmetic.
+"""Predicts how a command affects the quorum, and which services would lose their last running task. Pure arithmetic.
 
 One for every way to give an order: a key of the console, its `:` line and the shell. A person is asked only where
 `Effect.needs_confirmation`. `Effect.text` is one sentence, with the figures:
@@ -85,7 +85,7 @@ def losing_nodes(view: View, names: Collection[str], task_ids: Collection[str] =
     return _effect(view, before, after, lost, "a node comes back", _endings(view, ended))
 
 
-def ending_services(view: View, services: Collection[Service], how_long: str = "for good") -> Effect:
+def ending_services(view: View, services: Collection[Service], how_long: str = "permanently") -> Effect:
     """What it would do if nothing of these services were wanted any more."""
     ids = {service.id for service in services}
     ended = {task.id for task in view.tasks if task.service_id in ids}
@@ -107,10 +107,10 @@ def leaving(view: View, names: Collection[str]) -> Effect:
     up = _voters_up(view) - set(lost)
     after, needed = len(voters) - len(lost), majority(len(voters) - len(lost))
     if len(up) < needed:
-        text = f"{after} managers would be left, {needed} of them needed, {len(up)} answer: no quorum"
+        text = f"{after} managers would be left, {needed} needed, {len(up)} reachable: no quorum"
         return Effect(text, loses_quorum=True)
     spare = _spare_sentence(len(up) - needed)
-    leads = f"{view.status.leader} is the leader and hands over; " if view.status.leader in lost else ""
+    leads = f"{view.status.leader} is the leader and transfers leadership; " if view.status.leader in lost else ""
     return Effect(f"{leads}managers {len(voters)} -> {after}; {needed} needed: {spare}")
 
 
@@ -154,14 +154,16 @@ def draining(view: View, names: Collection[str]) -> Effect:
         return Effect()
     ended = {task.id for task in view.tasks}
     return Effect(
-        "no other node is active: its tasks have nowhere to go", endings=_endings(view, ended, of_any_mode=True)
+        "no other node is active: its tasks cannot be replaced", endings=_endings(view, ended, of_any_mode=True)
     )
 
 
 def standing(view: View) -> str:
     """`5 of 5 managers answer, 3 needed: 2 may fail`."""
     quorum = view.status.quorum
-    return f"{quorum.reachable} of {quorum.voters} managers answer, {quorum.needed} needed: {spare_words(view.status)}"
+    return (
+        f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {spare_words(view.status)}"
+    )
 
 
 def spare_words(status: ClusterStatus) -> str:
@@ -169,7 +171,7 @@ def spare_words(status: ClusterStatus) -> str:
     where the silent ones could have a leader."""
     quorum = quorum_of(status)
     if quorum.health is Health.UNKNOWN:
-        return "not known"
+        return "unknown"
     if quorum.health.stops_writes:
         return quorum.word.lower()
     return f"{quorum.may_fail} may fail" if quorum.may_fail else "at risk"
@@ -211,7 +213,7 @@ def _until_moved(endings: Sequence[Ending]) -> str:
     if not endings:
         return ""
     names = ", ".join(ending.service for ending in endings)
-    return f"{names} {'loses its' if len(endings) == 1 else 'lose their'} last running task until it is moved"
+    return f"{names} {'loses its' if len(endings) == 1 else 'lose their'} last running task until it is replaced"
 
 
 def _spare_sentence(spare: int) -> str:

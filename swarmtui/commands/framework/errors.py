@@ -1,4 +1,4 @@
-"""What a command refuses by itself, by blame: each one sentence that says what to do next, each with its exit code."""
+"""The errors that commands raise, each with its exit code."""
 
 from __future__ import annotations
 

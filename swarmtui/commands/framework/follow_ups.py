@@ -1,4 +1,4 @@
-"""What the shell does once a command has ended: each of these runs an event loop of its own."""
+"""Actions that the CLI runs after a command returns, because each needs its own event loop."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""One order for several targets: every one is tried, and what failed is said at the end."""
+"""Runs a command on each of several targets and reports the failures at the end."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a command shows, as data: the command line writes it as a table, JSON or a template, the console as a pane.
+"""Command output as data, which the CLI renders as a table, JSON or a template, and the console as a pane.
 
 Field names are Docker's own (`ID`, `CurrentState`), since they are the keys of JSON and the names of templates.
 """

@@ -1,4 +1,4 @@
-"""The rest of `up`, done behind the open console so that the nodes are seen coming up."""
+"""Finishes `up` in the background while the console shows the nodes starting."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Putting together what several tasks wrote, in the order of its times: what was written before, and what comes.
+"""Merges the past and live output of several tasks in chronological order.
 
 Past    shown as it comes: a line as soon as no other task can have written before it
 Live    held for a moment, so that the nodes may be heard that answer a little later

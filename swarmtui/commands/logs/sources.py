@@ -1,4 +1,4 @@
-"""Whose output is wanted: from the words of `logs` to tasks, and what stands in front of their lines."""
+"""Resolves the arguments of `logs` to tasks and their line prefixes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The output of tasks, merged: `logs` and `service logs`, each line with `web.2@n3` in front.
+"""Shows merged task output for `logs` and `service logs`, with prefixes such as `web.2@n3`.
 
 Output lies with the node that ran the task. Every task's lines are gathered and shown in the order of their times; with
 `-f` what comes later is shown as it comes, in order as far as it comes within a moment; tasks that replace others are followed
@@ -40,25 +40,31 @@ def parse_tail(text: str) -> int:
     if text == "all":
         return OUTPUT_TAIL_MAX
     if not text.isdecimal():
-        raise ValueError(f'{text!r} is no number of lines; write "all" or a whole number')
+        raise ValueError(f'invalid number of lines {text!r}: expected "all" or a whole number')
     return min(int(text), OUTPUT_TAIL_MAX)
 
 
 LOG_OPTIONS = (
-    flag("-f --follow", "Go on with new lines, and with tasks that replace these"),
+    flag("-f --follow", "Follow the output, including that of replacement tasks"),
     SINCE,
     UNTIL,
-    option("-n --tail", "Lines from the end of each task's output", metavar="N", default="all", reader=parse_tail),
-    flag("-t --timestamps", "Show the time of each line"),
-    flag("--raw", "The lines alone, without the task in front"),
-    flag("--no-trunc", "Show each task's id in front as well, uncut"),
-    flag("--no-task-ids", "No ids of tasks in front, whatever else is written"),
+    option(
+        "-n --tail",
+        "Number of lines to show from the end of each task's log",
+        metavar="N",
+        default="all",
+        reader=parse_tail,
+    ),
+    flag("-t --timestamps", "Show timestamps"),
+    flag("--raw", "Do not prefix lines with the task name"),
+    flag("--no-trunc", "Include the full task ID in the prefix"),
+    flag("--no-task-ids", "Never include task IDs in the prefix"),
     NO_RESOLVE,
 )
 LOG_FOREIGN = {
-    "--details": "no log driver adds anything to a line; --no-trunc shows its task's id, --format json all that is known",
+    "--details": "there are no log driver details; use --no-trunc for task IDs, or --format json for all fields",
     "--no-color": "set NO_COLOR=1",
-    "--no-log-prefix": "--raw shows the lines alone",
+    "--no-log-prefix": "use --raw to omit the prefix",
 }
 
 
@@ -92,7 +98,7 @@ async def show_logs(
         )
     lines.finish()
     if started_at and wanted.tail and not lines.any:
-        context.out.show(Note("nothing was written since the cluster started; what was before, shows: logs --all"))
+        context.out.show(Note("no output since the cluster started; for earlier output, use: logs --all"))
 
 
 async def _started_at(context: Context) -> float:
@@ -127,7 +133,7 @@ async def _show_once(context: Context, wanted: _Wanted, sources: Sequence[Source
         for source in sources:
             nursery.start_soon(read, source)
         for source in await past.show_all(PAST_PATIENCE_S):
-            text = f"{source.node_name} says nothing; what it holds is not shown"
+            text = f"{source.node_name} is not responding, so its logs are not shown"
             context.out.show(Note(f"{source.prefix}: {text}"))
         for prefix, node in skipped.items():
             context.out.show(Note(f"{prefix}: {node} is paused, so its output is not shown"))
@@ -298,7 +304,7 @@ async def _answers(context: Context, notes: _Notes, wanted: _Wanted, source: Sou
             if code is None:
                 raise
             if not trouble:
-                trouble = f"output cannot be read: {error}"
+                trouble = f"cannot read output: {error}"
                 context.out.show(Note(f"{source.prefix}: {trouble}"))
             if not wanted.follow or code != TryLater.exit_code:
                 return

@@ -1,4 +1,4 @@
-"""The options that say how many tasks a service has, whether they end, and when they run."""
+"""The options for a service's mode, job concurrency and schedule."""
 
 from __future__ import annotations
 
@@ -14,25 +14,27 @@ from swarmtui.project.compose.modes import MODES, check_mode, new_mode, with_set
 
 MODE = option(
     "--mode",
-    "A number of tasks, or one on every node; a job's run to their end",
+    "Service mode: a number of replicas, or one task per node; jobs run to completion",
     metavar="|".join(MODES),
     reader=check_mode,
 )
 
 JOB: tuple[Parameter, ...] = (
-    option("--max-concurrent", "Most tasks of a job at once, 0 for all", metavar="N", reader=parse_replicas),
-    option("--schedule", 'Run it as a job at these times: "0 3 * * *", @hourly', metavar="CRON", reader=check_schedule),
-    option("--timezone", "Time zone of the schedule; default: this machine's", metavar="ZONE", reader=check_timezone),
+    option("--max-concurrent", "Maximum concurrent job tasks, 0 for all", metavar="N", reader=parse_replicas),
+    option(
+        "--schedule", 'Run as a job on a cron schedule: "0 3 * * *", @hourly', metavar="CRON", reader=check_schedule
+    ),
+    option("--timezone", "Time zone of the schedule (default: local time)", metavar="ZONE", reader=check_timezone),
 )
 
 
 def created_mode(arguments: Arguments) -> ServiceMode:
     """Without its settings. Raises WrongUsage."""
     if arguments.get("schedule") == "":
-        raise WrongUsage('--schedule is empty; write one such as "0 3 * * *", or leave it out')
+        raise WrongUsage('--schedule is empty: expected a schedule such as "0 3 * * *"')
     mode = new_mode(arguments.text("mode") or ReplicatedMode.WORD, has_schedule=bool(arguments.get("schedule")))
     if replicas_of(mode) is None and arguments.get("replicas") is not None:
-        raise WrongUsage("--replicas is for replicated mode; a global service runs one task on every node that fits")
+        raise WrongUsage("--replicas requires replicated mode; a global service runs one task on every eligible node")
     return mode
 
 

@@ -27,12 +27,12 @@ def parse_reference(text: str) -> FileReference:
 
 
 def _adding(kind: str, flag: str) -> Parameter:
-    text = f"Give its tasks a {kind}: NAME, or source=NAME,target=FILE,mode=0400"
+    text = f"Expose a {kind} to the tasks: NAME, or source=NAME,target=FILE,mode=0400"
     return option(flag, text, metavar=kind.upper(), repeated=True, reader=parse_reference, completes=Completes(kind))
 
 
 def _removing(kind: str) -> Parameter:
-    return option(f"--{kind}-rm", f"Take a {kind} away", metavar="NAME", repeated=True, completes=Completes(kind))
+    return option(f"--{kind}-rm", f"Remove a {kind}", metavar="NAME", repeated=True, completes=Completes(kind))
 
 
 CREATE_FILES = tuple(_adding(kind, f"--{kind}") for kind in KINDS)

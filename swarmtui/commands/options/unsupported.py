@@ -1,5 +1,4 @@
-"""Docker's options of `service create` and `service update` that are refused here, and why: a script that was written for
-docker is told so, and is not offered whatever option happens to be spelt alike."""
+"""Docker's service options that are not supported, each with the reason shown to the user."""
 
 from __future__ import annotations
 
@@ -24,5 +23,5 @@ FOREIGN: Mapping[str, str] = {
     **dict.fromkeys(_OF_CONTAINERS.split(), _NOT_A_CONTAINER),
     **dict.fromkeys(_edits(_EDITED), _NOT_A_CONTAINER),
     **dict.fromkeys(("--with-registry-auth", "--no-resolve-image"), _NO_REGISTRY),
-    "--entrypoint": "write the whole command after --",
+    "--entrypoint": "put the whole command after --",
 }

@@ -1,4 +1,4 @@
-"""The options of `service create` and `service update` that say how an update goes on, and how the way back. Docker's."""
+"""The rolling update and rollback options of `service create` and `service update`. Docker's."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def parse_action(text: str) -> FailureAction:
 def parse_action_of_rollback(text: str) -> FailureAction:
     action = parse_action(text)
     if action is FailureAction.ROLLBACK:
-        raise ValueError(f"{text!r} must be pause or continue: a rollback is not rolled back")
+        raise ValueError(f"{text!r} must be pause or continue: a rollback cannot be rolled back")
     return action
 
 
@@ -39,33 +39,35 @@ def parse_order(text: str) -> UpdateOrder:
 
 
 POLICIES: tuple[Parameter, ...] = (
-    option("--update-parallelism", "Tasks updated at once, 0 for all; default 1", metavar="N", reader=parse_replicas),
-    option("--update-delay", "Time between two updated tasks", metavar="DURATION", reader=parse_duration_ns),
+    option(
+        "--update-parallelism", "Tasks to update at once, 0 for all (default 1)", metavar="N", reader=parse_replicas
+    ),
+    option("--update-delay", "Delay between task updates", metavar="DURATION", reader=parse_duration_ns),
     option(
         "--update-monitor",
-        "How long a new task must run; default 5s",
+        "Time to monitor each new task for failure (default 5s)",
         metavar="DURATION",
         reader=parse_duration_ns,
     ),
     option(
         "--update-failure-action",
-        "What follows when new tasks fail; default pause",
+        "Action when an update fails (default pause)",
         metavar="pause|continue|rollback",
         reader=parse_action,
     ),
-    option("--update-max-failure-ratio", "Share of tasks that may fail", metavar="RATIO", reader=parse_ratio),
+    option("--update-max-failure-ratio", "Fraction of tasks allowed to fail", metavar="RATIO", reader=parse_ratio),
     option(
         "--update-order",
-        "Whether the old task stops before the new one starts; default stop-first",
+        "Whether the old task stops before the new one starts (default stop-first)",
         metavar="stop-first|start-first",
         reader=parse_order,
     ),
-    option("--rollback-parallelism", "As --update-parallelism, on the way back", metavar="N", reader=parse_replicas),
+    option("--rollback-parallelism", "Tasks to roll back at once, 0 for all", metavar="N", reader=parse_replicas),
     option("--rollback-delay", "As --update-delay", metavar="DURATION", reader=parse_duration_ns),
     option("--rollback-monitor", "As --update-monitor", metavar="DURATION", reader=parse_duration_ns),
     option(
         "--rollback-failure-action",
-        "What follows when the old version fails too; default pause",
+        "Action when a rollback fails (default pause)",
         metavar="pause|continue",
         reader=parse_action_of_rollback,
     ),

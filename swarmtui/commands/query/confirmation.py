@@ -1,4 +1,4 @@
-"""Before an order costs the quorum or the last task of a service, the person who typed it is asked.
+"""Asks for confirmation before a command loses the quorum or stops a service's last task.
 
 Nobody is asked where no person can answer, or where a script gives the order: its author has decided. So it takes a terminal
 on both ends, and a process that leads the terminal's foreground group, as the shell makes it for what is typed.
@@ -47,7 +47,7 @@ async def _agree(context: Context, command: Command, arguments: Arguments) -> No
         if not effect.needs_confirmation or effect.text == answered:
             return
         context.out.show(Note(effect.text))
-        if not context.confirm("Go on?"):
+        if not context.confirm("Continue?"):
             raise CommandFailed("nothing was changed")
         answered = effect.text
 

@@ -1,4 +1,4 @@
-"""How far a service is from what is wanted of it. Pure; `service_wait` waits for it.
+"""Computes how far a service is from its desired state. Pure; `service_wait` waits for it.
 
 A slot is there when a task of the *wanted* spec runs in it.
 """
@@ -68,7 +68,7 @@ class Convergence:
         if not self.failures:
             return ""
         reasons = "; ".join(dict.fromkeys(self.failures))
-        return f"{len(self.failures)} of {self.wanted} tasks failed and are not restarted: {reasons}"
+        return f"{len(self.failures)} of {self.wanted} tasks failed and will not be restarted: {reasons}"
 
 
 def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> Convergence:
@@ -214,8 +214,8 @@ def _slot_progress(name: str, service: Service, tasks: Sequence[Task], nodes: Ma
 
 def ways_on(service: Service, own: Sequence[Task], standing: Convergence) -> str:
     """What to do with an update that has paused."""
-    back = f"go back with: swarmtui service rollback {service.name}, or " if service.previous_spec is not None else ""
+    back = f"roll back with: swarmtui service rollback {service.name}, or " if service.previous_spec is not None else ""
     if standing.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
         # Resuming would leave the failed tasks as they are if no outdated task is left.
         return f"{where_to_look(service, own)}; {back}try again with: swarmtui service update --force {service.name}"
-    return f"{back}go on with: swarmtui service update {service.name}"
+    return f"{back}resume with: swarmtui service update {service.name}"

@@ -1,4 +1,4 @@
-"""`--filter key=value` as docker has it: values of one key are alternatives, different keys must all match."""
+"""Docker's `--filter key=value`: values of one key are alternatives, and different keys must all match."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def parse_filter(text: str) -> tuple[str, str]:
     """`name=web` as a pair."""
     key, equals, value = text.partition("=")
     if not equals or not key.strip():
-        raise ValueError(f"{text!r} is no filter; write KEY=VALUE")
+        raise ValueError(f"invalid filter {text!r}: expected KEY=VALUE")
     return key.strip().lower(), value.strip()
 
 

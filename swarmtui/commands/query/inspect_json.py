@@ -1,4 +1,4 @@
-"""Objects in the JSON shape of the Docker Engine API, as `inspect` prints them and as the later Engine API will serve them.
+"""Converts objects to the Docker Engine API's JSON format, for `inspect`.
 
 Names and nesting follow API 1.44 (the types of github.com/moby/moby api/types/swarm). What is worked out when read and
 is no part of the object (a node's ManagerStatus, a service's ServiceStatus) is added by the caller. A secret's

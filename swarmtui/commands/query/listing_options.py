@@ -1,4 +1,4 @@
-"""Options and small steps that several nouns share: what is shown of a list, and names of which some may not be there."""
+"""Options and helpers shared by the `ls`, `ps` and `inspect` commands."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from swarmtui.objects.records import Task
 
 T = TypeVar("T")
 
-FILTER = option("-f --filter", "Only those that match KEY=VALUE", metavar="FILTER", repeated=True, reader=parse_filter)
+FILTER = option("-f --filter", "Filter the output by KEY=VALUE", metavar="FILTER", repeated=True, reader=parse_filter)
 QUIET = flag("-q --quiet", "Only IDs")
-NO_TRUNC = flag("--no-trunc", "Do not cut anything")
-NO_RESOLVE = flag("--no-resolve", "Show ids of nodes instead of names")
-CONSISTENT = flag("--consistent", "Refuse instead of showing what may be old")
+NO_TRUNC = flag("--no-trunc", "Do not truncate output")
+NO_RESOLVE = flag("--no-resolve", "Show node IDs instead of names")
+CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state")
 
 
 def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: Iterable[Task]) -> None:

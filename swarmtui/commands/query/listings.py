@@ -1,4 +1,4 @@
-"""Docker's tables of nodes, services and tasks: which columns, which JSON keys, which words. Pure.
+"""Builds Docker's tables of nodes, services and tasks. Pure.
 
 Sources of the words: docker/cli cli/command/{node,service,task}/formatter.go of version 28. Where a table shows something
 else than JSON (an indented name, a marked id), it is in the row's `cells`.

@@ -1,5 +1,4 @@
-"""Published ports that nobody listens to, or where connections wait, from what the host reports of them: said by whoever
-waits for a service."""
+"""Describes published ports that are not listening or have stalled connections."""
 
 from __future__ import annotations
 
@@ -23,7 +22,7 @@ def ports_in_trouble(report: HostReport, ports: Collection[int] | None = None) -
 
 def port_words(port: PublishedPort) -> str:
     """`port 8080 of web does not listen: Address already in use`."""
-    return f"port {port.port} of {port.service}{'' if port.listening else ' does not listen'}: {port.trouble}"
+    return f"port {port.port} of {port.service}{'' if port.listening else ' is not listening'}: {port.trouble}"
 
 
 async def say_ports_in_trouble(context: Context, ports: Collection[int]) -> None:

@@ -1,4 +1,4 @@
-"""`inspect --pretty`: what a person wants to know of a service or a node, in docker's words."""
+"""Formats objects as text for `inspect --pretty`, with Docker's field names."""
 
 from __future__ import annotations
 
@@ -49,10 +49,10 @@ def pretty_service(service: Service) -> str:
     lines += [(" Env", " ".join(container.env))] if container.env else []
     lines += [(" Dir", container.dir)] if container.dir else []
     lines += [(f" {kind.title()}", f"{one.name} at {target_of(kind, one)}") for kind, one in references(container)]
-    lines += [(" StopSignal", container.stop_signal or "the image's")]
+    lines += [("image default", container.stop_signal or "the image's")]
     lines += [(" StopGracePeriod", format_duration_ns(container.stop_grace_period_ns))]
     lines += _health(container.healthcheck)
-    delay = "the profile's" if restart.delay_ns is None else format_duration_ns(restart.delay_ns)
+    delay = "timing profile default" if restart.delay_ns is None else format_duration_ns(restart.delay_ns)
     lines += [("RestartPolicy", ""), (" Condition", restart.condition.value), (" Delay", delay)]
     lines += [(" MaxAttempts", str(restart.max_attempts))] if restart.max_attempts else []
     lines += [("DependsOn", "")] if spec.depends_on else []
@@ -89,7 +89,7 @@ def pretty_node(node: Node, manager_status: str) -> str:
     lines += [("Platform", ""), (" Operating System", description.os), (" Architecture", description.architecture)]
     lines += _resources("Resources", description.resources)
     if description.limits_by:
-        lines += [("Limits held by", ""), *((f" {name}", how) for name, how in description.limits_by.items())]
+        lines += [("Limits enforced by", ""), *((f" {name}", how) for name, how in description.limits_by.items())]
     lines += [("Engine Version", description.engine_version)]
     return _aligned(lines)
 

@@ -1,4 +1,4 @@
-"""The way back to a quorum: the one thing that works in the state that the cluster is in.
+"""Suggests the command that restores a lost quorum.
 
 Whatever is refused for want of a quorum says it, whichever command that was (the shell and the console ask for all of them:
 `with_way_back`), and so do `status`, and `start` and `heal` where they bring nobody back. It depends on what became of the
@@ -46,13 +46,13 @@ async def way_back(cluster: Cluster, status: ClusterStatus | None = None) -> str
     here = [node for node in look.voters if node.name not in lost]
     off = [node.name for node in here if node.power in OFF]
     if look.has_faults or any(node.power is Power.EXITED for node in here):
-        return "bring back what is missing: swarmtui heal"
+        return "restore the quorum with: swarmtui heal"
     if off:
-        return f"bring back what is missing: swarmtui start {' '.join(off)}"
+        return f"restore the quorum with: swarmtui start {' '.join(off)}"
     if refused := [node for node in here if node.power is Power.REFUSED]:
         return "; ".join(f"{node.name} is refused: {node.text}" for node in refused)
     silent = [node.name for node in here if await cluster.report(node.name) is None]
-    return f"{_names(silent)} running and not answering: swarmtui restart {' '.join(silent)}" if silent else ""
+    return f"{_names(silent)} running but not responding: swarmtui restart {' '.join(silent)}" if silent else ""
 
 
 async def only_way(cluster: Cluster) -> str:
@@ -75,10 +75,10 @@ class _Look:
         if len(self.voters) - len(self.lost) >= self.needed:
             return ""
         why = "; ".join(f"{one.name}: {one.text}" for one in self.lost)
-        lost = f"{_names(one.name for one in self.lost)} lost for good ({why})"
+        lost = f"{_names((one.name for one in self.lost))} permanently lost ({why})"
         if len(self.lost) == len(self.voters) and all(one.condition is not Condition.OLDER for one in self.lost):
-            return f"{lost}: begin anew from a backup: {RESTORE}"
-        return f"{lost}: begin anew from what is left: {ANEW}"
+            return f"{lost}: restore a backup: {RESTORE}"
+        return f"{lost}: recover from a surviving manager: {ANEW}"
 
 
 async def _look(cluster: Cluster, status: ClusterStatus | None) -> _Look | None:

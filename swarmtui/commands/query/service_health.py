@@ -1,4 +1,4 @@
-"""What is wrong with a service: the one judgement that `up`, `status`, `service ls` and the console show.
+"""Determines a service's health for `up`, `status`, `service ls` and the console.
 
     update paused an update has paused, for its tasks failed
     crashing      it ends and is started again and again (`objects.crashing`)

@@ -1,4 +1,4 @@
-"""What orders would do, worked out from their words: `kill web.2`, `service rm web`, `node demote n2`."""
+"""Predicts the effect of a command from its targets: `kill web.2`, `service rm web`, `node demote n2`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`--since` and `--until`: moments as docker's command line takes them, and what lies between two of them."""
+"""Parses `--since` and `--until` in Docker's time formats."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ def parse_moment(text: str) -> Moment:
     try:
         moment = float(text) if text.replace(".", "", 1).isdecimal() else _timestamp(text)
     except ValueError:
-        raise ValueError(f'{text!r} is no time; write "42m" for 42 minutes ago, or "2026-01-31T13:23:37Z"') from None
+        raise ValueError(
+            f'invalid time {text!r}: expected a duration such as "42m" (ago) or a timestamp such as '
+            '"2026-01-31T13:23:37Z"'
+        ) from None
     return lambda _: moment
 
 
@@ -36,8 +39,8 @@ def _timestamp(text: str) -> float:
     return (moment if moment.tzinfo else moment.astimezone()).timestamp()
 
 
-SINCE = option("--since", 'Begin at a time ("42m" ago, "2026-01-31T13:23:37Z")', metavar="TIME", reader=parse_moment)
-UNTIL = option("--until", "End at a time, written as for --since", metavar="TIME", reader=parse_moment)
+SINCE = option("--since", 'Start at this time ("42m" ago, "2026-01-31T13:23:37Z")', metavar="TIME", reader=parse_moment)
+UNTIL = option("--until", "Stop at this time (same formats as --since)", metavar="TIME", reader=parse_moment)
 
 
 @attrs.frozen
@@ -59,5 +62,5 @@ def asked_span(arguments: Arguments, now: float) -> Span:
     until: Moment | None = arguments.get("until")
     span = Span(None if since is None else since(now), None if until is None else until(now))
     if span.since is not None and span.until is not None and span.until < span.since:
-        raise WrongUsage(f"--until is {span.since - span.until:.3g} s before --since; write a later one")
+        raise WrongUsage(f"--until is {span.since - span.until:.3g} s before --since; use a later time")
     return span

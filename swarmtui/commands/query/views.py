@@ -1,4 +1,4 @@
-"""Reading the cluster for a command: the newest state there is, and one line where it may be old."""
+"""Reads the latest cluster state for a command, with a warning if it may be stale."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ def stale_line(status: ClusterStatus, records: Records) -> str:
     """`stale: no quorum, 2 of 5 managers answer, 3 needed; state as of index 412`."""
     quorum = status.quorum
     return (
-        f"stale: no quorum, {quorum.reachable} of {quorum.voters} managers answer, {quorum.needed} needed; "
+        f"stale: no quorum, {quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed; "
         f"state as of index {records.index}"
     )
 

@@ -1,4 +1,4 @@
-"""The packaged lessons, and which lesson a word means: a number, a name or a file."""
+"""Finds a lesson by number, name or file path."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ def lesson_text(word: str, start: Path) -> tuple[int, str, str]:
         return 0, Path(word).stem, decode_text(read_user_file(start / word))
     except OSError as error:
         if "." in word or "/" in word:
-            raise CommandFailed(f"{word} cannot be read: {error.strerror}") from None
-        raise CommandFailed(f"there is no lesson {word!r}; {nearest(word, packaged())}") from None
+            raise CommandFailed(f"cannot read {word}: {error.strerror}") from None
+        raise CommandFailed(f"no such lesson: {word}; {nearest(word, packaged())}") from None
 
 
 def find_lesson(word: str, start: Path, check_command: CheckCommand = lambda words: None) -> Lesson:

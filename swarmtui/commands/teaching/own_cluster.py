@@ -1,4 +1,4 @@
-"""A cluster for one lesson: made before it, deleted after it, so that a lesson breaks nothing that anybody needs.
+"""Creates a temporary cluster for a lesson and deletes it afterwards.
 
 Its directory is locked while the lesson runs. One that nobody has locked is left of a lesson that was killed, and the next
 lesson clears it away.
@@ -53,7 +53,7 @@ def own_cluster(context: Context, lesson: Lesson, player: Player) -> Iterator[Pa
             root.mkdir(parents=True, exist_ok=True)
             base = Path(tempfile.mkdtemp(dir=root, prefix=""))
         except OSError as error:
-            raise CommandFailed(f"the lesson's cluster cannot be made in {root}: {error.strerror}") from None
+            raise CommandFailed(f"cannot create the lesson's cluster in {root}: {error.strerror}") from None
         stack.enter_context(_locked(base))
         stack.callback(trio.run, _delete, context, base)
         for left in list(root.glob(f"*/{CLUSTER_DIRECTORY}")):

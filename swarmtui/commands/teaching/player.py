@@ -1,4 +1,4 @@
-"""Carries out a lesson's steps on its cluster: the same code under the console and in `--check`."""
+"""Runs a lesson's steps on its cluster, both in the console and for `--check`."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ class Player:
                 return
         except (ClientError, CommandFailed) as error:
             raise CommandFailed(f"{self.doing}: {error}") from None
-        raise CommandFailed(f"after {step.within_s:g} s still {self.doing}")
+        raise CommandFailed(f"timed out after {step.within_s:g} s {self.doing}")
 
     async def _wait(self, step: Step, cluster: Cluster) -> None:
         while True:

@@ -1,4 +1,4 @@
-"""`completion`: what makes a shell complete the words of swarmtui. Each script asks `swarmtui __complete` (`completion`)."""
+"""`completion`: prints a shell completion script. Each script asks `swarmtui __complete` (`completion`)."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ SCRIPTS: Mapping[str, str] = {"bash": BASH, "zsh": ZSH, "fish": FISH}
 
 def parse_shell(text: str) -> str:
     if text not in SCRIPTS:
-        raise ValueError(f"{text!r} is none of {', '.join(SCRIPTS)}")
+        raise ValueError(f"unknown shell {text!r}: expected one of {', '.join(SCRIPTS)}")
     return text
 
 
@@ -82,9 +82,9 @@ async def run_completion(context: Context, arguments: Arguments) -> None:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("completion",),
-        summary="Print the script that makes a shell complete commands, options and names",
-        detail="Names are those of the cluster that runs. Add it to what the shell reads when it starts: ~/.bashrc, ~/.zshrc, "
-        "or ~/.config/fish/completions/swarmtui.fish.",
+        summary="Print a shell completion script",
+        detail="The script completes commands, options and the names in the running cluster. Add it to ~/.bashrc, "
+        "~/.zshrc or ~/.config/fish/completions/swarmtui.fish.",
         parameters=(positional("shell", reader=parse_shell, metavar="|".join(SCRIPTS)),),
         run=run_completion,
         needs=Needs.NOTHING,

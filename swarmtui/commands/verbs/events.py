@@ -1,4 +1,4 @@
-"""`events`: elections, votes, refusals, faults, nodes, services and tasks, one line each, from every node."""
+"""`events`: streams the events of all nodes, one per line."""
 
 from __future__ import annotations
 
@@ -48,13 +48,14 @@ def event_line(event: Event) -> str:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("events",),
-        summary="Show what happens, as it happens",
-        detail=f"Filters: kind ({', '.join(EVENT_KINDS)}), node, object, text. That a task started or ended is told by its "
-        "node as it happens, and by the leader (recorded as …) once the cluster knows: each outlives the other's death.",
+        summary="Stream events from the cluster",
+        detail=f"Filters: kind ({', '.join(EVENT_KINDS)}), node, object, text. A task's start or exit is reported "
+        "twice: immediately by its node, and by the leader (recorded as …) once it is committed. If either "
+        "node fails, the other's event remains.",
         parameters=(
             SINCE,
             UNTIL,
-            flag("--no-follow", "Show what is still known and end"),
+            flag("--no-follow", "Show past events and exit"),
             option("-f --filter", "Only KEY=VALUE", metavar="FILTER", repeated=True, reader=parse_filter),
         ),
         run=run_events,

@@ -1,4 +1,4 @@
-"""`exec` and `attach`: a program beside a running task, and the terminal of the task's own."""
+"""`exec`: runs a command in the environment of a running task."""
 
 from __future__ import annotations
 
@@ -39,12 +39,12 @@ def parse_keys(text: str) -> bytes:
     for word in text.split(","):
         letter = word.removeprefix("ctrl-")
         if len(letter) != 1 or not letter.isascii():
-            raise ValueError(f"{word!r} is no key; write a letter or ctrl-LETTER, several with commas")
+            raise ValueError(f"invalid key {word!r}: expected a character or ctrl-LETTER; separate keys with commas")
         keys.append(ord(letter.upper()) & 0x1F if word != letter else ord(letter))
     return bytes(keys)
 
 
-TARGET = positional("target", "A task, or a service: then its first running task", completes=Completes.TASK)
+TARGET = positional("target", "A task, or a service to use its first running task", completes=Completes.TASK)
 DETACH_KEYS = "ctrl-p,ctrl-q"
 GRACE_MAX_S = 1.0  # for a command whose task has ended: an interactive shell ignores SIGTERM
 KILLED = 137  # as `docker exec` when the container ends
@@ -53,7 +53,7 @@ KILLED = 137  # as `docker exec` when the container ends
 async def run_exec(context: Context, arguments: Arguments) -> None:
     command = arguments.texts("command")
     if not command:
-        raise CommandFailed(f"the command to run is missing, as in: swarmtui exec {arguments.text('target')} -- env")
+        raise CommandFailed(f"missing command, for example: swarmtui exec {arguments.text('target')} -- env")
     task, node, found = await _enter(context, arguments.text("target"), attach=False)
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     if found.container:
@@ -68,7 +68,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     directory = os.path.join(os.fsdecode(found.directory), arguments.text("workdir"))
     if user := task.spec.container_spec.user:
         command = context.machine.as_user(user, command)
-    outcome: int | FailedWith = FailedWith(f"{task.name_on(node)} has ended, and this command with it", KILLED)
+    outcome: int | FailedWith = FailedWith(f"{task.name_on(node)} exited, so the command was stopped", KILLED)
 
     async def end_with_task() -> None:
         await context.machine.process_ended(task.status.pid)  # its node may be dead, and cannot be asked
@@ -111,11 +111,7 @@ async def run_attach(context: Context, arguments: Arguments) -> None:
     keys = None if arguments.flag("no_stdin") else arguments.get("detach_keys")
     if keys is not None and not reads:
         name = task.service_name
-        context.out.show(
-            Note(
-                f"{name} reads nothing of what is written here; for that give its service `tty: true` (in TOML `tty = true`)"
-            )
-        )
+        context.out.show(Note(f"{name} does not accept input; set `tty: true` on the service (in TOML `tty = true`)"))
     if found.container:
         from swarmtui.commands.machine.container_commands import attach_container
 
@@ -134,13 +130,15 @@ async def _enter(context: Context, word: str, attach: bool) -> tuple[Task, str, 
     if isinstance(target, ServiceTarget):
         running = [task for task in current_tasks(view, target.service) if _runs(task)]
         if not running:
-            raise CommandFailed(f"{word} has no running task; a program with its surroundings: swarmtui run {word}")
+            raise CommandFailed(
+                f"{word} has no running task; run a command in its environment with: swarmtui run {word}"
+            )
         task = running[0]
     else:
         task = target.task
     node = node_names(view).get(task.node_id, "")
     if not _runs(task):
-        raise CommandFailed(f"{task.name_on(node)} does not run")
+        raise CommandFailed(f"{task.name_on(node)} is not running")
     found: TaskSurroundings = await context.cluster.ask(node, EnterTask(task.id, attach))
     if found.refused:
         raise CommandFailed(found.refused)
@@ -154,15 +152,18 @@ def _runs(task: Task) -> bool:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("exec",),
-        summary="Run a command beside a running task: with its variables, port and directory",
-        detail="It has this terminal, and its exit code is the command's. It ends with the task at the latest.",
+        summary="Run a command in the environment of a running task",
+        detail="The command runs in this terminal with the task's variables, port and working directory, and its "
+        "exit code is passed on. It is stopped if the task exits.",
         parameters=(
             VARIABLES,
-            option("-w --workdir", "Another directory, seen from the task's", metavar="DIR", completes=Completes.FILE),
-            flag("-i --interactive", "As always: it reads what is written here"),
-            flag("-t --tty", "As always: it has this terminal"),
+            option(
+                "-w --workdir", "Working directory, relative to the task's", metavar="DIR", completes=Completes.FILE
+            ),
+            flag("-i --interactive", "Ignored; standard input is always connected"),
+            flag("-t --tty", "Ignored; the command always uses this terminal"),
             TARGET,
-            Parameter(name="command", rest=True, bare=True, metavar="COMMAND [ARG...]", help="What to run"),
+            Parameter(name="command", rest=True, bare=True, metavar="Command to run", help="What to run"),
         ),
         run=run_exec,
         foreign={"-T": OWN_TERMINAL},
@@ -172,27 +173,27 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("attach",),
-        summary="Connect this terminal to a running task",
+        summary="Attach this terminal to a running task",
         detail=(
-            "What the task writes is shown, and with `stdin_open` or `tty` in its service it reads what is written here: so breakpoint() "
-            "can be answered. The detach keys, and Ctrl-C where the task has no terminal, end only this command. When the task ends, "
-            "its exit code is this command's."
+            "Shows the task's output. If the service sets `stdin_open` or `tty`, your input is sent to the task, "
+            "so you can use breakpoint(). The detach keys leave the task running, as does Ctrl-C if the task has "
+            "no terminal. If the task exits, its exit code is passed on."
         ),
         parameters=(
             option(
                 "--detach-keys",
-                "End this command and leave the task alone",
+                "Key sequence for detaching from the task",
                 metavar="KEYS",
                 default=DETACH_KEYS,
                 reader=parse_keys,
             ),
-            flag("--no-stdin", "Only look"),
+            flag("--no-stdin", "Do not attach standard input"),
             TARGET,
         ),
         run=run_attach,
         risk=Risk.CHANGE,
         in_console=False,
         examples=("attach web", "attach --detach-keys ctrl-x web.1"),
-        foreign={"--sig-proxy": "signals go to the task's terminal if it has one, else to this command alone"},
+        foreign={"--sig-proxy": "signals go to the task's terminal if it has one, otherwise only to this command"},
     ),
 )

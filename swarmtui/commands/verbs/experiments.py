@@ -36,7 +36,7 @@ async def run_offer(context: Context, arguments: Arguments) -> None:
 
 def parse_count(text: str) -> int:
     if not text.isdecimal() or int(text) > FILL_MAX:
-        raise ValueError(f"invalid count {text!r}; write a whole number, at most {FILL_MAX}")
+        raise ValueError(f"invalid count {text!r}: expected a whole number, at most {FILL_MAX}")
     return int(text)
 
 
@@ -61,7 +61,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("fill",),
         summary=f"Add log entries by overwriting the key '{FILL_KEY}' repeatedly",
-        parameters=(positional("count", f"How many entries, at most {FILL_MAX}", reader=parse_count),),
+        parameters=(positional("count", f"Number of entries, at most {FILL_MAX}", reader=parse_count),),
         run=run_fill,
         risk=Risk.CHANGE,
         examples=("fill 40",),

@@ -1,4 +1,4 @@
-"""`explain`: gathers the facts from the nodes and shows what `swarmtui.explain` makes of them."""
+"""`explain`: collects facts from the nodes and shows the explanation that `swarmtui.explain` builds."""
 
 from __future__ import annotations
 
@@ -67,12 +67,12 @@ async def _explanation(context: Context, words: Sequence[str]) -> Explanation:
                     return explain_service(service, facts)
                 case TaskTarget(task):
                     return explain_task(task, facts)
-    raise WrongUsage("name one thing, as in: explain web, web.2, n3, 41, term 7, event n4 refused")
+    raise WrongUsage("expected one subject, for example: explain web, web.2, n3, 41, term 7, event n4 refused")
 
 
 def _number(word: str, what: str) -> int:
     if not word.isdecimal() or len(word) > DIGITS_MAX or not int(word):
-        raise WrongUsage(f"{word!r} is no {what}; write a whole number from 1, as swarmtui raft log shows them")
+        raise WrongUsage(f"invalid {what} {word!r}: expected a whole number of at least 1; see swarmtui raft log")
     return int(word)
 
 
@@ -81,7 +81,7 @@ def _find_event(words: Sequence[str], events: Sequence[Event]) -> Event:
         line = event_line(event).lower()
         if all(word.lower() in line for word in words):
             return event
-    raise CommandFailed(f"no event that is kept holds {' '.join(words)!r}; see swarmtui events --no-follow")
+    raise CommandFailed(f"no retained event matches {' '.join(words)!r}; see swarmtui events --no-follow")
 
 
 async def _gather(context: Context) -> tuple[Facts, View]:
@@ -152,10 +152,11 @@ async def _entry(context: Context, index: int, facts: Facts) -> Explanation:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("explain",),
-        summary="Say why: of a service, task, node, entry, term or event",
-        detail="The rule and its numbers, as `e` gives them in the console. A service: every node, and why it was or was not "
-        "taken. A number is an entry of the log. `event WORD…` is the newest event whose line in `events` holds all these "
-        "words, such as its time. Without WHAT: who leads, and what came of the last fault.",
+        summary="Explain a service, task, node, log entry, term or event",
+        detail="Shows the rule that applied and the values it used, like `e` in the console. For a service, lists "
+        "why each node was or was not chosen. A number selects a log entry. `event WORD…` selects the latest "
+        "event whose line in `events` contains all the words, such as its time. Without WHAT, shows the "
+        "leader and the outcome of the last fault.",
         parameters=(positional("what", required=False, repeated=True, completes=Completes.TARGET),),
         run=run_explain,
         examples=(

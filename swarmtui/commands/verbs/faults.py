@@ -1,4 +1,4 @@
-"""Breaking things on purpose, and healing them: `kill stop start restart pause resume partition cut link heal undo`.
+"""Injects and heals faults: `kill stop start restart pause resume partition cut link heal undo`.
 
 A node is switched by the host, the machine's parent process; a task is signalled by the node that runs it; to stop or to start a
 service is no fault but a desired state (`stopped`). Every order is idempotent: what is already so is done.
@@ -60,11 +60,11 @@ SIDES = "/"  # between the groups of a partition
 def _positive(text: str) -> float:
     seconds = parse_duration_s(text)
     if seconds <= 0:
-        raise ValueError(f"{text!r} must be longer than nothing")
+        raise ValueError(f"duration {text!r} must be greater than zero")
     return seconds
 
 
-FOR = option("--for", "Undo it automatically after so long", metavar="DURATION", name="for_s", reader=_positive)
+FOR = option("--for", "Undo automatically after this duration", metavar="DURATION", name="for_s", reader=_positive)
 TARGETS = positional("targets", repeated=True, completes=Completes.TARGET, metavar="TARGET")
 
 
@@ -132,7 +132,7 @@ async def _see_it_begin(context: Context, name: str) -> None:
 
 def _refuse_limit(arguments: Arguments, target: Target) -> None:
     if arguments.get("for_s") is not None:
-        raise WrongUsage(f"--for is for nodes; {target.name} is a {target.kind}")
+        raise WrongUsage(f"--for applies only to nodes; {target.name} is a {target.kind}")
 
 
 async def _signal(context: Context, view: View | None, target: TaskTarget | ServiceTarget, action: str) -> None:
@@ -174,11 +174,9 @@ def _check_started(target: TaskTarget | ServiceTarget, tasks: Sequence[Task]) ->
         return
     service = target.service.name if isinstance(target, ServiceTarget) else target.task.service_name
     if isinstance(target, TaskTarget) and target.task.status.state.is_terminal:
-        raise CommandFailed(
-            f"{target.name} does not run; start the replicas that have ended with: swarmtui start {service}"
-        )
+        raise CommandFailed(f"{target.name} is not running; start exited replicas with: swarmtui start {service}")
     raise CommandFailed(
-        f"{target.name} does not run; tasks are started by the managers, see why not with: swarmtui service ps {service}"
+        f"{target.name} is not running; to see why the managers have not started it: swarmtui service ps {service}"
     )
 
 
@@ -187,7 +185,7 @@ async def _signal_task(context: Context, task: Task, names: Mapping[str, str], a
         return
     node = names.get(task.node_id)
     if node is None or task.status.state.is_terminal:
-        raise CommandFailed(f"{task.name_on(node or '')} does not run")
+        raise CommandFailed(f"{task.name_on(node or '')} is not running")
     answer = await context.cluster.ask(node, SignalTask(task.id, action))
     if answer.refused:
         raise CommandFailed(answer.refused)
@@ -212,17 +210,13 @@ def groups_of(words: Sequence[str], view: View) -> list[tuple[str, ...]]:
         else:
             groups[-1].append(resolve_node(word, view).name)
     if not all(groups):
-        raise WrongUsage(
-            "a group is empty; write the nodes of each side, with / between them: partition n1 n2 / n3 n4 n5"
-        )
+        raise WrongUsage("a group is empty; separate groups of nodes with /, for example: partition n1 n2 / n3 n4 n5")
     members = [name for group in groups for name in group]
     for name in members:
         if members.count(name) > 1:
-            raise WrongUsage(f"{name} is named twice; a node stands on one side")
+            raise WrongUsage(f"{name} is named twice; a node can be in only one group")
     if len(groups) == 1 and len(members) == len(view.status.nodes):
-        raise WrongUsage(
-            "every node is in the one group, so nothing would be parted; leave out those of the other side"
-        )
+        raise WrongUsage("all nodes are in the same group; leave out the nodes of the other side")
     return [tuple(group) for group in groups]
 
 
@@ -253,7 +247,7 @@ def _ends(arguments: Arguments, view: View) -> tuple[str, str]:
     source = resolve_node(arguments.text("source"), view).name
     target = resolve_node(arguments.text("target"), view).name
     if source == target:
-        raise WrongUsage(f"a link has two ends; both are {source}")
+        raise WrongUsage(f"a link needs two different nodes; both are {source}")
     return source, target
 
 
@@ -261,7 +255,7 @@ def parse_link_word(text: str) -> tuple[str, float]:
     """`delay=200ms`, `jitter=50ms`, `loss=10%`: milliseconds, or a share from 0 to 1."""
     key, equals, value = text.partition("=")
     if not equals or key not in LINK_WORDS:
-        raise ValueError(f"{text!r} is nothing a link has; {nearest(key, [f'{word}=' for word in LINK_WORDS])}")
+        raise ValueError(f"unknown link setting {text!r}; {nearest(key, [f'{word}=' for word in LINK_WORDS])}")
     if key == "loss":
         return "loss", _share(value)
     milliseconds = parse_duration_s(value) * 1000
@@ -276,7 +270,7 @@ def _share(text: str) -> float:
     except ValueError:
         share = -1.0
     if not 0 <= share <= 1:
-        raise ValueError(f'loss={text}: write a share from "0%" to "100%"')
+        raise ValueError(f"invalid loss {text!r}: expected 0% to 100%")
     return share
 
 
@@ -328,8 +322,8 @@ def _power_command(action: str, summary: str, risk: Risk, undo: str, *, takes_fo
     return Command(
         name=(action,),
         summary=summary,
-        detail="TARGET is a node, a task (web.2), a service, the beginning of an id, or leader, follower, worker. Where a "
-        "node and a service have the same name: node/NAME, service/NAME.",
+        detail="TARGET is a node, a task (web.2), a service, an ID prefix, or one of leader, follower and worker. "
+        "If a node and a service have the same name, use node/NAME or service/NAME.",
         parameters=(*((FOR,) if takes_for else ()), *((YES,) if effect else ()), TARGETS),
         run=_switcher(action),
         risk=risk,
@@ -346,16 +340,17 @@ NODES_OF_LINK = (
 )
 
 COMMANDS: tuple[Command, ...] = (
-    _power_command("kill", "Kill nodes or tasks at once (SIGKILL, as a crash)", Risk.FAULT, "start", takes_for=True),
-    _power_command("stop", "Stop nodes, services or tasks in order", Risk.FAULT, "start", takes_for=True),
-    _power_command("start", "Start nodes and services that were killed or stopped", Risk.CHANGE, "stop"),
-    _power_command("restart", "Stop nodes or tasks and start them again", Risk.FAULT, ""),
-    _power_command("pause", "Freeze nodes or tasks (SIGSTOP)", Risk.FAULT, "resume", takes_for=True),
-    _power_command("resume", "Let frozen nodes or tasks go on", Risk.CHANGE, "pause"),
+    _power_command("kill", "Kill nodes or tasks to simulate a crash (SIGKILL)", Risk.FAULT, "start", takes_for=True),
+    _power_command("stop", "Stop nodes, services or tasks gracefully", Risk.FAULT, "start", takes_for=True),
+    _power_command("start", "Start killed or stopped nodes and services", Risk.CHANGE, "stop"),
+    _power_command("restart", "Restart nodes, services or tasks", Risk.FAULT, ""),
+    _power_command("pause", "Pause nodes or tasks (SIGSTOP)", Risk.FAULT, "resume", takes_for=True),
+    _power_command("resume", "Resume paused nodes or tasks", Risk.CHANGE, "pause"),
     Command(
         name=("partition",),
-        summary="Part the nodes into groups that do not hear each other",
-        detail="Nodes not named, and those that join later, belong to the last group; with one group the rest is the other.",
+        summary="Split the network into isolated groups",
+        detail="Unlisted nodes, and nodes that join later, belong to the last group. If you give only one group, "
+        "the remaining nodes form a second.",
         parameters=(FOR, YES, positional("nodes", repeated=True, completes=Completes.NODE, metavar="NODE|/")),
         run=run_partition,
         risk=Risk.FAULT,
@@ -390,14 +385,14 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("heal",),
-        summary="End every fault: links, pauses, kills (of these nodes, if any are named)",
+        summary="Undo all faults, or those of the given nodes",
         parameters=(positional("nodes", required=False, repeated=True, completes=Completes.NODE, metavar="NODE"),),
         run=run_heal,
         risk=Risk.CHANGE,
     ),
     Command(
         name=("undo",),
-        summary="End the last fault",
+        summary="Undo the last fault",
         run=run_undo,
         risk=Risk.CHANGE,
     ),

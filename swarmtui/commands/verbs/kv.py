@@ -20,7 +20,7 @@ VALUE_SHOWN = 60  # characters of a value in a table
 VERSION_DIGITS_MAX = 18  # an index of the log has 64 bits
 _UNREADABLE = re.compile(r"[\x00-\x08\x0b-\x1f\x7f]")
 
-STALE = flag("--stale", "Answer from one manager's own state, without asking a quorum")
+STALE = flag("--stale", "Read from one manager without a quorum; the result may be stale")
 KEY_COLUMNS = (
     Column("KEY", "key"),
     Column("VERSION", "version"),
@@ -34,15 +34,17 @@ def check_key(text: str) -> str:
     try:
         size = len(text.encode())
     except UnicodeEncodeError:
-        raise ValueError("the key is no UTF-8 text") from None
+        raise ValueError("the key is not valid UTF-8") from None
     if not 1 <= size <= KEY_BYTES_MAX:
-        raise ValueError(f"a key has from 1 to {KEY_BYTES_MAX} bytes, this one {size}")
+        raise ValueError(f"a key must be 1 to {KEY_BYTES_MAX} bytes long, got {size}")
     return text
 
 
 def parse_version(text: str) -> int:
     if not text.isdecimal() or len(text) > VERSION_DIGITS_MAX:
-        raise ValueError(f"{text!r} is no version; write the one that kv get shows, or 0 for a key that must not exist")
+        raise ValueError(
+            f"invalid version {text!r}: expected the version shown by kv get, or 0 if the key must not exist"
+        )
     return int(text)
 
 
@@ -73,7 +75,7 @@ def _value(context: Context, arguments: Arguments) -> bytes:
     text = arguments.text("value")
     value = context.read_input(VALUE_BYTES_MAX + 1) if text == "-" else text.encode(errors="surrogateescape")
     if len(value) > VALUE_BYTES_MAX:
-        raise WrongUsage(f"a value has at most {VALUE_BYTES_MAX} bytes, this one has more")
+        raise WrongUsage(f"the value is too large: at most {VALUE_BYTES_MAX} bytes are allowed")
     return value
 
 
@@ -133,7 +135,7 @@ async def run_watch(context: Context, arguments: Arguments) -> None:
     was_missed = False
     async for change in context.cluster.kv.watch(arguments.text("prefix"), after=arguments.get("after") or 0):
         if change.missed and not was_missed:
-            context.out.show(Note("some changes were left out here: what follows is what is new since the last one"))
+            context.out.show(Note("some changes were skipped; showing the net changes since the last one"))
         was_missed = change.missed
         record: KeyValue | None = change.record
         value: Mapping[str, Any]
@@ -165,10 +167,10 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("kv", "cas"),
-        summary="Write a key only if it is at this version (compare and swap)",
+        summary="Write a key if its version matches (compare-and-swap)",
         parameters=(
             KEY,
-            positional("version", "The version it must be at; 0: it must not exist", reader=parse_version),
+            positional("version", "Expected version, or 0 if the key must not exist", reader=parse_version),
             VALUE,
         ),
         run=run_cas,
@@ -186,18 +188,18 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("kv", "ls"),
-        summary="List keys, all or those that begin with PREFIX",
-        parameters=(STALE, flag("-q --quiet", "Only keys"), positional("prefix", required=False)),
+        summary="List keys, optionally by prefix",
+        parameters=(STALE, flag("-q --quiet", "Only show keys"), positional("prefix", required=False)),
         run=run_ls,
         brief=True,
     ),
     Command(
         name=("kv", "watch"),
-        summary="Show every change of keys as it is applied",
-        detail="In order, whichever managers are lost meanwhile. Who falls thousands of changes behind, or goes on behind a "
-        "version that is long past, gets what is new since, and a line says so.",
+        summary="Stream changes to keys",
+        detail="Changes arrive in commit order, even if managers fail. If the watch falls thousands of changes "
+        "behind, or starts from a very old version, it prints a note and skips to the net changes since then.",
         parameters=(
-            option("--after", "Begin behind this version, not now", metavar="VERSION", reader=parse_version),
+            option("--after", "Start after this version", metavar="VERSION", reader=parse_version),
             positional("prefix", required=False),
         ),
         run=run_watch,

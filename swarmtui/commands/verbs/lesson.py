@@ -21,7 +21,7 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
     ]
     context.out.show(Listing(COLUMNS, rows, quiet="Name"))
     if context.place.is_terminal:
-        context.out.show(Note("begin with: swarmtui lesson run 1"))
+        context.out.show(Note("start with: swarmtui lesson run 1"))
 
 
 async def run_show(context: Context, arguments: Arguments) -> None:
@@ -66,24 +66,24 @@ async def run_check(context: Context, arguments: Arguments) -> None:
     context.follow_up = OpenLesson(arguments.text("file"), only_read=True)
 
 
-LESSON = positional("lesson", "A number or name of lesson ls, or a file", completes=Completes.FILE)
+LESSON = positional("lesson", "A number or name from lesson ls, or a file", completes=Completes.FILE)
 
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("lesson", "ls"),
-        summary="List the packaged lessons",
-        parameters=(flag("-q --quiet", "Only names"),),
+        summary="List the built-in lessons",
+        parameters=(flag("-q --quiet", "Only show names"),),
         run=run_ls,
         needs=Needs.NOTHING,
     ),
     Command(
         name=("lesson", "run"),
-        summary="Go through a lesson in the console, on a cluster of its own",
-        detail="Page Down or . goes on, Page Up reads back, q leaves and deletes the lesson's cluster. A lesson's file starts "
-        "programs as you, as a cluster file does.",
+        summary="Run a lesson in the console, on a temporary cluster",
+        detail="Press Page Down or . to continue, Page Up to go back, and q to quit and delete the lesson's "
+        "cluster. Like a cluster file, a lesson file can run programs as your user.",
         parameters=(
-            flag("--check", "Play it without a terminal, with quick timings; fail at the first step that does"),
-            flag("--notes", "Show the speaker's notes as well"),
+            flag("--check", "Run without a terminal, with fast timings; stop at the first failing step"),
+            flag("--notes", "Show speaker notes"),
             LESSON,
         ),
         run=run_run,
@@ -93,8 +93,8 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("lesson", "show"),
-        summary="Print a lesson with its answers and speaker's notes",
-        parameters=(flag("--toml", "Print its file, to begin your own with"), LESSON),
+        summary="Print a lesson with its answers and speaker notes",
+        parameters=(flag("--toml", "Print the lesson file, to use as a template"), LESSON),
         run=run_show,
         needs=Needs.NOTHING,
         in_console=False,
@@ -102,7 +102,7 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("lesson", "check"),
-        summary="Name the wrong lines of a lesson's file; nothing is run",
+        summary="Validate a lesson file without running it",
         parameters=(positional("file", completes=Completes.FILE),),
         run=run_check,
         needs=Needs.NOTHING,

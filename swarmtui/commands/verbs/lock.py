@@ -15,7 +15,7 @@ def parse_lock_name(text: str) -> str:
     from swarmtui.client.locks import LOCK_NAME  # here: the help must not wait for the client
 
     if not LOCK_NAME.fullmatch(text):
-        raise ValueError(f"{text!r} cannot be a lock's name: 1 to 128 letters, digits and . _ : -")
+        raise ValueError(f"invalid lock name {text!r}: expected 1 to 128 letters, digits and . _ : -")
     return text
 
 
@@ -23,14 +23,16 @@ async def run_lock(context: Context, arguments: Arguments) -> None:
     timeout_s = arguments.get("timeout")
     if arguments.flag("no_wait"):
         if timeout_s is not None:
-            raise WrongUsage("--no-wait and --timeout: one of them")
+            raise WrongUsage("--no-wait and --timeout cannot be used together")
         timeout_s = 0.0
     name = arguments.text("name")
     if not arguments.texts("command"):
-        raise WrongUsage(f"the command to run is missing; write it after --, as in: lock {name} -- ./deploy.sh")
+        raise WrongUsage(f"missing command; put it after --, for example: lock {name} -- ./deploy.sh")
     ttl_s = arguments.get("ttl")
     if ttl_s is not None and ttl_s < TTL_MIN_S:
-        raise WrongUsage(f"--ttl: at least {TTL_MIN_S:g}s, for the command is ended 2s before the lock is lost")
+        raise WrongUsage(
+            f"--ttl must be at least {TTL_MIN_S:g}s, because the command is stopped 2s before the lock expires"
+        )
     async with context.cluster.kv.lock(name, timeout_s=timeout_s, ttl_s=ttl_s) as fence:
         environment = {
             **context.place.environment,
@@ -47,29 +49,29 @@ async def run_lock(context: Context, arguments: Arguments) -> None:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("lock",),
-        summary="Run a command while a cluster-wide lock is held",
+        summary="Run a command while holding a cluster-wide lock",
         detail=(
-            "At most one command at a time holds a lock of this name, whoever leads. The exit code is the command's. It "
-            "finds SWARMTUI_LOCK and SWARMTUI_LOCK_VERSION in its environment: the version rises with every holder, so "
-            "what it writes to can refuse an older one. When the lock is lost (a partition, a long pause) the command and all that "
-            "it has started are ended with SIGTERM, then SIGKILL, before anybody else can have it, and the exit code is 3. What "
-            "it leaves running when it ends is killed, but for daemons that have made a session of their own. Whoever ends in order, "
-            "or by any signal but SIGKILL, releases the lock at once. A holder that was killed, or that nobody hears, keeps it "
-            "for --ttl after its last sign: 6s by default, and what two elections take in the slower profiles (classroom: 18s, "
-            "docker: 53s)."
+            "Only one command holds the lock at a time, even across leader changes. Its exit code is passed on. "
+            "It receives SWARMTUI_LOCK and SWARMTUI_LOCK_VERSION; the version increases with each holder, so it "
+            "can serve as a fencing token. If the lock is lost (a partition, a long pause), the command and its "
+            "children get SIGTERM, then SIGKILL, before anyone else can acquire it, and the exit code is 3. "
+            "Processes left running when the command exits are killed, except daemons in their own session. The "
+            "lock is released immediately on exit, or on any signal except SIGKILL. If the holder is killed or "
+            "unreachable, the lock expires --ttl after its last renewal: 6s by default, or long enough for two "
+            "elections in the slower timing profiles (classroom: 18s, docker: 53s)."
         ),
         parameters=(
             flag("--wait", "Wait until the lock is free (the default)"),
-            flag("--no-wait", "Fail at once if the lock is held", name="no_wait"),
-            option("--timeout", "Wait no longer than this", metavar="DURATION", reader=parse_duration_s),
+            flag("--no-wait", "Fail immediately if the lock is held", name="no_wait"),
+            option("--timeout", "Maximum time to wait for the lock", metavar="DURATION", reader=parse_duration_s),
             option(
                 "--ttl",
-                "How long the lock outlives a holder that was killed; at least 5s",
+                "Time until a killed holder's lock expires; at least 5s",
                 metavar="DURATION",
                 reader=parse_duration_s,
             ),
-            positional("name", "The lock's name: letters, digits and . _ : -", reader=parse_lock_name),
-            Parameter(name="command", rest=True, metavar="COMMAND [ARG...]", help="What to run"),
+            positional("name", "Lock name: letters, digits and . _ : -", reader=parse_lock_name),
+            Parameter(name="command", rest=True, metavar="Command to run", help="What to run"),
         ),
         run=run_lock,
         risk=Risk.CHANGE,

@@ -1,4 +1,4 @@
-"""`node promote | demote | rm`, `swarm join | leave`: who is a manager, and which nodes there are.
+"""`node promote | demote | rm`, `swarm join | leave`: change the cluster's membership.
 
 Docker's words where it has them. A command returns when it has come about, and with `-d` when it is ordered: what is ordered
 goes on by itself, whoever leads.
@@ -33,9 +33,9 @@ from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole
 
 NODES = positional("nodes", repeated=True, completes=Completes.NODE, metavar="NODE")
-DETACH = flag("-d --detach", "Return at once; it goes on by itself")
+DETACH = flag("-d --detach", "Return immediately; the change continues in the background")
 TIMEOUT = option(
-    "--timeout", "How long to wait for it", metavar="DURATION", default="30s", reader=parse_duration_s, name="timeout"
+    "--timeout", "Maximum time to wait", metavar="DURATION", default="30s", reader=parse_duration_s, name="timeout"
 )
 
 
@@ -119,8 +119,8 @@ async def run_leave(context: Context, arguments: Arguments) -> None:
         if NodeRole.MANAGER in (node.role, node.spec.role):
             if not force:
                 raise CommandFailed(
-                    f"{node.name} is a manager: it leaves the managers first: swarmtui node demote {node.name}, or "
-                    f"swarmtui swarm leave --force {node.name} does both"
+                    f"{node.name} is a manager; demote it first with: swarmtui node demote {node.name}, or demote and "
+                    f"remove it with: swarmtui swarm leave --force {node.name}"
                 )
             await context.cluster.nodes.demote(node.id, say=notes(context))
         await _stop(context, node.name)
@@ -137,7 +137,7 @@ async def _stop(context: Context, name: str) -> None:
     except Exception as error:
         if exit_code_of(error) is None:
             raise
-        context.out.show(Note(f"{name} could not be stopped in good order: {error}"))
+        context.out.show(Note(f"cannot stop {name} gracefully: {error}"))
 
 
 def parse_node_name(text: str) -> str:
@@ -157,7 +157,7 @@ def parse_address(text: str) -> str:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("node", "promote"),
-        summary="Make nodes managers; their tasks run on",
+        summary="Promote nodes to managers; their tasks keep running",
         parameters=(DETACH, TIMEOUT, NODES),
         run=run_promote,
         risk=Risk.CHANGE,
@@ -165,9 +165,9 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("node", "demote"),
-        summary="Make managers workers; refused where the quorum would be lost",
-        detail="A leader hands over first. The node forgets its log when it has left for good; promoted again it is a new "
-        "member of the consensus.",
+        summary="Demote managers to workers, unless quorum would be lost",
+        detail="A leader transfers leadership first. The node deletes its log once its removal is final; if "
+        "promoted again, it joins as a new Raft member.",
         parameters=(DETACH, TIMEOUT, YES, NODES),
         run=run_demote,
         risk=Risk.CHANGE,
@@ -176,8 +176,8 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("node", "rm"),
-        summary="Remove nodes that are down from the swarm, and from this machine",
-        detail="With --force also a worker that is ready, and a manager that is down (it is demoted first).",
+        summary="Remove down nodes from the swarm and from this machine",
+        detail="With --force, also removes a worker that is ready, or a manager that is down (after demoting it).",
         parameters=(flag("-f --force", "Remove a node that is ready, or a manager that is down"), YES, NODES),
         run=run_rm,
         risk=Risk.DESTROYS,
@@ -185,22 +185,20 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("swarm", "join"),
-        summary="Make a new node on this machine and let it join",
-        detail="A manager enters as a learner and votes once it has caught up. It needs no token: whoever holds the "
-        "cluster's directory may make nodes here.",
+        summary="Create a node on this machine and join it to the swarm",
+        detail="A manager joins as a learner and becomes a voter once it has caught up. No token is needed: anyone "
+        "with access to the cluster's directory can add nodes.",
         parameters=(
-            option(
-                "--role", "What it is to be: a worker, unless said", metavar="manager|worker", reader=choice(NodeRole)
-            ),
-            option("--name", "Its name; default: the next of n1, n2 …", metavar="NAME", reader=parse_node_name),
+            option("--role", "Role of the node (default worker)", metavar="manager|worker", reader=choice(NodeRole)),
+            option("--name", "Node name (default: the next of n1, n2 …)", metavar="NAME", reader=parse_node_name),
             option(
                 "--availability",
-                "Whether it gets and keeps tasks",
+                "Availability of the node",
                 metavar="active|pause|drain",
                 reader=choice(Availability),
             ),
-            option("--label", "A label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
-            option("--address", "Where it listens; default: a free port", metavar="HOST:PORT", reader=parse_address),
+            option("--label", "Set a node label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
+            option("--address", "Listen address (default: a free port)", metavar="HOST:PORT", reader=parse_address),
             DETACH,
             TIMEOUT,
         ),
@@ -211,8 +209,8 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("swarm", "leave"),
-        summary="Stop nodes in good order and remove them from the swarm",
-        parameters=(flag("-f --force", "A manager too: it is demoted first"), YES, NODES),
+        summary="Stop nodes gracefully and remove them from the swarm",
+        parameters=(flag("-f --force", "Allow a manager to leave by demoting it first"), YES, NODES),
         run=run_leave,
         risk=Risk.DESTROYS,
         effect=node_removal_effect,

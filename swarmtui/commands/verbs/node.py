@@ -1,4 +1,4 @@
-"""`node ls | inspect | ps | update`, and the two short orders `drain` and `activate`."""
+"""`node ls | inspect | ps | update`, and the shortcuts `drain` and `activate`."""
 
 from __future__ import annotations
 
@@ -121,7 +121,7 @@ async def _move(context: Context, word: str, address: str) -> None:
     here = context.cluster.manifest.node(word)
     name = here.name if here is not None else find_node(word, (await fetch(context, "node")).nodes).name
     moved = await context.cluster.nodes.move(name, address)
-    context.out.show(Note(f"{name} listens on {moved} once it is started: swarmtui start {name}"))
+    context.out.show(Note(f"{name} will listen on {moved} once it is started: swarmtui start {name}"))
 
 
 def _updated_spec(spec: NodeSpec, arguments: Arguments) -> NodeSpec:
@@ -186,15 +186,15 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("node", "inspect"),
-        summary="Show everything about one or more nodes",
-        detail="`self` is the manager that answers, which `node ls` marks with an asterisk.",
-        parameters=(flag("--pretty", "For people instead of JSON"), CONSISTENT, NODES),
+        summary="Show detailed information on one or more nodes",
+        detail="`self` is the responding manager, which `node ls` marks with an asterisk.",
+        parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, NODES),
         run=run_inspect,
         brief=True,
     ),
     Command(
         name=("node", "ps"),
-        summary="List the tasks on one or more nodes (without NODE: on all)",
+        summary="List the tasks on one or more nodes (default: all)",
         parameters=(
             FILTER,
             QUIET,
@@ -212,16 +212,16 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(
             option(
                 "--availability",
-                "Whether it gets and keeps tasks",
+                "Availability of the node",
                 metavar="active|pause|drain",
                 reader=choice(Availability),
             ),
             option("--label-add", "Add or change a label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
             option("--label-rm", "Remove a label", metavar="KEY", repeated=True),
-            option("--role", "As promote and demote", metavar="manager|worker", reader=choice(NodeRole)),
+            option("--role", "Promote or demote the node", metavar="manager|worker", reader=choice(NodeRole)),
             option(
                 "--address",
-                "Where a stopped node listens from its next start on; auto: a free port",
+                "New listen address for a stopped node, or auto for a free port",
                 metavar="HOST:PORT",
                 reader=parse_address,
             ),
@@ -230,14 +230,15 @@ COMMANDS: tuple[Command, ...] = (
         ),
         run=run_update,
         risk=Risk.CHANGE,
-        undo="node update with the values before",
+        undo="node update with the previous values",
         effect=node_update_effect,
     ),
     Command(
         name=("drain",),
-        summary="Move every task off nodes and give them no more",
-        detail="As in Docker, tasks stop before their successors start, and the command returns at once. With --order "
-        "start-first each runs on until its successor is healthy, and the command waits until the nodes are empty.",
+        summary="Drain nodes, replacing their tasks on other nodes",
+        detail="A drained node gets no new tasks. As in Docker, tasks stop before their replacements start, and the "
+        "command returns immediately. With --order start-first, each task runs until its replacement is "
+        "healthy, and the command waits until the nodes are empty.",
         parameters=(
             option(
                 "--order",
@@ -258,7 +259,7 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("activate",),
-        summary="Let nodes have tasks again",
+        summary="Make nodes available for tasks again",
         parameters=(NODES,),
         run=run_activate,
         risk=Risk.CHANGE,

@@ -1,4 +1,4 @@
-"""`raft log | state | transfer | snapshot`: the replicated log of any node, and every node's raft state."""
+"""`raft log | state | transfer | snapshot`: inspect Raft, transfer leadership and take snapshots."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ LOG_COLUMNS = (
 
 def parse_entry_count(text: str) -> int:
     if not text.isdecimal() or int(text) < 1:
-        raise ValueError(f"{text!r} is no number of entries; write a whole number of at least 1")
+        raise ValueError(f"invalid number of entries {text!r}: expected a whole number of at least 1")
     return int(text)
 
 
@@ -151,7 +151,7 @@ def _asked_node(word: str, view: View) -> str:
     if word:
         return resolve_node(word, view).name
     if view.status.leader is None:
-        raise TryLater("no node leads now; name the node that is meant")
+        raise TryLater("there is no leader; specify a node")
     return view.status.leader
 
 
@@ -159,7 +159,7 @@ async def run_transfer(context: Context, arguments: Arguments) -> None:
     view = await fetch_view(context)
     target = resolve_node(arguments.text("node"), view) if arguments.text("node") else None
     if view.status.leader is None:
-        raise TryLater("no node leads now; there is no leadership to hand over")
+        raise TryLater("there is no leader, so leadership cannot be transferred")
     if target is not None and target.name == view.status.leader:
         context.out.show(Line(target.name))
         return
@@ -211,11 +211,9 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     text = f"saved {context.cluster.manifest.name} at index {saved.head.index} to {path}, {saved.size_bytes} bytes"
     context.out.show(Document(value, text))
     if not with_secrets and (await fetch(context, "secret")).values:
-        context.out.show(
-            Note("the values of its secrets cannot be restored from this file; for that add --with-secrets")
-        )
+        context.out.show(Note("secret values cannot be restored from this file; to include them, add --with-secrets"))
     if any((volumes := context.cluster.directory / VOLUMES_DIRECTORY).glob("*")):
-        context.out.show(Note(f"volumes are not in it; copy {volumes} while their services are stopped"))
+        context.out.show(Note(f"volumes are not included; copy {volumes} while their services are stopped"))
     if stale:
         report = await context.cluster.report(saved.head.saved_by, LAST_INDEX_S)
         last = report.last if report is not None else 0
@@ -226,14 +224,14 @@ def _stale_line(manager: str, index: int, last: int) -> str:
     """`last`: the end of its log. Above what it applied there is what no leader told it to be committed any more, and
     what a lost leader had acknowledged all the same."""
     line = (
-        f"stale: no quorum was asked; this is what {manager} had applied, up to index {index}, and what the others "
-        "acknowledged later is missing"
+        f"stale: saved without a quorum; this is what {manager} had applied, up to index {index}, and writes "
+        "acknowledged later are missing"
     )
     if last <= index:
         return line
     return (
-        f"{line}; the log of {manager} goes on to index {last}, and what a lost leader acknowledged may be among that: "
-        f"this file has none of it, swarm init --force-new-cluster --node {manager} keeps it"
+        f"{line}; the log of {manager} continues to index {last} and may contain acknowledged writes that are "
+        f"not in this file; swarm init --force-new-cluster --node {manager} keeps them"
     )
 
 
@@ -242,10 +240,12 @@ NODE = positional("node", required=False, completes=Completes.NODE)
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("raft", "log"),
-        summary="Show the newest entries of a node's log (without NODE: the leader's)",
+        summary="Show a node's latest log entries (default: the leader)",
         parameters=(
-            option("-n --tail", "How many entries", metavar="N", default=ENTRIES_DEFAULT, reader=parse_entry_count),
-            flag("-a --all", "Every entry that the node still holds"),
+            option(
+                "-n --tail", "Number of entries to show", metavar="N", default=ENTRIES_DEFAULT, reader=parse_entry_count
+            ),
+            flag("-a --all", "Show all entries that the node still holds"),
             NODE,
         ),
         run=run_log,
@@ -253,44 +253,44 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("raft", "state"),
-        summary="Show every manager's raft state, as each sees it",
+        summary="Show the Raft state that each manager reports",
         run=run_state,
         brief=True,
     ),
     Command(
         name=("raft", "transfer"),
-        summary="Hand leadership to NODE, or to the most advanced follower",
+        summary="Transfer leadership to NODE, or to the most up-to-date follower",
         parameters=(NODE,),
         run=run_transfer,
         risk=Risk.CHANGE,
-        undo="raft transfer to the node before",
+        undo="raft transfer to the previous leader",
     ),
     Command(
         name=("raft", "snapshot"),
-        summary="Take a snapshot of a node's state now (without NODE: the leader's)",
+        summary="Take a snapshot of a node's state (default: the leader)",
         parameters=(NODE,),
         run=run_snapshot,
         risk=Risk.CHANGE,
     ),
     Command(
         name=("raft", "snapshot", "save"),
-        summary="Save the whole state of the cluster in FILE, for up --restore",
-        detail="Everything at one index, with every write that was acknowledged before: services, keys, secrets. The file "
-        "is written whole or not at all and only its owner can read it. It needs a quorum; where the majority is lost, --stale "
-        "saves what is left before swarm init --force-new-cluster.",
+        summary="Back up the cluster state to FILE, for up --restore",
+        detail="Saves services, keys and secrets at a single log index, including every write acknowledged so far. "
+        "The file is written atomically and only its owner can read it. Requires a quorum; if the majority "
+        "is lost, use --stale to save what remains before swarm init --force-new-cluster.",
         parameters=(
             option(
                 "--node",
-                "The manager to take it from (without it: the leader)",
+                "Manager to back up (default: the leader)",
                 metavar="NODE",
                 completes=Completes.NODE,
             ),
             flag(
                 "--stale",
-                "Save what the most advanced manager that answers has (or NODE), without asking a quorum: writes that were "
-                "acknowledged since may be missing",
+                "Back up NODE, or the most up-to-date reachable manager, without a quorum; acknowledged writes may "
+                "be missing",
             ),
-            flag("--with-secrets", "Add the key that decrypts the secrets: whoever has FILE then has them"),
+            flag("--with-secrets", "Include the encryption key; anyone with FILE can then read the secrets"),
             flag("-f --force", "Replace FILE if it exists"),
             positional("file", completes=Completes.FILE),
         ),

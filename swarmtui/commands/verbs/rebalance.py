@@ -32,7 +32,7 @@ TABLES = ("node", "service", "task")
 MOVE_COLUMNS = (Column("TASK", "Name"), Column("FROM", "From"), Column("TO", "To"), Column("WHY", "Why", shrinks=True))
 TIMEOUT = option(
     "--timeout",
-    "Stop waiting when nothing has moved for so long",
+    "Stop waiting after this long without progress",
     metavar="DURATION",
     default="30s",
     reader=parse_duration_s,
@@ -41,7 +41,7 @@ TIMEOUT = option(
 
 def _parse_move_count(text: str) -> int:
     if not text.isdecimal() or not 1 <= int(text) <= MOVES_MAX:
-        raise ValueError(f"{text!r} is no number of moves; write one from 1 to {MOVES_MAX}")
+        raise ValueError(f"invalid number of moves {text!r}: expected 1 to {MOVES_MAX}")
     return int(text)
 
 
@@ -53,10 +53,10 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
     if refusal := why_no_rebalance(service):
         raise CommandFailed(refusal)
     if service.moves and not service.stopped:
-        raise CommandFailed(f"{name} is being rebalanced already; see swarmtui service ps {name}")
+        raise CommandFailed(f"{name} is already being rebalanced; see swarmtui service ps {name}")
     moves = plan_moves(service, tables.nodes, tables.tasks, context.wall(), arguments.get("max_moves") or MOVES_MAX)
     if not moves:
-        context.out.show(Note(f"{name} is spread as evenly as it can be; see swarmtui explain {name}"))
+        context.out.show(Note(f"{name} is already spread as evenly as possible; see swarmtui explain {name}"))
         return
     if not dry_run:
         ordered = Update(attrs.evolve(service, moves=moves), version=service.version)
@@ -73,7 +73,7 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
     slots = await _follow(context, name, tables, [tasks[move.task_id] for move in moves], is_over, patience_s)
     if left := [slot for slot in slots if slot.mark is not SlotMark.RUNNING]:
         moved = f"{len(slots) - len(left)} of {counted(len(slots), 'move')}"
-        raise CommandFailed(f"the rebalance of {name} ended after {moved}: {_first_trouble(left)}")
+        raise CommandFailed(f"the rebalance of {name} stopped after {moved}: {_first_trouble(left)}")
 
 
 def _move_rows(service: Service, moves: Sequence[Move], tables: Tables) -> list[Row]:
@@ -105,7 +105,8 @@ async def losses_by_drain(context: Context, node_id: str) -> list[Note]:
     )
     return [
         Note(
-            f"{name} loses {counted(count, 'task')}, as it is set not to restart; start it anew with: swarmtui restart {name}"
+            f"{name} loses {counted(count, 'task')} because it is set not to restart; start it again with: "
+            f"swarmtui restart {name}"
         )
         for name, count in sorted(lost.items())
     ]
@@ -132,7 +133,7 @@ async def await_drain(context: Context, arguments: Arguments, before: Tables, no
     def is_over(now: Tables, slots: Sequence[SlotProgress]) -> bool:
         for node in now.nodes:
             if node.id in node_ids and node.spec.availability is not Availability.DRAIN and not now.stale:
-                raise CommandFailed(f"the drain was called off: {node.name} is set to {node.spec.availability}")
+                raise CommandFailed(f"the drain was cancelled: {node.name} is set to {node.spec.availability}")
         up = set(node_ids) - down_nodes(now.nodes)
         return all(slot.mark is SlotMark.RUNNING for slot in slots) and not any(
             task.node_id in up and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING for task in now.tasks
@@ -140,7 +141,7 @@ async def await_drain(context: Context, arguments: Arguments, before: Tables, no
 
     names = " ".join(before.node_names[node_id] for node_id in node_ids)
     await _follow(context, names, before, moving, is_over, arguments.get("timeout"))
-    context.out.show(Note(f"nothing runs on {names} any more"))
+    context.out.show(Note(f"no tasks are left on {names}"))
 
 
 async def _follow(
@@ -152,7 +153,7 @@ async def _follow(
     patience_s: float,
 ) -> Sequence[SlotProgress]:
     """Shows how far each of these tasks has moved until it `is_over`, and returns that."""
-    context.interrupted = "the tasks go on moving, look with: swarmtui ps"
+    context.interrupted = "tasks are still being replaced; check with: swarmtui ps"
     movement = Movement()
     history = {task.id for task in before.tasks if task.desired_state > TaskState.RUNNING}
     while True:
@@ -172,7 +173,9 @@ async def _follow(
             return slots
         if gives_up:
             why = "there is no quorum" if tables.stale else _first_trouble(slots)
-            raise FailedWith(f"nothing has moved for {patience_s:g} s: {why}; the order still stands", EXIT_UNKNOWN)
+            raise FailedWith(
+                f"no progress for {patience_s:g} s: {why}; the operation continues in the background", EXIT_UNKNOWN
+            )
         await trio.sleep(LOOK_S)
 
 
@@ -199,19 +202,19 @@ def _first_trouble(slots: Sequence[SlotProgress]) -> str:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("service", "rebalance"),
-        summary="Move as few tasks as it takes to spread a service evenly",
-        detail="Tasks never move to a node that joins or comes back unless you ask. They move by the order, parallelism and "
-        "delay of the service's updates; the first one that fails ends the rebalance.",
+        summary="Spread a service evenly, replacing as few tasks as possible",
+        detail="Services are not rebalanced automatically when a node joins or recovers. Tasks are replaced using "
+        "the service's update order, parallelism and delay. The first failure stops the rebalance.",
         parameters=(
-            flag("--dry-run", "Show the moves and make none"),
-            option("--max-moves", "At most so many", metavar="N", reader=_parse_move_count),
+            flag("--dry-run", "Show the plan without applying it"),
+            option("--max-moves", "Maximum number of tasks to replace", metavar="N", reader=_parse_move_count),
             DETACH,
             TIMEOUT,
             positional("service", completes=Completes.SERVICE),
         ),
         run=run_rebalance,
         risk=Risk.CHANGE,
-        undo="drain NODE moves tasks off a node again",
+        undo="drain NODE",
         examples=("service rebalance --dry-run web", "service rebalance web"),
     ),
 )

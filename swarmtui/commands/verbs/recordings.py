@@ -1,4 +1,4 @@
-"""`record` and `replay`: what the console sees, into a file and out of it again."""
+"""`record` and `replay`: save cluster activity to a file and play it back in the console."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def parse_frame_size(text: str) -> tuple[int, int]:
     found = re.fullmatch(r"(\d{1,3})x(\d{1,3})", text)
     size = (int(found[1]), int(found[2])) if found else (0, 0)
     if not all(low <= cells <= high for low, cells, high in zip(FRAME_SIZE_MIN, size, FRAME_SIZE_MAX, strict=True)):
-        raise ValueError("write columns and rows, from {}x{} to {}x{}".format(*FRAME_SIZE_MIN, *FRAME_SIZE_MAX))
+        raise ValueError("expected columns and rows, from {}x{} to {}x{}".format(*FRAME_SIZE_MIN, *FRAME_SIZE_MAX))
     return size
 
 
@@ -45,7 +45,7 @@ async def run_replay(context: Context, arguments: Arguments) -> None:
         )
         return
     if at or save or size:
-        raise WrongUsage("--events prints all events and draws no frame; leave out --at, --save and --size")
+        raise WrongUsage("--events cannot be used with --at, --save or --size")
     reader = RecordingReader(file)
     for event in sorted((event for _, event in reader.items({"Event": Event})), key=attrgetter("time")):
         context.out.show(Document(attrs.asdict(event), event_line(event)))
@@ -56,12 +56,12 @@ async def run_replay(context: Context, arguments: Arguments) -> None:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("record",),
-        summary="Record what the console sees, until Ctrl-C",
-        detail="The file holds no secrets, no values of environments and no logs of tasks. It does hold commands with their "
-        "arguments, the errors of tasks, and the beginnings of values of kv.",
+        summary="Record cluster activity to a file, until Ctrl-C",
+        detail="The file contains no secrets, environment values or task logs. It does contain commands and their "
+        "arguments, task errors, and the start of each kv value.",
         parameters=(
-            positional("file", "A new file", completes=Completes.FILE),
-            option("--for", "End by itself after so long", metavar="DURATION", reader=parse_duration_s),
+            positional("file", "File to create", completes=Completes.FILE),
+            option("--for", "Stop recording after this duration", metavar="DURATION", reader=parse_duration_s),
         ),
         run=run_record,
         needs=Needs.NOTHING,
@@ -70,16 +70,19 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("replay",),
-        summary="Open the console on a recording",
-        detail="It needs no cluster. Without a terminal it prints one frame as text.",
+        summary="Play back a recording in the console",
+        detail="No cluster is needed. Without a terminal, prints one frame as text.",
         parameters=(
             positional("file", "A recording", completes=Completes.FILE),
-            option("--at", "Begin at 14:02:11, at +30s, or at the first event with these words", metavar="WHEN"),
+            option("--at", "Start at 14:02:11, at +30s, or at the first event containing these words", metavar="WHEN"),
             option(
-                "--save", "Write one frame and end: SVG for a .svg, else text", metavar="FILE", completes=Completes.FILE
+                "--save",
+                "Save one frame and exit: SVG for a .svg file, otherwise text",
+                metavar="FILE",
+                completes=Completes.FILE,
             ),
-            option("--size", "Of that frame (default 120x36)", metavar="COLUMNSxROWS", reader=parse_frame_size),
-            flag("--events", "Print its events and end"),
+            option("--size", "Size of the frame (default 120x36)", metavar="COLUMNSxROWS", reader=parse_frame_size),
+            flag("--events", "Print the recorded events and exit"),
         ),
         run=run_replay,
         needs=Needs.NOTHING,

@@ -1,4 +1,4 @@
-"""`run SERVICE [-- COMMAND…]`: a program in this terminal, with the variables and the directory of a service.
+"""`run SERVICE [-- COMMAND…]`: runs a one-off command in a service's environment.
 
 The project's file alone is enough. Where its cluster runs, a service that the file says nothing new about is taken as it is there, with
 what was changed by hand, and the program reaches the cluster's keys and locks.
@@ -36,13 +36,13 @@ if TYPE_CHECKING:
 
 
 VARIABLES = option(
-    "-e --env", "Set a variable for it (KEY=VALUE; KEY alone: as here)", metavar="KEY=VALUE", repeated=True
+    "-e --env", "Set an environment variable; KEY alone copies it from your shell", metavar="KEY=VALUE", repeated=True
 )
-OWN_TERMINAL = "leave it out; the command has a terminal where swarmtui has one, and reads its input"
+OWN_TERMINAL = "omit it; the command always uses swarmtui's terminal and standard input"
 RUN_FOREIGN = {
     **dict.fromkeys(("-T", "-i", "-t"), OWN_TERMINAL),
-    "--build": "a missing image is built; to build it again: swarmtui up -d --build SERVICE",
-    "--service-ports": "leave it out; the service's own command gets its ports where they are free",
+    "--build": "missing images are built automatically; to rebuild: swarmtui up -d --build SERVICE",
+    "--service-ports": "omit it; the service's own command gets its ports if they are free",
 }
 
 
@@ -139,25 +139,26 @@ def _service(name: str, described: dict[str, ServiceSpec], there: dict[str, Serv
     if found is None:
         from swarmtui.parsing.tables import nearest
 
-        raise CommandFailed(f"there is no service {name!r}; {nearest(name, sorted({*described, *there}))}")
+        raise CommandFailed(f"no such service: {name}; {nearest(name, sorted({*described, *there}))}")
     return found
 
 
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("run",),
-        summary="Run a command with the variables and the directory of a service",
+        summary="Run a one-off command in a service's environment",
         detail=(
-            "It has this terminal, and its exit code is the command's; without a command the service's own is run. Where the service "
-            "publishes a port that nobody listens on, as after `stop`, PORT is that one, else a free one. Nothing is left behind, and no "
-            "cluster need run. With a running one the command reaches its keys and locks, as tasks do. What the service depends on is "
-            "started first; a cluster that is started for that ends with the command."
+            "The command runs in this terminal with the service's variables and working directory, and its exit "
+            "code is passed on. PORT is the service's published port if that is free (for example after `stop`), "
+            "otherwise another free port. Everything is cleaned up afterwards. No cluster is needed; if one is "
+            "running, the command can use its keys and locks, as tasks do. Dependencies are started first, and a "
+            "cluster started for them stops when the command exits."
         ),
         parameters=(
             *FILE_OPTIONS,
             VARIABLES,
-            flag("--no-deps", "Without starting what the service depends on"),
-            flag("--rm", "As always: nothing is left behind"),
+            flag("--no-deps", "Do not start the service's dependencies"),
+            flag("--rm", "Ignored; accepted for Docker compatibility"),
             positional("service", completes=Completes.SERVICE),
             Parameter(
                 name="command",
@@ -165,7 +166,7 @@ COMMANDS: tuple[Command, ...] = (
                 bare=True,
                 required=False,
                 metavar="COMMAND [ARG...]",
-                help="Instead of the service's own",
+                help="Command to run (default: the service's command)",
             ),
         ),
         run=run_run,

@@ -26,13 +26,13 @@ from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.secret_references import BYTES_MAX, KINDS, SECRET, check_value_name, newest, references_of
 from swarmtui.project.compose.secrets import ValueSource
 
-FILE = positional("file", "The file that holds the value; - reads standard input", completes=Completes.FILE)
+FILE = positional("file", "File containing the value; - reads standard input", completes=Completes.FILE)
 FILTERS: Mapping[str, Match[Secret | Config]] = {
     "id": lambda one, value: one.id.startswith(value),
     "name": lambda one, value: one.name.startswith(value),
     "label": lambda one, value: label_matches(one.labels, value),
 }
-FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "a value is stored as it is given")
+FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "values are stored exactly as given")
 
 
 @contextmanager
@@ -43,14 +43,14 @@ def _given(kind: str, context: Context, arguments: Arguments) -> Iterator[bytes 
         return
     path = context.place.start / os.path.expanduser(file)
     if not os.path.exists(path):  # not quoted: the word may be the value itself
-        raise CommandFailed(f"there is no such file; name the one that holds the {kind}, or - for standard input")
+        raise CommandFailed(f"no such file; specify the file that contains the {kind}, or - for standard input")
     with value_from(ValueSource(kind, name, name, file=str(path))) as value:
         yield _not_empty(kind, value)
 
 
 def _not_empty(kind: str, value: bytes | bytearray) -> bytes | bytearray:
     if not value:
-        raise CommandFailed(f"the value is empty; a {kind} has 1 to {BYTES_MAX[kind]} bytes")
+        raise CommandFailed(f"the value is empty; a {kind} must be 1 to {BYTES_MAX[kind]} bytes long")
     return value
 
 
@@ -142,7 +142,7 @@ def _commands(kind: str) -> tuple[Command, ...]:
             name=(kind, "create"),
             summary=f"Create a {kind} from a file or standard input",
             parameters=(
-                option("-l --label", f"Label of the {kind}", metavar="KEY=VALUE", repeated=True, reader=parse_label),
+                option("-l --label", f"Set a {kind} label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
                 positional("name", reader=check_value_name),
                 FILE,
             ),
@@ -162,14 +162,19 @@ def _commands(kind: str) -> tuple[Command, ...]:
         Command(
             name=(kind, "inspect"),
             summary=f"Show one or more {kind}s, {'without' if kind == SECRET else 'with'} their values",
-            parameters=(flag("--pretty", "For people instead of JSON"), CONSISTENT, names),
+            parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, names),
             run=partial(run_inspect, kind),
             brief=True,
         ),
         Command(
             name=(kind, "update"),
-            summary=f"Give a {kind} a new value, by a rolling update of the services that use it",
-            parameters=(DETACH, flag("-q --quiet", "No progress"), positional("name", completes=Completes(kind)), FILE),
+            summary=f"Change a {kind} and roll it out to the services that use it",
+            parameters=(
+                DETACH,
+                flag("-q --quiet", "Suppress progress output"),
+                positional("name", completes=Completes(kind)),
+                FILE,
+            ),
             run=partial(run_update, kind),
             risk=Risk.CHANGE,
             undo="service rollback SERVICE",

@@ -1,4 +1,4 @@
-"""`service create | ls | ps | inspect | logs | update | rollback | scale | rm`: Docker's verbs on services."""
+"""`service create | ls | ps | inspect | logs | update | rollback | scale | rm`: Docker's service commands."""
 
 from __future__ import annotations
 
@@ -50,8 +50,8 @@ from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.service import Surroundings
 
-DETACH = flag("-d --detach", "Return at once instead of waiting for the service to converge")
-GOES_ON = "the operation continues in the background, look with: swarmtui service ls"
+DETACH = flag("-d --detach", "Return immediately instead of waiting for the service to converge")
+GOES_ON = "the operation continues in the background; check with: swarmtui service ls"
 SERVICE = positional("service", completes=Completes.SERVICE)
 SERVICES = positional("services", repeated=True, completes=Completes.SERVICE, metavar="SERVICE")
 
@@ -141,7 +141,7 @@ def _refuse_besides_rollback(arguments: Arguments) -> None:
     goes_with = {"rollback", "service", "detach", "quiet", "yes"}
     others = [name for name in arguments.values if name not in goes_with and arguments.get(name)]
     if others:
-        raise WrongUsage(f"--rollback brings the previous spec back and changes nothing of it: {_option(others[0])}")
+        raise WrongUsage(f"--rollback cannot be combined with other changes: {_option(others[0])}")
 
 
 def _option(name: str) -> str:
@@ -203,7 +203,7 @@ def parse_scale(text: str) -> tuple[str, int]:
     """`web=5`."""
     name, equals, count = text.rpartition("=")
     if not equals or not name:
-        raise ValueError(f"{text!r}: write SERVICE=REPLICAS, as in web=5")
+        raise ValueError(f"invalid argument {text!r}: expected SERVICE=REPLICAS, such as web=5")
     return name, parse_replicas(count)
 
 
@@ -215,7 +215,7 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(
             *CREATE,
             positional("image", "Version label", required=False),
-            Parameter(name="command", rest=True, metavar="COMMAND [ARG...]", help="The program of each task"),
+            Parameter(name="command", rest=True, metavar="New command", help="Command that each task runs"),
         ),
         run=run_create,
         foreign=FOREIGN,
@@ -240,14 +240,14 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("service", "inspect"),
-        summary="Show everything about one or more services",
-        parameters=(flag("--pretty", "For people instead of JSON"), CONSISTENT, SERVICES),
+        summary="Show detailed information on one or more services",
+        parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, SERVICES),
         run=run_inspect,
         brief=True,
     ),
     Command(
         name=("service", "logs"),
-        summary="Show the output of a service's tasks",
+        summary="Show the logs of a service's tasks",
         parameters=(*LOG_OPTIONS, SERVICE),
         run=run_logs,
         brief=True,
@@ -255,12 +255,12 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("service", "update"),
-        summary="Change a service; what is not written stays as it is",
+        summary="Update a service; unspecified settings are kept",
         parameters=(
             *UPDATE,
             YES,
             SERVICE,
-            Parameter(name="command", rest=True, required=False, metavar="COMMAND [ARG...]", help="A new program"),
+            Parameter(name="command", rest=True, required=False, metavar="New command", help="A new program"),
         ),
         run=run_update,
         foreign=FOREIGN,
@@ -272,8 +272,8 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("service", "rollback"),
-        summary="Go back to what a service was before its last change; twice is forward again",
-        parameters=(DETACH, flag("-q --quiet", "No progress"), YES, SERVICE),
+        summary="Revert the last change to a service; repeat to reapply it",
+        parameters=(DETACH, flag("-q --quiet", "Suppress progress output"), YES, SERVICE),
         run=run_rollback,
         risk=Risk.CHANGE,
         undo="service rollback SERVICE",
@@ -282,7 +282,7 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("service", "scale"),
-        summary="Change how many tasks replicated services have",
+        summary="Scale one or more replicated services",
         parameters=(
             DETACH,
             YES,
@@ -293,7 +293,7 @@ COMMANDS: tuple[Command, ...] = (
         run=run_scale,
         risk=Risk.CHANGE,
         effect=scale_effect,
-        undo="service scale with the count before",
+        undo="service scale with the previous count",
         interrupted=GOES_ON,
         examples=("service scale web=5 ticker=1",),
     ),

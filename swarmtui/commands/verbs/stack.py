@@ -1,4 +1,4 @@
-"""`stack deploy | config | ls | ps | services | rm`: Docker's verbs on the services of one file."""
+"""`stack deploy | config | ls | ps | services | rm`: Docker's stack commands."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ COLUMNS = (Column("NAME", "Name"), Column("SERVICES", "Services"))
 STACK = positional("stack", reader=check_stack_name, completes=Completes.STACK)
 FILES = option(
     "-c --compose-file",
-    "A Compose file or cluster.toml, - for standard input; default: the project's",
+    "Compose file or cluster.toml, or - for standard input (default: the project's file)",
     metavar="FILE",
     repeated=True,
     completes=Completes.FILE,
 )
-PROFILE = option("--profile", "With the services of this profile", metavar="NAME", repeated=True)
+PROFILE = option("--profile", "Enable the services of this Compose profile", metavar="NAME", repeated=True)
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
@@ -93,16 +93,18 @@ def removal_effect(view: View, arguments: Arguments) -> Effect:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("stack", "deploy"),
-        summary="Create a stack from a file, or bring it to what the file says",
-        detail="Its services, secrets, configs and volumes are called STACK_NAME. Without STACK the file is applied to the "
-        "project's own services, as by `up`.",
+        summary="Deploy a new stack or update an existing one",
+        detail="The stack's services, secrets, configs and volumes are named STACK_NAME. Without STACK, the file is "
+        "applied to the project's own services, as with `up`.",
         parameters=(
             FILES,
             PROFILE,
-            flag("--prune", "Remove its services that are no longer in the file"),
-            attrs.evolve(flag("-d --detach", "Return at once; --detach=false waits for its services"), default=True),
-            flag("-q --quiet", "No progress"),
-            flag("--with-registry-auth", "Taken for docker's sake: nodes always use your logins"),
+            flag("--prune", "Remove services that are no longer in the file"),
+            attrs.evolve(
+                flag("-d --detach", "Return immediately; --detach=false waits for the services"), default=True
+            ),
+            flag("-q --quiet", "Suppress progress output"),
+            flag("--with-registry-auth", "Ignored; nodes always use your registry logins"),
             attrs.evolve(STACK, required=False),
         ),
         run=run_deploy,
@@ -115,12 +117,12 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("stack", "config"),
-        summary="Print the file as Docker's own swarm takes it, and name what has no meaning there",
+        summary="Convert a file for Docker Swarm and report unsupported settings",
         parameters=(FILES, PROFILE),
         run=run_config,
         needs=Needs.NOTHING,
         in_console=False,
-        foreign={"--skip-interpolation": "what is translated must be filled in first"},
+        foreign={"--skip-interpolation": "variables must be interpolated before the file can be converted"},
         examples=("stack config -c compose.yaml",),
     ),
     Command(name=("stack", "ls"), summary="List stacks", parameters=(CONSISTENT,), run=run_ls, brief=True),
@@ -140,9 +142,9 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("stack", "rm"),
-        summary="Remove stacks with their services, secrets and configs; volumes stay",
+        summary="Remove stacks with their services, secrets and configs; volumes are kept",
         parameters=(
-            flag("-d --detach", "Return before their tasks have stopped"),
+            flag("-d --detach", "Do not wait for the tasks to stop"),
             YES,
             attrs.evolve(STACK, name="stacks", repeated=True),
         ),

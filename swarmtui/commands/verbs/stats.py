@@ -1,4 +1,4 @@
-"""`stats`: what each running task uses, as docker shows it, and how often its program was started again."""
+"""`stats`: shows the resource usage and restart count of each running task."""
 
 from __future__ import annotations
 
@@ -129,10 +129,10 @@ def _row(task: Task, nodes: Mapping[str, str], figures: _Figures, no_trunc: bool
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("stats",),
-        summary="Show what running tasks use: processor, memory, disk, and how often they were started again",
-        detail="100% is one processor. The memory that a task's processes share is counted once.",
+        summary="Show the CPU, memory, disk usage and restarts of tasks",
+        detail="100% is one CPU core. Memory shared by a task's processes is counted once.",
         parameters=(
-            flag("--no-stream", "Once, instead of every second"),
+            flag("--no-stream", "Print once instead of every second"),
             NO_TRUNC,
             positional("targets", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),
         ),

@@ -1,4 +1,4 @@
-"""`status`: may it write, how many more may fail, who leads, what is wrong with services, and one row a node."""
+"""`status`: shows quorum, fault tolerance, the leader, service problems and the nodes."""
 
 from __future__ import annotations
 
@@ -73,10 +73,10 @@ def text_of_status(
     leader = f"leader {status.leader}, " if status.leader else "no leader, " if quorum.known else ""
     lines = [
         f"{status.name}: {health_words(status, troubles)}, {leader}term {status.term}",
-        f"{quorum.reachable} of {quorum.voters} managers answer, {quorum.needed} needed: {_consequence(status)}",
+        f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_consequence(status)}",
     ]
     if status.stale:
-        lines.append("stale: the objects below are the last state known and may be old")
+        lines.append("stale: showing the last known state, which may be out of date")
     lines += [f"NOTE: {node.disk}" for node in status.nodes if node.disk]
     told = {trouble.text for trouble in troubles}
     lines += [f"NOTE: {text}" for text in status.ports if text not in told]
@@ -116,11 +116,11 @@ def _service_words(service: ServiceStatus) -> str:
 def _consequence(status: ClusterStatus) -> str:
     quorum = quorum_of(status)
     if quorum.health is Health.NO_QUORUM:
-        return "no writes until more come back"
+        return "no writes until more are reachable"
     if quorum.health.stops_writes:
-        return "no writes until one of them leads"
+        return "no writes until a leader is elected"
     if quorum.health is Health.UNKNOWN:
-        return "not known whether it may write; ask again"
+        return "quorum unknown; try again"
     return f"{quorum.may_fail or 'no more'} may fail"
 
 
@@ -139,9 +139,9 @@ def _row(node: NodeStatus) -> tuple[str, ...]:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("status",),
-        summary="May it write, how many more may fail, who leads; one row per node",
-        detail="It answers without a quorum too, and its exit code is 0 then as well; a script asks `--format "
-        "'{{.quorum.held}}'`, which is true or false.",
+        summary="Show quorum, fault tolerance and the leader",
+        detail="Also lists the nodes. Works without a quorum, and still exits with 0. In scripts, use `--format "
+        "'{{.quorum.held}}'`, which prints true or false.",
         run=run_status,
         brief=True,
     ),

@@ -1,4 +1,4 @@
-"""`swarm init --force-new-cluster`: the majority of the managers is lost for good, and one that is left begins anew.
+"""`swarm init --force-new-cluster`: recovers from a surviving manager after the majority is permanently lost.
 
     look at every manager, running or not  ->  refuse while a quorum is there or can come back  ->  choose the most advanced
     ->  say what is kept, what may be lost and who will be out  ->  ask  ->  stop, write the new epoch, start  ->  it leads
@@ -53,15 +53,13 @@ def plan_recovery(surveys: Sequence[Survey], requested: str, *, give_up: bool) -
     older = [one for one in surveys if one.condition is Condition.OLDER]  # better than nothing
     if not usable and not older:
         what = "; ".join(f"{one.name}: {one.text or one.condition}" for one in surveys)
-        raise CommandFailed(f"no manager is left to begin anew from ({what}); restore a backup: {RESTORE}")
+        raise CommandFailed(f"no manager is left to recover from ({what}); restore a backup: {RESTORE}")
     best = max(usable or older, key=lambda one: (one.rank, one.condition is Condition.RUNNING))
     chosen = next((one for one in surveys if one.name == requested), None) if requested else best
     if chosen is None:
-        raise CommandFailed(
-            f"there is no manager {requested}; the managers are {' '.join(one.name for one in surveys)}"
-        )
+        raise CommandFailed(f"no such manager: {requested}; the managers are {' '.join((one.name for one in surveys))}")
     if chosen not in (*usable, *older):
-        raise CommandFailed(f"{chosen.name} cannot begin the cluster anew: {chosen.text or chosen.condition}")
+        raise CommandFailed(f"cannot recover the cluster from {chosen.name}: {chosen.text or chosen.condition}")
     if usable and not give_up:
         _refuse_if_a_quorum_can_come_back(best, usable)
     others = tuple(one for one in surveys if one is not chosen)
@@ -80,8 +78,8 @@ def _refuse_if_a_quorum_can_come_back(best: Survey, usable: Sequence[Survey]) ->
         # `heal` ends pauses and cuts as well, but it takes a host that runs
         back = "heal" if any(one.condition is Condition.RUNNING for one in usable) else "up"
         raise CommandFailed(
-            f"{len(here)} of {voters} managers are not lost ({names}), {needed} make a quorum: bring them back with: "
-            f"swarmtui {back}; only if they are to be given up: --force"
+            f"{len(here)} of {voters} managers are recoverable ({names}) and a quorum needs {needed}; bring them "
+            f"back with: swarmtui {back}; to abandon them instead, use --force"
         )
 
 
@@ -93,28 +91,26 @@ def preview(plan: RecoveryPlan, cluster: str, holds: str) -> list[str]:
     """What will be kept, what may be lost, who will be out: one line each."""
     one = plan.survivor
     uncertain = one.last_index - one.commit
-    tail = f", of which {uncertain} were not known to be committed and are kept as well" if uncertain else ""
+    tail = f", including {uncertain} not known to be committed" if uncertain else ""
     lines = [
-        f"{one.name} begins {cluster} anew as its only manager:",
+        f"{one.name} will become the only manager of {cluster}:",
         f"  kept: its log up to index {one.last_index}, term {one.term}{tail}{f': {holds}' if holds else ''}",
-        f"  may be lost: what a majority without {one.name} acknowledged behind index {one.last_index}; nobody here can tell",
+        f"  may be lost: any writes that a majority without {one.name} acknowledged after index {one.last_index}",
     ]
     if one.condition is Condition.OLDER:
-        lines.append(f"  certainly lost: what {one.name} has forgotten, for a copy of its directory was put back")
+        lines.append(f"  certainly lost: what {one.name} lost when its directory was restored from a copy")
     if plan.better is not None:
-        lines.append(
-            f"  certainly lost: what {plan.better.name} holds behind that, up to index {plan.better.last_index}"
-        )
+        lines.append(f"  certainly lost: the later entries on {plan.better.name}, up to index {plan.better.last_index}")
     lines += [f"  out: {other.name}, {_fate(other)}" for other in plan.others]
-    lines.append("  then: a new epoch; indexes and terms are skipped, so that no version comes up twice")
+    lines.append("  then: a new epoch; indexes and terms are skipped so that no version is reused")
     return lines
 
 
 def _fate(other: Survey) -> str:
     if other.condition is Condition.RUNNING:
-        return "which runs and will be stopped with its tasks"
+        return "which is running and will be stopped with its tasks"
     if other.condition is Condition.INTACT:
-        return "which could be started and will not be any more"
+        return "which is intact but will not be started again"
     if other.condition is Condition.OUT:
         return "as before"
     return f"{other.condition}: {other.text}"
@@ -126,7 +122,7 @@ def _fate(other: Survey) -> str:
 async def run_init(context: Context, arguments: Arguments) -> None:
     if not arguments.flag("force_new_cluster"):
         raise WrongUsage(
-            "a cluster is created by: swarmtui up; to begin one anew whose managers are lost, say --force-new-cluster"
+            "create a cluster with: swarmtui up; to recover one whose managers are lost, add --force-new-cluster"
         )
     machine = context.machine
     directory = machine.find(context.place.selector, context.place.start)
@@ -144,16 +140,16 @@ async def run_init(context: Context, arguments: Arguments) -> None:
         epoch = await _begin(context, directory, plan)
         await cluster.host.power(plan.survivor.name, "start")
         await _until_it_leads(cluster, plan.survivor.name)
-        _tell(context, directory, plan, epoch, f"{plan.survivor.name} leads")
+        _tell(context, directory, plan, epoch, f"{plan.survivor.name} is the leader")
 
 
 def _refuse_a_quorum(status: ClusterStatus) -> None:
     quorum = status.quorum
     if quorum.held or quorum.reachable >= quorum.needed:
-        leads = f"{status.leader} leads, " if status.leader else ""
+        leads = f"{status.leader} is the leader, " if status.leader else ""
         raise CommandFailed(
-            f"there is a quorum: {leads}{quorum.reachable} of {quorum.voters} managers answer, {quorum.needed} are needed; "
-            "nothing has to be recovered"
+            f"there is a quorum: {leads}{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} "
+            "needed; there is nothing to recover"
         )
 
 
@@ -172,8 +168,8 @@ async def _agreed(context: Context, arguments: Arguments, directory: Path) -> Re
         context.out.show(Note(line))
     if not (force or arguments.flag("yes")):
         if context.confirm is None:
-            raise CommandFailed("nothing was changed; to go on, say it again with --yes")
-        if not context.confirm(f"Begin {name} anew from {plan.survivor.name}?"):
+            raise CommandFailed("nothing was changed; to proceed, run the command again with --yes")
+        if not context.confirm(f"Recover {name} from {plan.survivor.name}?"):
             raise CommandFailed("nothing was changed")
     return plan
 
@@ -231,7 +227,7 @@ async def _until_it_leads(cluster: Cluster, name: str) -> None:
                 return
             await trio.sleep(LOOK_S)
     raise TryLater(
-        f"the new epoch is written, but {name} does not lead after {LEADS_LIMIT_S:g} s; see: swarmtui status"
+        f"the new epoch was written, but {name} has not become leader after {LEADS_LIMIT_S:g} s; see: swarmtui status"
     )
 
 
@@ -239,32 +235,32 @@ def _tell(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, t
     from swarmtui.host.provision.create import anew
 
     value = {"survivor": epoch.survivor, "index": epoch.index, "term": epoch.term, "out": list(epoch.out)}
-    text = f"{epoch.survivor} is the only manager now, from index {epoch.index} and term {epoch.term} on; {then}"
+    text = f"{epoch.survivor} is now the only manager, starting at index {epoch.index} and term {epoch.term}; {then}"
     context.out.show(Document(value, text))
     names = [one.name for one in plan.others if one.condition is not Condition.OUT]
     if names:
         nodes = [node for node in context.machine.manifest(directory).nodes if node.name in names]
         commands = " && ".join(map(anew, nodes))
-        context.out.show(Note(f"out: {', '.join(names)}; to put new managers in their place: {commands}"))
+        context.out.show(Note(f"excluded: {', '.join(names)}; to replace them with new managers: {commands}"))
 
 
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("swarm", "init"),
-        summary="Begin a cluster anew from one manager when the majority is lost for good",
-        detail="With --force-new-cluster the most advanced manager that is left, or the one named, keeps all that it holds "
-        "and becomes the only manager. It is refused while a quorum is there or can be brought back. Without it: a "
-        "cluster is created by swarmtui up.",
+        summary="Recover a cluster that has permanently lost its majority",
+        detail="With --force-new-cluster, the most up-to-date surviving manager (or --node) keeps all its data and "
+        "becomes the only manager. The command is refused if a quorum exists or can be restored. To create a "
+        "cluster, use swarmtui up.",
         parameters=(
-            flag("--force-new-cluster", "The managers that are missing will never come back"),
+            flag("--force-new-cluster", "Recover without the missing managers, which can never rejoin"),
             option(
                 "--node",
-                "The manager to begin from (without it: the most advanced)",
+                "Manager to recover from (default: the most up-to-date)",
                 metavar="NODE",
                 completes=Completes.NODE,
             ),
-            flag("-y --yes", "Do not ask"),
-            flag("--force", "Do not ask, and give up managers that could be brought back"),
+            flag("-y --yes", "Do not ask for confirmation"),
+            flag("--force", "Do not ask for confirmation, and abandon managers that are recoverable"),
         ),
         run=run_init,
         risk=Risk.DESTROYS,

@@ -1,4 +1,4 @@
-"""`ps` and `logs`: the tasks of the whole cluster, of a service or of a node, and what they say."""
+"""`ps`: lists the tasks of the cluster, a service, a node or a slot."""
 
 from __future__ import annotations
 
@@ -77,9 +77,9 @@ async def run_logs(context: Context, arguments: Arguments) -> None:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("ps",),
-        summary="List tasks: all, or those of a service, a node or a slot",
+        summary="List all tasks, or those of a service, node or slot",
         parameters=(
-            flag("-a --all", "Also tasks that ended and were replaced"),
+            flag("-a --all", "Include tasks that exited and were replaced"),
             FILTER,
             QUIET,
             NO_TRUNC,
@@ -92,11 +92,11 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("logs",),
-        summary="Show the output of tasks: of all, or of services, nodes and slots",
-        detail="What was written since the last start of the cluster, by all tasks that ran since then, in the order of time.",
+        summary="Show the logs of all tasks, or of services, nodes or slots",
+        detail="Shows the output of every task since the cluster last started, in chronological order.",
         parameters=(
             *LOG_OPTIONS,
-            flag("-a --all", "Also what was written before the last start of the cluster"),
+            flag("-a --all", "Include output from before the cluster last started"),
             positional("targets", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),
         ),
         run=run_logs,

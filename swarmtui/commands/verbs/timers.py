@@ -1,4 +1,4 @@
-"""`pace` and `timeout`: the nodes' timers, stretched or cut short."""
+"""`pace` and `timeout`: slow down the nodes' timers, or make election timers expire."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def parse_pace(text: str) -> float | str:
     with suppress(ValueError):
         if 1 <= (pace := float(text.removesuffix("x"))) <= PACE_MAX:
             return pace
-    raise ValueError(f"{text!r} is no pace; write a number from 1 (full speed) to {PACE_MAX}, slower or faster")
+    raise ValueError(f"invalid pace {text!r}: expected a number from 1 (full speed) to {PACE_MAX}, slower or faster")
 
 
 async def run_pace(context: Context, arguments: Arguments) -> None:
@@ -35,7 +35,7 @@ async def run_pace(context: Context, arguments: Arguments) -> None:
     elif pace is not None:
         text = await host.pace(pace, for_s=for_s, hold=hold)
     elif for_s is not None:
-        raise WrongUsage("--for needs a pace, as in: swarmtui pace 20 --for 1m")
+        raise WrongUsage("--for needs a pace, for example: swarmtui pace 20 --for 1m")
     else:
         text = next((fault.text for fault in (await host.report()).faults if fault.kind == "pace"), "pace 1")
     context.out.show(Line(text, "Text"))
@@ -59,9 +59,10 @@ async def run_timeout(context: Context, arguments: Arguments) -> None:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("pace",),
-        summary="Slow motion: stretch the timers and delays of all nodes",
-        detail=f"FACTOR is 1 (full speed) to {PACE_MAX}, slower or faster; without it the pace is shown. It is a fault: undo "
-        "and heal end it. It lasts 10 minutes or as long as --for says, in real time; set in the console, until that is left.",
+        summary="Run all nodes in slow motion",
+        detail=f"Multiplies timers and delays by FACTOR: 1 (full speed) to {PACE_MAX}, `slower` or `faster`. Without "
+        "FACTOR, shows the current pace. Slow motion counts as a fault, so undo and heal end it. It lasts 10 "
+        "minutes of real time unless --for is given; if set in the console, it lasts until you quit.",
         parameters=(FOR, positional("factor", required=False, reader=parse_pace)),
         run=run_pace,
         risk=Risk.FAULT,
@@ -70,9 +71,9 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("timeout",),
-        summary="Let the election timers of these managers run out at the same moment",
-        detail="Managers that still hear their leader refuse them. For a split vote: pace 20, kill the leader, and name all "
-        "that are left.",
+        summary="Make managers' election timers expire simultaneously",
+        detail="Managers that still hear from their leader refuse to vote. To cause a split vote, run pace 20, kill "
+        "the leader, and time out all remaining managers.",
         parameters=(positional("nodes", repeated=True, completes=Completes.NODE, metavar="NODE"),),
         run=run_timeout,
         risk=Risk.CHANGE,

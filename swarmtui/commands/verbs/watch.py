@@ -1,4 +1,4 @@
-"""`watch`: services that follow their source."""
+"""`watch`: updates services when their source files change."""
 
 from __future__ import annotations
 
@@ -16,11 +16,12 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("watch",),
         summary="Restart services whenever their files change",
-        detail="Which files are a service's is said by develop.watch in the project's file. What .gitignore names is no change.",
+        detail="Each service lists its files under develop.watch in the project file. Files matched by .gitignore "
+        "are ignored. `up --watch` starts the project and then does the same.",
         parameters=(
             positional(
                 "names",
-                "Only these services",
+                "Services to watch (default: all)",
                 required=False,
                 repeated=True,
                 completes=Completes.SERVICE,
