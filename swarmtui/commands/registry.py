@@ -1,7 +1,6 @@
-"""The list of all commands: the one place that says what a person can order.
+"""The registry of all commands.
 
-A command's module is imported when the command is asked for: an order then costs what it needs itself, and not the reading
-of a dozen modules for the sake of one. Names alone, for completion and for the nearest word, cost nothing.
+A command's module is imported on first use, so running one command does not load the others.
 """
 
 from __future__ import annotations
@@ -18,9 +17,11 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("ls", "ls"),
     ("console", "console"),
     ("status", "status"),
-    ("tasks", "ps, logs"),
+    ("ps", "ps"),
+    ("logs", "logs"),
     ("run", "run"),
-    ("exec", "exec, attach"),
+    ("exec", "exec"),
+    ("attach", "attach"),
     ("stats", "stats"),
     ("watch", "watch"),
     ("events", "events"),
@@ -81,14 +82,14 @@ REGISTRY: Mapping[tuple[str, ...], Command] = _Registry()
 """Every command by its words, in the order in which help lists them."""
 
 GROUPS: Mapping[str, str] = {
-    "service": "Services: programs that the swarm keeps running",
-    "stack": "Stacks: the services of one file, under a name",
-    "node": "Nodes: managers and workers",
-    "swarm": "The swarm as a whole",
-    "secret": "Secrets: passwords and keys, given to tasks as files",
-    "config": "Configs: files for tasks that are no secret",
-    "kv": "The replicated key-value store",
-    "lesson": "Guided lessons on Raft and scheduling",
-    "raft": "The consensus underneath: log, state, leadership",
+    "service": "Manage services",
+    "stack": "Manage stacks",
+    "node": "Manage nodes",
+    "swarm": "Add and remove nodes, or recover the swarm",
+    "secret": "Manage secrets",
+    "config": "Manage configs",
+    "kv": "Use the replicated key-value store",
+    "lesson": "Take guided lessons on Raft and scheduling",
+    "raft": "Inspect and operate Raft",
 }
-"""The nouns that have verbs, with one line each."""
+"""The commands that have subcommands, each with its summary."""

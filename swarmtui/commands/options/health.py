@@ -1,4 +1,4 @@
-"""The options of `service create` and `service update` that say how it is found out whether a task is healthy. Docker's."""
+"""The health check options of `service create` and `service update`. Docker's."""
 
 from __future__ import annotations
 
@@ -11,22 +11,28 @@ from swarmtui.objects.specs import ContainerSpec, HealthConfig
 from swarmtui.project.compose.healthcheck import parse_retries, parse_test
 
 HEALTH: tuple[Parameter, ...] = (
-    option("--health-cmd", "Command that tells whether a task is healthy", metavar="COMMAND", reader=parse_test),
-    option("--health-interval", "Time between two checks; default 30s", metavar="DURATION", reader=parse_duration_ns),
-    option("--health-timeout", "Most that a check may take; default 30s", metavar="DURATION", reader=parse_duration_ns),
+    option("--health-cmd", "Command to run to check health", metavar="COMMAND", reader=parse_test),
+    option("--health-interval", "Time between checks (default 30s)", metavar="DURATION", reader=parse_duration_ns),
+    option("--health-timeout", "Time limit for one check (default 30s)", metavar="DURATION", reader=parse_duration_ns),
     option(
-        "--health-retries", "Failures in a row that make it unhealthy; default 3", metavar="N", reader=parse_retries
+        "--health-retries",
+        "Consecutive failures that make a task unhealthy (default 3)",
+        metavar="N",
+        reader=parse_retries,
     ),
     option(
-        "--health-start-period", "Time in which failures do not count", metavar="DURATION", reader=parse_duration_ns
-    ),
-    option(
-        "--health-start-interval",
-        "Time between two checks until it is healthy; default 1s",
+        "--health-start-period",
+        "Startup time during which failures do not count",
         metavar="DURATION",
         reader=parse_duration_ns,
     ),
-    flag("--no-healthcheck", "No health check: a task runs as soon as it is started"),
+    option(
+        "--health-start-interval",
+        "Time between checks until the task is healthy (default 1s)",
+        metavar="DURATION",
+        reader=parse_duration_ns,
+    ),
+    flag("--no-healthcheck", "Disable the health check; a task counts as running once started"),
 )
 
 _FIELDS = {
@@ -44,11 +50,11 @@ def with_health(container: ContainerSpec, arguments: Arguments) -> ContainerSpec
     written = {field: arguments.get(name) for field, name in _FIELDS.items() if arguments.get(name) is not None}
     if arguments.flag("no_healthcheck"):
         if written:
-            raise WrongUsage("--no-healthcheck goes with no other option of health checks")
+            raise WrongUsage("--no-healthcheck cannot be used with --health-* options")
         return attrs.evolve(container, healthcheck=None)
     if not written:
         return container
     health = attrs.evolve(container.healthcheck or HealthConfig(), **written)
     if not health.test:
-        raise WrongUsage("there is no health check yet: write its command with --health-cmd")
+        raise WrongUsage("the service has no health check; set one with --health-cmd")
     return attrs.evolve(container, healthcheck=health)

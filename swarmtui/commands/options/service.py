@@ -1,4 +1,4 @@
-"""The options of `service create` and `service update`, and what they make of a spec. Names and meanings are Docker's.
+"""Defines the options of `service create` and `service update` and applies them to a spec. Names and meanings are Docker's.
 
 `create` builds a spec from its options; `update` changes only what was written, so that an option left out keeps what is
 there. Both are pure functions of a spec and arguments.
@@ -50,13 +50,13 @@ def choice(choices: type[Any]) -> Callable[[str], Any]:
 def parse_label(text: str) -> tuple[str, str]:
     key, _, value = text.partition("=")
     if not key:
-        raise ValueError(f"{text!r} is no label; write KEY=VALUE")
+        raise ValueError(f"invalid label {text!r}: expected KEY=VALUE")
     return key, value
 
 
 def parse_env(text: str) -> str:
     if not text.partition("=")[0]:
-        raise ValueError(f"{text!r} is no variable; write KEY=VALUE")
+        raise ValueError(f"invalid variable {text!r}: expected KEY=VALUE")
     check_template(text)
     return text
 
@@ -68,34 +68,34 @@ def parse_published(text: str) -> PortConfig:
     fields = dict(pair.partition("=")[::2] for pair in text.split(","))
     unknown = set(fields) - {"published", "target", "protocol", "mode"}
     if unknown or "published" not in fields:
-        raise ValueError(f'{text!r} is no port; write "published=8080,target=80", or 8080:80')
+        raise ValueError(f'invalid port {text!r}: expected "published=8080,target=80" or 8080:80')
     if fields.get("mode", "ingress") != "ingress":
-        raise ValueError(f"{text!r}: ports are published by the host for every task, mode=ingress")
+        raise ValueError(f"invalid port {text!r}: only mode=ingress is supported")
     return parse_port(f"{fields['published']}:{fields.get('target', 'auto')}/{fields.get('protocol', 'tcp')}")
 
 
 def parse_attempts(text: str) -> int:
     if not text.isdecimal():
-        raise ValueError(f"{text!r} is no count; write 0 for no limit, or a whole number")
+        raise ValueError(f"invalid count {text!r}: expected a whole number, or 0 for no limit")
     return int(text)
 
 
 # What both commands have. Update has no default for any: an option left out changes nothing.
 COMMON: tuple[Parameter, ...] = (
-    option("-w --workdir", "Working directory; default: that of the cluster file", metavar="DIR"),
+    option("-w --workdir", "Working directory (default: the cluster file's directory)", metavar="DIR"),
     option("--replicas", "Number of tasks", metavar="N", reader=parse_replicas),
     *JOB,
-    option("--replicas-max-per-node", "Most tasks on one node, 0 for no limit", metavar="N", reader=parse_replicas),
+    option("--replicas-max-per-node", "Maximum tasks per node, 0 for no limit", metavar="N", reader=parse_replicas),
     option(
         "--restart-condition",
-        "When a task that ended is restarted",
+        "When to restart a task that exits",
         metavar="none|on-failure|any",
         reader=choice(RestartCondition),
     ),
-    option("--restart-delay", "Delay between attempts", metavar="DURATION", reader=parse_duration_ns),
-    option("--restart-max-attempts", "Most restarts, 0 for no limit", metavar="N", reader=parse_attempts),
-    option("--restart-window", "Window in which attempts count", metavar="DURATION", reader=parse_duration_ns),
-    option("--stop-grace-period", "Time before a task is killed", metavar="DURATION", reader=parse_duration_ns),
+    option("--restart-delay", "Delay between restart attempts", metavar="DURATION", reader=parse_duration_ns),
+    option("--restart-max-attempts", "Maximum restarts, 0 for no limit", metavar="N", reader=parse_attempts),
+    option("--restart-window", "Window in which restarts are counted", metavar="DURATION", reader=parse_duration_ns),
+    option("--stop-grace-period", "Time to wait before killing a task", metavar="DURATION", reader=parse_duration_ns),
     option("--stop-signal", "Signal that stops a task", metavar="SIGNAL", reader=check_signal),
     option("--limit-cpu", "Limit CPUs, 0 for no limit", metavar="CPUS", reader=parse_nano_cpus),
     option("--limit-memory", "Limit memory, 0 for no limit", metavar="SIZE", reader=parse_memory_bytes),
@@ -104,26 +104,30 @@ COMMON: tuple[Parameter, ...] = (
     *POLICIES,
     option("--reserve-cpu", "Reserve CPUs", metavar="CPUS", reader=parse_nano_cpus),
     option("--reserve-memory", "Reserve memory", metavar="SIZE", reader=parse_memory_bytes),
-    flag("-d --detach", "Return at once instead of waiting for the service to converge"),
-    flag("-q --quiet", "No progress"),
+    flag("-d --detach", "Return immediately instead of waiting for the service to converge"),
+    flag("-q --quiet", "Suppress progress output"),
 )
 
 CREATE: tuple[Parameter, ...] = (
     option("--name", "Service name", metavar="NAME", reader=check_service_name),
     MODE,
     option(
-        "-e --env", "Set a variable; KEY alone: as it is here", metavar="KEY=VALUE", repeated=True, reader=parse_env
+        "-e --env",
+        "Set an environment variable; KEY alone copies it from your shell",
+        metavar="KEY=VALUE",
+        repeated=True,
+        reader=parse_env,
     ),
-    option("--env-file", "Set the variables of a file", metavar="FILE", repeated=True),
+    option("--env-file", "Read environment variables from a file", metavar="FILE", repeated=True),
     *CREATE_FILES,
     flag("-t --tty", "Give each task a terminal, for `attach`"),
     option("-l --label", "Service label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
-    option("--container-label", "Label of its tasks", metavar="KEY=VALUE", repeated=True, reader=parse_label),
+    option("--container-label", "Task label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
     option("--constraint", "Placement constraint", metavar="EXPR", repeated=True, reader=check_constraint),
     option("--placement-pref", "spread=node.labels.NAME", metavar="PREF", repeated=True, reader=parse_preference),
     option(
         "-p --publish",
-        "Publish a port: 8080:auto, 8080:80; 8000:8000 is the program's own",
+        "Publish a port: 8080:auto, 8080:80; with 8000:8000 the program listens on it directly",
         metavar="PORT",
         repeated=True,
         reader=parse_published,
@@ -132,15 +136,17 @@ CREATE: tuple[Parameter, ...] = (
 )
 
 UPDATE: tuple[Parameter, ...] = (
-    option("--args", "The whole command, split as a shell would", metavar="COMMAND", reader=lambda text: _argv(text)),
+    option("--args", "Full command, split by shell rules", metavar="COMMAND", reader=lambda text: _argv(text)),
     option("--image", "Version label", metavar="IMAGE"),
     option("--env-add", "Add or change a variable", metavar="KEY=VALUE", repeated=True, reader=parse_env),
     option("--env-rm", "Remove a variable", metavar="KEY", repeated=True),
     *UPDATE_FILES,
     option("--label-add", "Add or change a label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
     option("--label-rm", "Remove a label", metavar="KEY", repeated=True),
-    option("--container-label-add", "Add a label of its tasks", metavar="KEY=VALUE", repeated=True, reader=parse_label),
-    option("--container-label-rm", "Remove a label of its tasks", metavar="KEY", repeated=True),
+    option(
+        "--container-label-add", "Add or change a task label", metavar="KEY=VALUE", repeated=True, reader=parse_label
+    ),
+    option("--container-label-rm", "Remove a task label", metavar="KEY", repeated=True),
     option("--constraint-add", "Add a constraint", metavar="EXPR", repeated=True, reader=check_constraint),
     option("--constraint-rm", "Remove a constraint", metavar="EXPR", repeated=True, reader=check_constraint),
     option("--placement-pref-add", "Add a preference", metavar="PREF", repeated=True, reader=parse_preference),
@@ -148,7 +154,7 @@ UPDATE: tuple[Parameter, ...] = (
     option("--publish-add", "Publish a port", metavar="PORT", repeated=True, reader=parse_published),
     option("--publish-rm", "Stop publishing a port", metavar="PORT", repeated=True, reader=parse_port_number),
     flag("--force", "Replace every task even if nothing changed"),
-    flag("--rollback", "Back to the previous spec, as service rollback"),
+    flag("--rollback", "Roll back to the previous spec, like service rollback"),
     *COMMON,
 )
 
@@ -166,9 +172,7 @@ def created_spec(
     CommandFailed."""
     args = arguments.texts("command")
     if not args:
-        raise WrongUsage(
-            "the command to run is missing; write it after --, as in: service create --name web -- sleep 1000"
-        )
+        raise WrongUsage("missing command; put it after --, for example: service create --name web -- sleep 1000")
     _check_command(args)
     spec = Spec(
         name=name,
@@ -355,10 +359,10 @@ def _env_of_files(names: Iterable[str], surroundings: Surroundings, say: Callabl
                 say(f"--env-file {name}: {note}")
             for key, value in read.variables.items():
                 if foreign_byte(value):
-                    raise ValueError(f"{key} holds a byte that is no UTF-8; save the file as UTF-8")
+                    raise ValueError(f"{key} is not valid UTF-8; save the file as UTF-8")
                 entries.append(parse_env(f"{key}={as_template(value)}"))
         except OSError as error:
-            raise CommandFailed(f"--env-file {name} cannot be read: {error.strerror}") from None
+            raise CommandFailed(f"cannot read --env-file {name}: {error.strerror}") from None
         except ValueError as error:
             raise WrongUsage(f"--env-file {name}: {error}") from None
     return tuple(entries)
@@ -377,7 +381,7 @@ def _argv(text: str) -> tuple[str, ...]:
 
 def _check_command(args: Sequence[str]) -> None:
     if args and not args[0]:
-        raise WrongUsage("the command must name a program; its first word is empty")
+        raise WrongUsage("the command must name a program; its first argument is empty")
     for word in args:
         try:
             check_template(word)

@@ -75,7 +75,7 @@ class _Look:
         if len(self.voters) - len(self.lost) >= self.needed:
             return ""
         why = "; ".join(f"{one.name}: {one.text}" for one in self.lost)
-        lost = f"{_names((one.name for one in self.lost))} permanently lost ({why})"
+        lost = f"{_names(one.name for one in self.lost)} permanently lost ({why})"
         if len(self.lost) == len(self.voters) and all(one.condition is not Condition.OLDER for one in self.lost):
             return f"{lost}: restore a backup: {RESTORE}"
         return f"{lost}: recover from a surviving manager: {ANEW}"

@@ -1,4 +1,4 @@
-"""From the words of an order to what is meant: `n1`, `leader`, `web`, `web.2`, or the beginning of an id.
+"""Resolves targets such as `n1`, `leader`, `web`, `web.2` or an ID prefix to nodes, services and tasks.
 
 A word is looked up in this order, and the first kind that knows it decides: exact names and ids; the roles `leader`,
 `follower` and `worker`; the beginning of an id, if only one object has it. So a service called worker is what `worker` means.
@@ -102,8 +102,8 @@ def resolve(word: str, view: View, kinds: Collection[Kind] = EVERY_KIND) -> Targ
     if len(matches) > 1:
         listed = ", ".join(f"{target.kind} {target.name} ({target.id[:12]})" for target in matches[:4])
         forms = " or ".join(f"{target.kind}{KIND_SEPARATOR}{target.name}" for target in matches)
-        which = "more of an id" if len({target.kind for target in matches}) < len(matches) else forms
-        raise AmbiguousTarget(f"{word} is ambiguous ({len(matches)} matches found): {listed}; write {which}")
+        which = "a longer ID prefix" if len({target.kind for target in matches}) < len(matches) else forms
+        raise AmbiguousTarget(f"{word} is ambiguous ({len(matches)} matches found): {listed}; use {which}")
     return matches[0]
 
 
@@ -123,7 +123,7 @@ def find_service(word: str, services: Sequence[Service]) -> Service:
             f"no such service: {word or repr(word)}{_hint(word, [service.name for service in services])}"
         )
     if len(matches) > 1:
-        raise AmbiguousTarget(f"service {word} is ambiguous ({len(matches)} matches found); write more of its id")
+        raise AmbiguousTarget(f"service {word} is ambiguous ({len(matches)} matches found); use a longer ID prefix")
     return matches[0]
 
 
@@ -134,7 +134,7 @@ def find_node(word: str, nodes: Sequence[Node]) -> Node:
     if not matches:
         raise UnknownTarget(f"no such node: {word or repr(word)}{_hint(word, [node.name for node in nodes])}")
     if len(matches) > 1:
-        raise AmbiguousTarget(f"node {word} is ambiguous ({len(matches)} matches found); write more of its id")
+        raise AmbiguousTarget(f"node {word} is ambiguous ({len(matches)} matches found); use a longer ID prefix")
     return matches[0]
 
 
@@ -183,8 +183,8 @@ def _role(word: str, view: View) -> NodeTarget | None:
 
 def _no_such_role(word: str) -> str:
     if word == "leader":
-        return "no node leads now; name the node, or try again after the election"
-    return f"no {word} runs now; name the node"
+        return "there is no leader; specify a node, or try again after the election"
+    return f"no {word} is running; specify a node"
 
 
 def _unknown(word: str, candidates: Sequence[Target], kinds: Collection[Kind]) -> str:
@@ -194,7 +194,7 @@ def _unknown(word: str, candidates: Sequence[Target], kinds: Collection[Kind]) -
     close = did_you_mean(word, names, cutoff=LOOSELY_SIMILAR)
     known = sorted({target.name for target in candidates if target.kind is not Kind.TASK})
     more = " …" if len(known) > KNOWN_MAX else ""
-    there = f"; there are {', '.join(known[:KNOWN_MAX])}{more}" if known else ""
+    there = f"; available: {', '.join(known[:KNOWN_MAX])}{more}" if known else ""
     hint = f"; {close}" if close else there
     return f"no such {kind_words}: {word or repr(word)}{hint}"
 
@@ -204,4 +204,4 @@ def _hint(word: str, names: Iterable[str]) -> str:
     close = did_you_mean(word, known, cutoff=LOOSELY_SIMILAR)
     if close:
         return f"; {close}"
-    return f"; there are {', '.join(known[:8])}" if known and len(known) <= 8 else ""
+    return f"; available: {', '.join(known[:8])}" if known and len(known) <= 8 else ""

@@ -17,35 +17,16 @@ from swarmtui.commands.framework.command import (
     Risk,
     flag,
     option,
-    positional,
 )
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
-from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.targets import Kind, NodeTarget, ServiceTarget, current_tasks, node_names, resolve
-from swarmtui.commands.query.views import fetch_view
+from swarmtui.commands.query.running_task import TARGET, enter_task
 from swarmtui.commands.verbs.run import OWN_TERMINAL, VARIABLES, with_variables
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.records import Task
-from swarmtui.objects.states import TaskState
-from swarmtui.wire.task_calls import EnterTask
 
 if TYPE_CHECKING:
     from swarmtui.wire.task_calls import TaskSurroundings
 
 
-def parse_keys(text: str) -> bytes:
-    """`ctrl-p,ctrl-q`, `a`, `ctrl-@`: as docker writes them. Raises ValueError."""
-    keys = bytearray()
-    for word in text.split(","):
-        letter = word.removeprefix("ctrl-")
-        if len(letter) != 1 or not letter.isascii():
-            raise ValueError(f"invalid key {word!r}: expected a character or ctrl-LETTER; separate keys with commas")
-        keys.append(ord(letter.upper()) & 0x1F if word != letter else ord(letter))
-    return bytes(keys)
-
-
-TARGET = positional("target", "A task, or a service to use its first running task", completes=Completes.TASK)
-DETACH_KEYS = "ctrl-p,ctrl-q"
 GRACE_MAX_S = 1.0  # for a command whose task has ended: an interactive shell ignores SIGTERM
 KILLED = 137  # as `docker exec` when the container ends
 
@@ -54,7 +35,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     command = arguments.texts("command")
     if not command:
         raise CommandFailed(f"missing command, for example: swarmtui exec {arguments.text('target')} -- env")
-    task, node, found = await _enter(context, arguments.text("target"), attach=False)
+    task, node, found = await enter_task(context, arguments.text("target"), attach=False)
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     if found.container:
         argv = _inside(context, found, with_variables(arguments, context), arguments.text("workdir"), command)
@@ -104,51 +85,6 @@ def _inside(
     return (*words, found.container, *command)
 
 
-async def run_attach(context: Context, arguments: Arguments) -> None:
-    task, _, found = await _enter(context, arguments.text("target"), attach=True)
-    spec = task.spec.container_spec
-    reads = (spec.tty or spec.open_stdin) if found.container else found.reads
-    keys = None if arguments.flag("no_stdin") else arguments.get("detach_keys")
-    if keys is not None and not reads:
-        name = task.service_name
-        context.out.show(Note(f"{name} does not accept input; set `tty: true` on the service (in TOML `tty = true`)"))
-    if found.container:
-        from swarmtui.commands.machine.container_commands import attach_container
-
-        code = await attach_container(found, is_terminal=spec.tty, keys=keys if reads else None)
-    else:
-        code = await context.machine.attach(found.socket, is_terminal=found.is_terminal, keys=keys)
-    if code:
-        raise FailedWith("", code)
-
-
-async def _enter(context: Context, word: str, attach: bool) -> tuple[Task, str, TaskSurroundings]:
-    """The task that is meant, its node, and what is around it."""
-    view = await fetch_view(context, "node", "service", "task")
-    target = resolve(word, view, (Kind.TASK, Kind.SERVICE))
-    assert not isinstance(target, NodeTarget)
-    if isinstance(target, ServiceTarget):
-        running = [task for task in current_tasks(view, target.service) if _runs(task)]
-        if not running:
-            raise CommandFailed(
-                f"{word} has no running task; run a command in its environment with: swarmtui run {word}"
-            )
-        task = running[0]
-    else:
-        task = target.task
-    node = node_names(view).get(task.node_id, "")
-    if not _runs(task):
-        raise CommandFailed(f"{task.name_on(node)} is not running")
-    found: TaskSurroundings = await context.cluster.ask(node, EnterTask(task.id, attach))
-    if found.refused:
-        raise CommandFailed(found.refused)
-    return task, node, found
-
-
-def _runs(task: Task) -> bool:
-    return task.status.state in (TaskState.STARTING, TaskState.RUNNING)
-
-
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("exec",),
@@ -170,30 +106,5 @@ COMMANDS: tuple[Command, ...] = (
         risk=Risk.CHANGE,
         in_console=False,
         examples=("exec web env", "exec web.2 -- python manage.py shell"),
-    ),
-    Command(
-        name=("attach",),
-        summary="Attach this terminal to a running task",
-        detail=(
-            "Shows the task's output. If the service sets `stdin_open` or `tty`, your input is sent to the task, "
-            "so you can use breakpoint(). The detach keys leave the task running, as does Ctrl-C if the task has "
-            "no terminal. If the task exits, its exit code is passed on."
-        ),
-        parameters=(
-            option(
-                "--detach-keys",
-                "Key sequence for detaching from the task",
-                metavar="KEYS",
-                default=DETACH_KEYS,
-                reader=parse_keys,
-            ),
-            flag("--no-stdin", "Do not attach standard input"),
-            TARGET,
-        ),
-        run=run_attach,
-        risk=Risk.CHANGE,
-        in_console=False,
-        examples=("attach web", "attach --detach-keys ctrl-x web.1"),
-        foreign={"--sig-proxy": "signals go to the task's terminal if it has one, otherwise only to this command"},
     ),
 )

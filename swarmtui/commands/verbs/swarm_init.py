@@ -57,7 +57,7 @@ def plan_recovery(surveys: Sequence[Survey], requested: str, *, give_up: bool) -
     best = max(usable or older, key=lambda one: (one.rank, one.condition is Condition.RUNNING))
     chosen = next((one for one in surveys if one.name == requested), None) if requested else best
     if chosen is None:
-        raise CommandFailed(f"no such manager: {requested}; the managers are {' '.join((one.name for one in surveys))}")
+        raise CommandFailed(f"no such manager: {requested}; the managers are {' '.join(one.name for one in surveys)}")
     if chosen not in (*usable, *older):
         raise CommandFailed(f"cannot recover the cluster from {chosen.name}: {chosen.text or chosen.condition}")
     if usable and not give_up:

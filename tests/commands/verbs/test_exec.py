@@ -9,7 +9,7 @@ import trio
 
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.interactive.attach import Typed
-from swarmtui.commands.verbs.exec import parse_keys
+from swarmtui.commands.verbs.attach import parse_keys
 from swarmtui.objects.records import Task
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 from tests.commands.fakes import FakeCluster

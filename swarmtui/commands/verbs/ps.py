@@ -8,7 +8,6 @@ from swarmtui.commands.framework.command import Arguments, Command, Completes, C
 from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.filters import any_of
 from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
@@ -70,10 +69,6 @@ def _meant(word: str, view: View) -> list[Task]:
     ]
 
 
-async def run_logs(context: Context, arguments: Arguments) -> None:
-    await show_logs(context, arguments, arguments.texts("targets"))
-
-
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("ps",),
@@ -89,19 +84,5 @@ COMMANDS: tuple[Command, ...] = (
         ),
         run=run_ps,
         brief=True,
-    ),
-    Command(
-        name=("logs",),
-        summary="Show the logs of all tasks, or of services, nodes or slots",
-        detail="Shows the output of every task since the cluster last started, in chronological order.",
-        parameters=(
-            *LOG_OPTIONS,
-            flag("-a --all", "Include output from before the cluster last started"),
-            positional("targets", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),
-        ),
-        run=run_logs,
-        brief=True,
-        foreign=LOG_FOREIGN,
-        examples=("logs -f web", "logs web.2 ticker"),
     ),
 )

@@ -1,0 +1,75 @@
+"""`attach`: connects this terminal to a running task."""
+
+from __future__ import annotations
+
+from swarmtui.commands.framework.command import (
+    Arguments,
+    Command,
+    Context,
+    Risk,
+    flag,
+    option,
+)
+from swarmtui.commands.framework.errors import FailedWith
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.query.running_task import TARGET, enter_task
+
+DETACH_KEYS = "ctrl-p,ctrl-q"
+
+
+def parse_keys(text: str) -> bytes:
+    """`ctrl-p,ctrl-q`, `a`, `ctrl-@`: as docker writes them. Raises ValueError."""
+    keys = bytearray()
+    for word in text.split(","):
+        letter = word.removeprefix("ctrl-")
+        if len(letter) != 1 or not letter.isascii():
+            raise ValueError(f"invalid key {word!r}: expected a character or ctrl-LETTER; separate keys with commas")
+        keys.append(ord(letter.upper()) & 0x1F if word != letter else ord(letter))
+    return bytes(keys)
+
+
+async def run_attach(context: Context, arguments: Arguments) -> None:
+    task, _, found = await enter_task(context, arguments.text("target"), attach=True)
+    spec = task.spec.container_spec
+    reads = (spec.tty or spec.open_stdin) if found.container else found.reads
+    keys = None if arguments.flag("no_stdin") else arguments.get("detach_keys")
+    if keys is not None and not reads:
+        name = task.service_name
+        context.out.show(Note(f"{name} does not accept input; set `tty: true` on the service (in TOML `tty = true`)"))
+    if found.container:
+        from swarmtui.commands.machine.container_commands import attach_container
+
+        code = await attach_container(found, is_terminal=spec.tty, keys=keys if reads else None)
+    else:
+        code = await context.machine.attach(found.socket, is_terminal=found.is_terminal, keys=keys)
+    if code:
+        raise FailedWith("", code)
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("attach",),
+        summary="Attach this terminal to a running task",
+        detail=(
+            "Shows the task's output. If the service sets `stdin_open` or `tty`, your input is sent to the task, "
+            "so you can use breakpoint(). The detach keys leave the task running, as does Ctrl-C if the task has "
+            "no terminal. If the task exits, its exit code is passed on."
+        ),
+        parameters=(
+            option(
+                "--detach-keys",
+                "Key sequence for detaching from the task",
+                metavar="KEYS",
+                default=DETACH_KEYS,
+                reader=parse_keys,
+            ),
+            flag("--no-stdin", "Do not attach standard input"),
+            TARGET,
+        ),
+        run=run_attach,
+        risk=Risk.CHANGE,
+        in_console=False,
+        examples=("attach web", "attach --detach-keys ctrl-x web.1"),
+        foreign={"--sig-proxy": "signals go to the task's terminal if it has one, otherwise only to this command"},
+    ),
+)

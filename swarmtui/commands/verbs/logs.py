@@ -1,0 +1,28 @@
+"""`logs`: shows the output of tasks."""
+
+from __future__ import annotations
+
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
+from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
+
+
+async def run_logs(context: Context, arguments: Arguments) -> None:
+    await show_logs(context, arguments, arguments.texts("targets"))
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("logs",),
+        summary="Show the logs of all tasks, or of services, nodes or slots",
+        detail="Shows the output of every task since the cluster last started, in chronological order.",
+        parameters=(
+            *LOG_OPTIONS,
+            flag("-a --all", "Include output from before the cluster last started"),
+            positional("targets", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),
+        ),
+        run=run_logs,
+        brief=True,
+        foreign=LOG_FOREIGN,
+        examples=("logs -f web", "logs web.2 ticker"),
+    ),
+)
