@@ -1,24 +1,22 @@
-"""agent: what every node runs, manager or worker: its session with the leader, its tasks, and the executor of them.
+"""The agent: runs on every node, receives assignments from the leader and executes them as processes or containers.
 
-The *node* (trio) holds the session and decides; its *launcher*, a small single-threaded child made before any thread, is the parent of all
-tasks; a *task* is a real program in a session of its own. **No task outlives its node**, whatever kills it:
+Each node has a *launcher*, a small single-threaded child process that is the parent of all its tasks. No task outlives its node:
 
-- the task ends or is stopped: the launcher kills what it left behind, found by descent, by session and by the mark
-  `SWARMTUI_TASK=<cluster id>/<node id>/<task id>` in the environment (`launcher_trees`);
-- the node dies: the launcher reads end-of-file and kills all its descendants. It is a child subreaper, so those that called setsid or
-  forked twice have not left it;
-- the launcher dies: the kernel kills every direct child (PR_SET_PDEATHSIG fires when the forking *thread* ends, so trio's worker
-  threads must not fork tasks); the node, a subreaper too, kills the rest and starts another launcher (`launcher`);
-- both die at once: the direct children die, and the next start of the node, the host, `up` and `down` sweep the rest by its mark (`sweep`).
+- When a task exits or is stopped, the launcher kills its remaining processes. It finds them by ancestry, by session and by
+  `SWARMTUI_TASK=<cluster id>/<node id>/<task id>` in their environment (`launcher.trees`).
+- When the node dies, the launcher reads end-of-file and kills all its descendants. It is a child subreaper, so this includes
+  processes that called setsid or forked twice.
+- When the launcher dies, the kernel kills its direct children. (PR_SET_PDEATHSIG fires when the forking *thread* exits, so trio's
+  worker threads must not fork tasks.) The node, also a subreaper, kills the rest and starts a new launcher (`launcher.client`).
+- When both die at once, the host, `up`, `down` or the node's next start kills what remains (`task.sweep`).
 
-    agent           does what the leader orders; order_fence: never an order of a lower term or index than was obeyed
-    leader_session  the session, through any manager, opened again and again; reports: states, until acknowledged
-    task_runner     the life of one task: accepted, prepared, ready, started, running, ended; health: whether it is well
-    executor        what a kind of task must be able to do; process_executor: the same with processes
-    container_executor  the same with containers, imported when one is asked for; container_traces: who removes them
-    launcher_limits  holds a process to its limits: by cgroups, or by watching it (launcher_usage)
-    environment     what a program is given
-    task_secrets    fetches a task's secrets and configs; secret_files: how they lie on disk
+    agent, order_fence       apply assignments and reject stale ones
+    leader_session, reports  the session with the leader, and status reports
+    task_runner, health      one task's states and health
+    task_secrets             fetches secrets and configs
+    task_executor            chooses between `processes/` and `containers/`
+    task/                    what both share: directory, environment, ports and output
+    launcher/                the launcher and the node's client for it
 
-With no leader and no quorum the tasks run on. This package never decides what should run where.
+Tasks keep running without a leader or a quorum. This package never decides what should run where.
 """

@@ -1,4 +1,4 @@
-"""The agent: keeps the tasks of its node as the leader last ordered, and tells the leader how they are.
+"""The agent: runs the tasks that the leader assigns to this node and reports their status.
 
 One nursery: the launcher's link, one task for every living task, and the session. The session comes and goes; the tasks do
 not notice. With no leader and no quorum nothing here changes but the reconnecting.
@@ -126,29 +126,29 @@ class Agent:
         try:
             wanted = TaskAction(action)
         except ValueError:
-            return f"unknown action {action!r}: there are {', '.join(TaskAction)}"
+            return f"unknown action {action!r}: expected one of {', '.join(TaskAction)}"
         runner = self._runners.get(task_id)
         if runner is None:
-            return f"task {task_id} does not run on {self._node.name}"
+            return f"task {task_id} is not running on {self._node.name}"
         try:
             await runner.act(wanted)
         except TaskFailed as error:
             return str(error)
-        self._narrate("fault", f"{action} {self._name(runner.task)} on {self._node.name}, as asked", object=task_id)
+        self._narrate("fault", f"{action} {self._name(runner.task)} on {self._node.name}, as requested", object=task_id)
         return ""
 
     async def enter_task(self, task_id: str, attach: bool) -> TaskSurroundings:
         """What is around the program of a task that runs here, and with `attach` a way to it."""
         runner = self._runners.get(task_id)
         if runner is None or self._launcher is None:
-            return TaskSurroundings(refused=f"task {task_id} does not run on {self._node.name}")
+            return TaskSurroundings(refused=f"task {task_id} is not running on {self._node.name}")
         engine, container = runner.container
         if container:
             return TaskSurroundings(engine=engine, container=container)
         try:
             found = await self._launcher.enter(task_id, attach)
         except (LauncherRefused, LauncherLost):
-            return TaskSurroundings(refused=f"{self._name(runner.task)} does not run")
+            return TaskSurroundings(refused=f"{self._name(runner.task)} is not running")
         return TaskSurroundings(found.environment, found.directory, found.socket, found.is_terminal, found.reads)
 
     def output(
@@ -161,7 +161,7 @@ class Agent:
         except ValueError as error:
             return _single(OutputLines(task_id, (), str(error)))
         if not directory.is_dir():
-            return _single(OutputLines(task_id, (), f"{self._node.name} holds no output of task {task_id}"))
+            return _single(OutputLines(task_id, (), f"{self._node.name} has no output for task {task_id}"))
         return read_output(task_id, directory, tail, follow, lambda: task_id in self._runners, since)
 
     # --------------------------------------------------------------------------------------------------- running
@@ -186,11 +186,11 @@ class Agent:
         while self._runners:
             await self._runner_ended.wait()
         with trio.move_on_after(LAST_REPORT_S):
-            await self._leader_session.leave(f"stopping: {self._node.name} was stopped in good order")
+            await self._leader_session.leave(f"stopping: {self._node.name} was stopped gracefully")
         await self._write_state()
 
     async def _recover(self) -> None:
-        """What an earlier run of this node left: its tasks are dead (the launcher saw to that, the sweep makes sure), and
+        """What an earlier run of this node left: its tasks died with it (the launcher saw to that, the sweep makes sure), and
         those that had not ended by themselves have failed."""
         if not self._tasks_directory.is_dir():
             return
@@ -210,13 +210,17 @@ class Agent:
     async def _sweep(self) -> None:
         killed = await kill_marked(self._cluster_id, self._node.id)
         if killed:
-            self._tell_of_sweep(f"{len(killed)} processes of earlier tasks were still there and were killed", killed)
+            self._tell_of_sweep(
+                f"killed {len(killed)} process{'' if len(killed) == 1 else 'es'} left by earlier tasks", killed
+            )
 
     def _tell_of_sweep(self, text: str, pids: Sequence[int] = ()) -> None:
         self._narrate("task", text, object=self._node.id, data={"pids": list(pids)})
 
     async def _launcher_lost(self) -> None:
-        self._narrate("task", f"the launcher of {self._node.name} was killed; its tasks are dead", object=self._node.id)
+        self._narrate(
+            "task", f"the launcher of {self._node.name} was killed; its tasks died with it", object=self._node.id
+        )
         await self._sweep()
 
     def _output_lost(self, task_id: str, reason: str) -> None:
@@ -242,7 +246,7 @@ class Agent:
         """Does what the leader wants, unless a later leader, or a later order, was obeyed already."""
         if self._order_fence.outdated(order.term, order.index):
             term, index = self.obeyed
-            text = f"order of term {order.term} index {order.index} ignored: term {term} index {index} was obeyed"
+            text = f"ignored stale assignment (term {order.term} index {order.index}): already applied term {term} index {index}"
             self._narrate("refused", text, object=self._node.id)
             return
         try:
@@ -276,7 +280,7 @@ class Agent:
             # It ran here once, and nothing of that is left, not even a memory.
             self._report(task, _restarted(task.status))
         elif len(self._runners) >= TASKS_MAX:
-            self._report(task, _status(TaskState.REJECTED, f"{TASKS_MAX} tasks live on {self._node.name} already"))
+            self._report(task, _status(TaskState.REJECTED, f"too many tasks on {self._node.name} (limit {TASKS_MAX})"))
         else:
             self._begin(task)
 

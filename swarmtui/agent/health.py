@@ -1,4 +1,4 @@
-"""Is a task healthy? Judged by what its probes find: feed a result, read the state and when to look again. Pure.
+"""Derives a task's health and the time of its next check from probe results. Does no I/O.
 
     STARTING  --a probe succeeds-->  HEALTHY  --`retries` in a row fail-->  UNHEALTHY
        |                                ^                                       |  ^

@@ -1,4 +1,4 @@
-"""The agent's session with the leader: opened again and again, for as long as the node lives.
+"""Maintains the agent's session with the leader, reconnecting whenever it is lost.
 
 Register, then beat and report; orders go to `obey` one after the other. A session ends when either side says so, when a
 message cannot be sent, or when a leader that answers beats has been silent for half of the node's timeout: the manager
@@ -99,7 +99,7 @@ class LeaderSession:
         while not self._leaving:
             was_open, reason = await self._hold_session()
             if (was_open or not silent) and not self._leaving:
-                text = f"{self._node.name} has no session with a leader: {reason}; its tasks run on"
+                text = f"{self._node.name} has no session with a leader: {reason}; its tasks keep running"
                 self._narrate("node", text, object=self._node.id)
             silent = True
             pause_s = RECONNECT_S_MIN if was_open else min(pause_s * 2, RECONNECT_S_MAX)
@@ -137,8 +137,8 @@ class LeaderSession:
                     return message
                 if isinstance(message, SessionEnded):
                     raise SessionLost(message.reason)
-            raise SessionLost("the session ended before it was open")
-        raise SessionLost(f"no answer to the registration within {REGISTER_LIMIT_S:g} s")
+            raise SessionLost("the session closed during registration")
+        raise SessionLost(f"registration timed out after {REGISTER_LIMIT_S:g} s")
 
     async def _speak(self, session: AgentSession, name: str, registered: Registered) -> str:
         """Three tasks, any of which ends the session by giving the reason."""
@@ -178,7 +178,7 @@ class LeaderSession:
                     return message.reason
                 case _:
                     continue
-        return "the connection ended"
+        return "the connection closed"
 
     async def _beat(self, session: AgentSession, name: str, registered: Registered) -> str:
         pause_s = max(registered.heartbeat_s, HEARTBEAT_S_MIN)
@@ -188,7 +188,7 @@ class LeaderSession:
             with NODE_CLOCK.move_on_after(registered.node_timeout_s) as limit:
                 await session.send(beat)
             if limit.cancelled_caught:
-                return f"a beat could not be sent for {registered.node_timeout_s:g} s"
+                return f"could not send a heartbeat for {registered.node_timeout_s:g} s"
             with NODE_CLOCK.move_on_at(asked):
                 await trio.sleep_forever()
             now = NODE_CLOCK.now()

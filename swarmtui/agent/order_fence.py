@@ -1,4 +1,4 @@
-"""Which orders an agent obeys: none of a lower (term, index) than the highest it has obeyed, across restarts.
+"""Rejects assignments with a lower (term, index) than the highest already applied, even across restarts.
 
 A deposed leader can thus neither stop nor start a task. A new *term* is on disk, synced, before the order is obeyed. The
 index within a term only rises in its one leader's hands, and a late message of an older session is known by the

@@ -1,4 +1,4 @@
-"""What the leader has still to be told: a task's last status, until a report that held it is acknowledged.
+"""Keeps each task's latest status until the leader acknowledges it.
 
 Pure. Only the last status of a task matters (states rise), so what happened within one report's time is one status. On a
 new session everything is told again.

@@ -1,5 +1,5 @@
-"""The agent's side of a session with the leader, as seen by the agent. The node implements both protocols: over the network
-through any manager, or without it where the node leads itself."""
+"""The interface of an agent's session with the leader. The node implements it over the network, or directly when it is the
+leader."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The executor of a node: processes or containers, as each task asks for."""
+"""Passes each task to the process executor or the container executor."""
 
 from __future__ import annotations
 

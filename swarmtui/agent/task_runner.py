@@ -1,4 +1,4 @@
-"""The life of one task on this node: swarm's states from ACCEPTED to the end (swarmkit api/types.proto).
+"""Takes one task through Swarm's states, from ACCEPTED to a terminal state (swarmkit api/types.proto).
 
     ACCEPTED -> PREPARING -> READY -> STARTING -> RUNNING -> COMPLETE | FAILED
                     |          |          |          |
@@ -97,7 +97,7 @@ class TaskRunner:
     async def act(self, action: TaskAction) -> None:
         """Does to the running task what a person asked for. Raises TaskFailed if it does not run."""
         if self._workload is None or self._nursery is None:
-            raise TaskFailed(f"{self.task.name} does not run: it is {self.status.state.word.lower()}")
+            raise TaskFailed(f"{self.task.name} is not running: it is {self.status.state.word.lower()}")
         self._set_paused(action is not TaskAction.RESUME)  # nor is one judged that was told to end
         if action is TaskAction.STOP:
             self._nursery.start_soon(self._workload.stop)
@@ -179,7 +179,7 @@ class TaskRunner:
                 paused_at = trio.current_time()
                 await self._until(lambda: not self._paused)
                 health.forgive(trio.current_time() - paused_at, trio.current_time())
-            began, why = trio.current_time(), f"its health check took longer than {pace.timeout_s:g} s"
+            began, why = trio.current_time(), f"the health check timed out after {pace.timeout_s:g} s"
             with trio.move_on_after(pace.timeout_s):
                 why = await workload.probe()
             if self._unwanted():

@@ -1,4 +1,4 @@
-"""The secrets and configs of this node's tasks: asked of the leader when a task is prepared, and gone when it has ended.
+"""Fetches a task's secrets and configs from the leader, and deletes them when the task exits.
 
 One value is asked for at a time, so that no message and no queue grows with the number of tasks.
 """
@@ -50,7 +50,9 @@ class TaskSecrets:
             await run_in_thread(directory.make)
             await run_in_thread(write_files, directory.path / SECRETS_NAME, files)
         except (OSError, ValueError) as error:
-            raise TaskRejected(f"its secrets cannot be written: {getattr(error, 'strerror', None) or error}") from None
+            raise TaskRejected(
+                f"cannot write the task's secrets: {getattr(error, 'strerror', None) or error}"
+            ) from None
 
     async def withdraw(self, task: Task) -> None:
         if self._lines.pop(task.id, None) is not None:

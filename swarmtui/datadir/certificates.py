@@ -1,4 +1,4 @@
-"""Certificates that end are issued again long before, while everything runs, by the process that has the authority's key.
+"""Renews certificates well before they expire, while the cluster keeps running.
 
 the host       looks every hour, and at once when the clock has jumped, for what is past half its life (`Renewals`)
 who dials in   and owns the directory gets a new certificate for itself if the old one has ended (`credentials_of`): the

@@ -1,4 +1,4 @@
-"""Where a cluster's directory lies: at home, moved, or copied from one that is elsewhere.
+"""Detects whether a cluster's directory was moved or copied.
 
 `cluster.json` remembers where it lay when the cluster was last started. Who looks from another place has moved, unless a
 directory of the same cluster is still there: then this one is a copy, and whatever it says (addresses, certificates, the

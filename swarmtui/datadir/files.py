@@ -1,5 +1,4 @@
-"""What this package does with files beyond replacing one whole (`storage.files`): new private ones, whole trees, last
-words."""
+"""File helpers: creates private files, syncs directory trees and reads the last line of a log."""
 
 from __future__ import annotations
 

@@ -1,5 +1,4 @@
-"""`host.json`: which host serves this cluster directory, and where. Written once it listens, and again whenever it is not
-there any more.
+"""Reads and writes `host.json`, which records the process and address of the directory's host.
 
 Believed only while that very process lives, and only in the directory that it serves: a copy of a directory is another cluster's,
 and its `host.json` speaks of the original. It serves where the `host.lock` is that it holds, and where its command line says, for

@@ -1,4 +1,4 @@
-"""The host's lock, and how its process ends; a module of its own, for it is read before anything is imported that takes long."""
+"""Constants for the host's lock and exit status, kept separate so that they can be imported quickly."""
 
 LOCK_NAME = "host.lock"  # in the cluster's directory; held (flock) for as long as the host lives
 LOG_NAME = "host.log"  # beside it

@@ -1,4 +1,4 @@
-"""Where the things of one cluster directory lie: the only place that knows the names.
+"""Defines the paths of all files in a cluster's directory.
 
 All but one: `host.lock`, which `main` opens before it imports anything that takes long.
 """

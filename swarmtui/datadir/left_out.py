@@ -1,5 +1,5 @@
-"""`up web` after `down` starts only what web needs. The cluster remembers all its services, so `up` writes down the others, and the
-host stops them before it lets the managers start anything."""
+"""Records the services that `up SERVICE` must not start after `down`. The host stops them before the managers start any
+task."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`cluster.json`, read: what the cluster in a directory was created as, and which nodes are here.
+"""Reads and writes `cluster.json`: the cluster's initial settings and its local nodes.
 
 A module of its own, and a light one: everything outside a node begins by reading this file, and a format that is newer than
 this version must be refused by each of them alike. Every node holds a copy, as it was told, so a file that was lost is no
@@ -36,11 +36,11 @@ def read_manifest(directory: Path) -> Manifest:
     try:
         return _decoded(path)
     except FileNotFoundError:
-        why = f"{directory} holds no cluster: it has no {path.name}; move it away, and create one with swarmtui up"
+        why = f"{directory} is not a cluster directory: it has no {path.name}; move it away and create a cluster with swarmtui up"
     except OSError as error:
         raise UnreadableCluster(f"{path} cannot be read: {error.strerror or error}") from None
     except MalformedObject as error:
-        why = f"{path} cannot be read: {error}; put a copy of it back"
+        why = f"{path} cannot be read: {error}; restore it from a copy"
     known = _known_to_nodes(directory)
     if known is None:
         raise UnreadableCluster(why)
@@ -59,7 +59,7 @@ def _decoded(path: Path) -> Manifest:
         found = json.loads(text).get("format", MANIFEST_FORMAT)
         if isinstance(found, int) and found > MANIFEST_FORMAT:
             raise UnreadableCluster(
-                f"{path} has format {found}, this version reads {MANIFEST_FORMAT}; use the newer swarmtui"
+                f"{path} has format {found}, this version reads {MANIFEST_FORMAT}; upgrade swarmtui"
             )
     return decode_json(text, Manifest)
 

@@ -1,4 +1,4 @@
-"""Whether a manager was removed from the cluster: asked before it is started.
+"""Checks, before a manager starts, whether it was removed from the cluster.
 
 Who was put out is written down in one place alone, the snapshots of those that are in: a new epoch holds from the rename
 of the survivor's snapshot on, so there is no second file that could disagree with it after a crash. As long as such a
@@ -26,8 +26,8 @@ def why_out(layout: Layout, manifest: Manifest, node: NodeEntry) -> str:
     for other in manifest.managers:
         newest = _newest_snapshot(layout.node(other.name).raft_of(other)) if other.id != node.id else None
         if newest is not None and node.member_id in newest.configuration.removed:
-            went_on = f"{other.name} went on without it at index {newest.index}"
-            return f"it was put out of the cluster: {went_on}; {AS_NEW.format(name=node.name)}"
+            went_on = f"{other.name} continued without it at index {newest.index}"
+            return f"it was removed from the cluster: {went_on}; {AS_NEW.format(name=node.name)}"
     return ""
 
 

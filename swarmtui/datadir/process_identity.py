@@ -1,4 +1,4 @@
-"""Which process is meant: a pid alone is a number that the system gives to the next one.
+"""Identifies a process by pid, start time and boot, because the system reuses pids.
 
 A process is named by pid, boot and start, and nothing is believed of, or sent to, a process that does not agree in all
 three. The start is counted by what no clock moves: in ticks since the boot on Linux. macOS keeps the time of day at which a

@@ -1,4 +1,4 @@
-"""Who holds the key of the secrets: every manager, beside its certificate, and the authority, for managers yet to come.
+"""Distributes the secrets' encryption key: each manager has a copy, and the authority keeps one for future managers.
 
 Any copy repairs the others. A cluster that has none gets a new key: one that was just made, one of an earlier release, and one
 restored from a backup without it.

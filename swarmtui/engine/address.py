@@ -1,4 +1,4 @@
-"""Which container engine: the one that the `docker` command of the same shell would take, or Podman's where there is no Docker.
+"""Finds the container engine: the one that `docker` would use in this shell, or Podman if there is no Docker.
 
     DOCKER_HOST  >  DOCKER_CONTEXT  >  the current context of ~/.docker/config.json  >  /var/run/docker.sock  >  Podman's sockets
 
@@ -64,7 +64,7 @@ def _host_of_context(name: str, environment: Mapping[str, str]) -> str:
     try:
         return str(meta["Endpoints"]["docker"]["Host"])
     except (KeyError, TypeError):
-        raise NoEngine(f"the docker context {name} is not there; see: docker context ls") from None
+        raise NoEngine(f"the docker context {name} does not exist; see: docker context ls") from None
 
 
 def _checked(host: str, source: str) -> str:
@@ -75,7 +75,7 @@ def _checked(host: str, source: str) -> str:
         if parts.scheme in ("tcp", "http") and _is_here(parts.hostname or ""):
             return f"http://{parts.netloc if parts.port else f'{parts.netloc}:2375'}"
     raise NoEngine(
-        f"{source} names {host}, and only an engine of this machine can be used; write unix:///PATH or tcp://127.0.0.1:PORT"
+        f"{source} points to {host}, but only a local engine is supported; use unix:///PATH or tcp://127.0.0.1:PORT"
     )
 
 

@@ -1,4 +1,4 @@
-"""The API of a container engine, as far as tasks need it: one method for each request, over a socket of this machine.
+"""A client for the parts of the Docker Engine API that tasks need, with one method per request.
 
 Docker's API, which Podman speaks too. Requests go to version 1.41, the oldest that has all this, or to the oldest that the engine still serves.
 `EngineAway` means that nothing answers, and may pass; `EngineRefused` is the engine's own answer, in its own words.
@@ -127,7 +127,7 @@ class Engine:
             async def exit_code() -> int:
                 said = as_object(await all_of(answer))
                 if "StatusCode" not in said:
-                    raise EngineAway("it broke off")
+                    raise EngineAway("connection lost")
                 return int(said["StatusCode"])
 
             yield exit_code
@@ -302,7 +302,7 @@ class Engine:
         try:
             return json.loads(data) if data.startswith((b"{", b"[")) else None
         except ValueError:
-            raise EngineAway(f"{self.address} does not speak as an engine does") from None
+            raise EngineAway(f"{self.address} did not return a valid Engine API response") from None
 
     @asynccontextmanager
     async def _answer(

@@ -1,4 +1,4 @@
-"""How containers find the project's processes by name: lines in their /etc/hosts that lead to the bridge of their network.
+"""Builds the /etc/hosts entries that let containers reach the project's processes by name.
 
     node --`bridge`: "172.18.0.1/16"--> host, which listens there (`host/bridge`)
     node <--`process-names`: "172.18.0.1 api web"--'

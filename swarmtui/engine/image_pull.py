@@ -1,4 +1,4 @@
-"""How far an image is pulled, in words, from what the engine says of each of its layers."""
+"""Summarizes the progress of an image pull from the engine's per-layer reports."""
 
 from __future__ import annotations
 

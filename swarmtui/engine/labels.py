@@ -1,4 +1,4 @@
-"""The labels by which containers, networks and volumes are found again, and the names that people see.
+"""The labels and names of a cluster's containers, networks and volumes.
 
 Imports little: whoever removes containers is in a hurry.
 """

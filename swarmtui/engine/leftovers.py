@@ -1,4 +1,4 @@
-"""What a node that died left at its container engine, if it ever asked one for a container; else nobody is asked."""
+"""Removes the containers that dead nodes left. Contacts only engines that a node has used."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ async def _remove(
     cluster: Path, address: str, labels: dict[str, str], tell: Callable[[str], object], *, with_networks: bool
 ) -> bool:
     """False if some may be left: the next one tries again."""
-    left = f"containers may be left at {address}, which is tried again at the next start"
+    left = f"containers may be left at {address} (removal is retried at the next start)"
     # Imported here so that commands load no HTTP client unless the cluster had containers.
     from swarmtui.engine.adopted_volumes import adopt_volumes
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
@@ -50,7 +50,7 @@ async def _remove(
         tell(f"{left}: {error}")
         return False
     if count:
-        tell(f"removed {count} container{'' if count == 1 else 's'} that earlier tasks had left")
+        tell(f"removed {count} container{'' if count == 1 else 's'} left by earlier tasks")
     return True
 
 

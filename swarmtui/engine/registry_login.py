@@ -1,4 +1,4 @@
-"""The user's login at a registry, where the docker command keeps it: in its config.json, or with a helper program that this names.
+"""Reads the user's registry credentials from Docker's config.json or its credential helper.
 
 Read by the node when it pulls, sent to the engine of this machine alone, and kept nowhere.
 """

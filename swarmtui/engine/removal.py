@@ -1,4 +1,4 @@
-"""Removes the containers with certain labels. A program too: what the launcher starts when its node has died.
+"""Removes the containers with the given labels. The launcher runs this as a program when its node dies.
 
 python -m swarmtui.engine.removal ENGINE LABEL=VALUE…
 """
@@ -18,7 +18,7 @@ from swarmtui.engine.labels import CLUSTER, TASK
 async def remove_containers(address: str, labels: Mapping[str, str], *, with_networks: bool = False) -> int:
     """All at once, with SIGKILL where they run. Says how many. Raises EngineAway or EngineRefused, when the others are gone."""
     if not labels.get(CLUSTER):
-        raise ValueError("of which cluster?")
+        raise ValueError("the cluster label is required")
     engine, troubles = Engine(address), list[Exception]()
 
     async def remove(how: Callable[[str], Awaitable[None]], id: str) -> None:

@@ -1,4 +1,4 @@
-"""Reading what a container engine answers: whole, line by line, or as the frames of a container's output."""
+"""Reads an engine's responses: whole, line by line, or as frames of container output."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ AWAY = (httpcore.NetworkError, httpcore.TimeoutException, httpcore.ProtocolError
 
 def reason_of(error: Exception) -> str:
     """The system's words, without its number."""
-    text = str(error) or "it is silent"
+    text = str(error) or "no response"
     return text.partition("] ")[2] or text
 
 
@@ -73,7 +73,7 @@ def _or_away() -> Iterator[None]:
     try:
         yield
     except AWAY as error:
-        raise EngineAway(f"it broke off: {reason_of(error)}") from None
+        raise EngineAway(f"connection lost: {reason_of(error)}") from None
 
 
 async def all_of(answer: httpcore.Response) -> bytes:
@@ -81,7 +81,7 @@ async def all_of(answer: httpcore.Response) -> bytes:
     async for chunk in chunks_of(answer):
         data += chunk
         if len(data) > ANSWER_BYTES_MAX:
-            raise EngineAway("it answers without end")
+            raise EngineAway("the response is too large")
     return data
 
 
@@ -92,7 +92,7 @@ async def lines_of(answer: httpcore.Response) -> AsyncGenerator[bytes, None]:
         for line in whole:
             yield line
         if len(rest) > LINE_BYTES_MAX:
-            raise EngineAway("it answers without end")
+            raise EngineAway("the response is too large")
     if rest:
         yield rest
 

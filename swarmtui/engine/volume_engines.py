@@ -1,4 +1,4 @@
-"""Which engines hold volumes of a cluster, so that `down --volumes` finds them whatever DOCKER_HOST is by then."""
+"""Records which engines hold a cluster's volumes, so that `down --volumes` finds them even if DOCKER_HOST changes."""
 
 from __future__ import annotations
 

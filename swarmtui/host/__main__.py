@@ -1,4 +1,4 @@
-"""The host as a program; see `main`."""
+"""Entry point of the host process; see `main`."""
 
 import sys
 

@@ -1,4 +1,4 @@
-"""The calls that the host answers: orders of people, one method each, and who may give them is `wire.calls.ALLOWED`."""
+"""Handles the calls that the host serves; `wire.calls.ALLOWED` says who may make each one."""
 
 from __future__ import annotations
 
@@ -94,14 +94,14 @@ class Answers:
             case ShutDown():
                 return self._shut_down()
             case _:
-                raise CallRejected("not-here", f"{type(call).__name__} is asked of a node, this is the host")
+                raise CallRejected("not-here", f"{type(call).__name__} must be sent to a node, not to the host")
 
     def _directory_of(self, name: str) -> Path:
         if not name:
             return self._host.layout.directory
         node = self._host.manifest.node(name)
         if node is None:
-            raise CallRejected("not-here", "no node of this machine has that name")
+            raise CallRejected("not-here", "no such node on this machine")
         return self._host.layout.node(node.name).directory
 
     async def _report(self) -> HostReport:
@@ -117,7 +117,7 @@ class Answers:
             return Done(refused=str(error))
 
     async def _hold_pace(self, call: HoldPace) -> Done:
-        return Done(refused="" if self._host.power.hold_pace(call.holder) else "that slow motion is over")
+        return Done(refused="" if self._host.power.hold_pace(call.holder) else "slow motion has already ended")
 
     async def _shut_down(self) -> Done:
         self._host.shut_down()

@@ -1,4 +1,5 @@
-"""Containers reach processes: the host listens at the bridge of the cluster's own network, the one place beside loopback.
+"""Lets containers reach processes: the host listens on the bridge of the cluster's network, its only address besides
+loopback.
 
     container --web:8000--> the bridge's address, port 8000 --> 127.0.0.1:8000, the program or its published port
 

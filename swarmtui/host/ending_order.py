@@ -1,4 +1,4 @@
-"""`down` ends services before what they depend on: an API still says goodbye to its database.
+"""Stops services before their dependencies during `down`, so an API can still reach its database while it exits.
 
 The last in the order of dependencies are told to stop first, then those that only they needed, and so on; what is left ends with
 its node. All of it takes a quorum, or the managers would restart what ends, and no longer than ENDING_LIMIT_S: a program that does

@@ -1,4 +1,4 @@
-"""The host's own events: a bounded ring that observers read at their own pace, in the form that nodes use."""
+"""Keeps the host's events in a bounded ring buffer, in the same format as a node's."""
 
 from __future__ import annotations
 
@@ -53,7 +53,9 @@ class EventRing:
             first = self._events[0].seq if self._events else self._last_seq + 1
             if explicit and first > seen + 1:
                 lost = first - seen - 1
-                yield Event(self._wall(), HOST_NAME, first - 1, "gap", f"{lost} events of the host were missed")
+                yield Event(
+                    self._wall(), HOST_NAME, first - 1, "gap", f"missed {lost} host event{'' if lost == 1 else 's'}"
+                )
             explicit = True
             for event in self.after(seen):
                 seen = event.seq

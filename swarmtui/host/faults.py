@@ -1,4 +1,4 @@
-"""The table of faults: what was broken on purpose and is still in force, as plain data.
+"""The table of injected faults that are still active, as plain data.
 
     order (kill, pause, stop, partition, cut, link, pace) --> one Fault on top of a stack --> undo takes the last off,
     heal takes off those of some nodes or all, time takes off those whose limit has come
@@ -167,10 +167,10 @@ class FaultTable:
         """Frames from source to target, and back unless `one_way`, are delayed and lost."""
         self._pair(source, target)
         if not 0.0 <= loss <= 1.0:
-            raise InvalidFault(f"loss is {loss:.0%}; it must be between 0% and 100%")
+            raise InvalidFault(f"invalid loss {loss:.0%}: must be between 0% and 100%")
         for what, value in (("delay", delay_ms), ("jitter", jitter_ms)):
             if not 0.0 <= value <= DELAY_MS_MAX:
-                raise InvalidFault(f"{what} is {value:g} ms; it must be between 0 and {DELAY_MS_MAX:g} ms")
+                raise InvalidFault(f"invalid {what} {value:g} ms: must be between 0 and {DELAY_MS_MAX:g} ms")
         if not (delay_ms or jitter_ms or loss):
             raise InvalidFault("a link fault needs a delay, a jitter or a loss")
 
@@ -186,7 +186,7 @@ class FaultTable:
     def paced(self, pace: float, now: float, for_s: float | None = None) -> FaultTable:
         """Slow motion of all nodes, in place of any earlier one: one undo is back at full speed."""
         if not 1 <= pace <= PACE_MAX:
-            raise InvalidFault(f"the pace is {pace:g}; it must be between 1 and {PACE_MAX}")
+            raise InvalidFault(f"invalid pace '{pace:g}': must be between 1 and {PACE_MAX}")
         table = self.at_full_speed()
         if pace == 1:
             return table
@@ -293,13 +293,13 @@ class FaultTable:
     ) -> FaultTable:
         _check_limit(for_s)
         if len(self.faults) >= FAULTS_MAX:
-            raise InvalidFault(f"{FAULTS_MAX} faults are in force, and more are not kept; heal some")
+            raise InvalidFault(f"too many active faults (limit {FAULTS_MAX}); heal some first")
         fault = Fault(self.next_id, kind, text, now, for_s, nodes, tuple(wires), tuple(groups))
         return attrs.evolve(self, faults=(*self.faults, fault), next_id=self.next_id + 1)
 
     def _known(self, name: str) -> None:
         if name not in self.nodes:
-            raise InvalidFault(f"there is no node {name}; the nodes are {' '.join(self.nodes)}")
+            raise InvalidFault(f"no such node: {name}; the nodes are {' '.join(self.nodes)}")
 
     def _pair(self, source: str, target: str) -> None:
         self._known(source)
@@ -316,14 +316,14 @@ class FaultTable:
             self._known(name)
         twice = sorted({name for name in named if named.count(name) > 1})
         if twice:
-            raise InvalidFault(f"{twice[0]} is named twice; a node is on one side only")
+            raise InvalidFault(f"{twice[0]} is named twice; a node can only be on one side")
         if not groups or any(not group for group in groups):
             raise InvalidFault("a partition needs nodes on each side")
         whole = [set(group) for group in groups]
         rest = set(self.nodes) - set(named)
         if len(whole) == 1:
             if not rest:
-                raise InvalidFault("every node is on one side; name those of one side only")
+                raise InvalidFault("every node is on one side; list only the nodes of one side")
             whole.append(rest)
         else:
             whole[-1] |= rest
@@ -348,4 +348,4 @@ def _sum(known: LinkFault | None, wire: Wire, target_id: str, until: float | Non
 
 def _check_limit(for_s: float | None) -> None:
     if for_s is not None and not for_s > 0:
-        raise InvalidFault(f"the time limit is {for_s:g} s; it must be more than 0")
+        raise InvalidFault(f"invalid time limit {for_s:g} s: must be more than 0")

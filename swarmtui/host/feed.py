@@ -1,4 +1,4 @@
-"""What the cluster runs, as the host knows it: the services and tasks that published ports lead to, and the nodes' roles.
+"""Follows the records that the host needs: services and tasks for published ports, and node roles.
 
 Every manager is followed side by side. What a manager has applied is a prefix of one and the same sequence, so the view
 with the highest index is right and the others are old; no leader and no quorum is needed. A view outlives its stream:

@@ -1,4 +1,4 @@
-"""The host of one cluster directory: one nursery that holds the power of all its nodes.
+"""The host of one cluster directory: runs the node supervisors and all background work in one nursery.
 
     wake      end what the last run left over, renew certificates, start the nodes, listen, write host.json
     serve     orders, published ports, time limits of faults; watch that the directory is still there
@@ -119,7 +119,7 @@ class Host:
     # ------------------------------------------------------------------------------------------------------ the life
 
     async def run(self) -> None:
-        await carry_on("ending what the last run left over", self._end_leftovers, self.events)
+        await carry_on("cleaning up after the previous run", self._end_leftovers, self.events)
         self._renewals.renew(self.manifest, wall_time())
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
@@ -150,10 +150,10 @@ class Host:
         return {
             "starting the nodes": self._start_all,
             "listening": self._listen,
-            "the parent process": self.power.run,
-            "keeping the nodes' roles": self.node_registry.roles.run,
+            "supervising the nodes": self.power.run,
+            "updating node roles": self.node_registry.roles.run,
             "forwarding from containers": self._bridge.run,
-            "noting that the cluster is up": self._shutdown.clear_note,
+            "recording that the cluster is up": self._shutdown.clear_note,
             "writing the journal": self._journal.run,
             "shutting down": self._shutdown.run,
         }
@@ -242,7 +242,7 @@ class Host:
             address = await nursery.start(self._serve)
             name = ProcessName.of(os.getpid())
             if name is None:
-                raise RuntimeError("the process that asks cannot be dead")
+                raise RuntimeError("cannot identify the current process")
             self._save(partial(self._presence_files.listen, address, name, self._command_socket))
             self.events.emit("host", f"host of {self.manifest.name} listens on {address}", data={"pid": name.pid})
 
@@ -305,7 +305,7 @@ class Host:
 
     async def _leave(self, renamed: Path) -> None:
         """Paths lead nowhere any more, or to another cluster."""
-        self._tell(f"the directory was renamed to {renamed}, where nothing runs yet: start it there with swarmtui up")
+        self._tell(f"the directory was renamed to {renamed}; start the cluster there with swarmtui up")
         self.shut_down()
         await self._shutdown.stop_all()
 
@@ -319,7 +319,7 @@ class Host:
         except FileNotFoundError:
             return FaultTable(names)
         except (OSError, MalformedObject) as error:
-            self.events.emit("host", f"{self.layout.faults} cannot be read, all links are whole: {error}")
+            self.events.emit("host", f"cannot read {self.layout.faults}, starting without link faults: {error}")
             return FaultTable(names)
         now = wall_time()
         return attrs.evolve(table, nodes=names).since_at_most(now).powered_on().expire(now)
@@ -335,4 +335,4 @@ class Host:
         try:
             write()
         except OSError as error:
-            self.events.emit("host", f"cannot write in {self.layout.directory}: {error.strerror or error}")
+            self.events.emit("host", f"cannot write to {self.layout.directory}: {error.strerror or error}")

@@ -1,5 +1,4 @@
-"""The host's journal: its events, which nodes there are, their power and faults, and the records as an observer sees them. And
-handing out any journal of this machine, whether its node lives or not."""
+"""Writes the host's journal (events, nodes, faults and records) and serves the journals of all local nodes, running or not."""
 
 from __future__ import annotations
 

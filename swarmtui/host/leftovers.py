@@ -1,4 +1,4 @@
-"""What a power cut left over: nodes that have not noticed yet, nodes that were stopped when it came, tasks of either.
+"""Kills node and task processes that survived a crash of the previous host.
 
 The nodes that run are written to `processes.json` with pid, start time and boot id. The next host ends those that still
 live, and then every process that carries the cluster's mark, before it starts anything.
@@ -46,6 +46,6 @@ async def end_leftovers(ran: Iterable[ProcessName], cluster_id: str, tell: Calla
     await processes.wait_ended(nodes, NOTICE_S)
     for process in [*nodes, *trees]:
         if processes.send(process, signal.SIGKILL):
-            tell(f"process {process.pid} was left over from the last run and is killed")
+            tell(f"killing process {process.pid}, left over from the last run")
     for pid in await kill_marked(cluster_id):
-        tell(f"process {pid} of a task was left over from the last run and is killed")
+        tell(f"killing task process {pid}, left over from the last run")

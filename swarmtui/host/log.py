@@ -1,4 +1,4 @@
-"""`host.log`: one line an event, and whatever else this process says on standard error."""
+"""Writes `host.log`: one line per event, plus the host's standard error."""
 
 from __future__ import annotations
 

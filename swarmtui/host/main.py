@@ -1,4 +1,4 @@
-"""`python -m swarmtui.host DIRECTORY`: the host's process, from its lock to its last line.
+"""`python -m swarmtui.host DIRECTORY`: takes the directory's lock and runs the host.
 
 Ends with 0 when it was shut down, LOCKED_STATUS when another host holds the directory, else 1 with the reason as the last
 line of host.log.

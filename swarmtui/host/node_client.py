@@ -1,4 +1,4 @@
-"""How the host speaks with its nodes: calls over TLS with its own certificate, a connection for each thing asked.
+"""Makes the host's calls to its nodes, each over a new TLS connection.
 
 Handshakes cost milliseconds and the host asks seldom; only the watches of records stay open.
 """

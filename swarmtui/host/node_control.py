@@ -1,4 +1,4 @@
-"""The power of the whole machine: every node's supervisor, the table of faults, and how the one follows from the other.
+"""Controls all local nodes and keeps their supervisors consistent with the fault table.
 
     an order --> the node's supervisor obeys --> the table says so --> faults.json --> the nodes' link faults --> an event
 
@@ -73,7 +73,9 @@ class NodeControl:
         self._offset = wall() - passing()
         self._changed = trio.Event()
         self._told = dict.fromkeys(self._ids.values(), SetLinkFaults(()))
-        self._pacing = Pacing(self._tell_stretch, lambda: self.end_slow_motion("the command that held it has ended"))
+        self._pacing = Pacing(
+            self._tell_stretch, lambda: self.end_slow_motion("the command that requested it has exited")
+        )
         self.supervisors = {node.name: make_supervisor(node, self.handover) for node in manifest.nodes}
 
     # ------------------------------------------------------------------------------------------------------- reading
@@ -138,14 +140,14 @@ class NodeControl:
         supervisor = self._supervisor(order.node)
         name = supervisor.node.name
         if order.for_s is not None and order.action not in ACTIONS:
-            raise InvalidFault(f"{order.action} has no time limit")
+            raise InvalidFault(f"{order.action} does not accept a time limit")
         kind = ACTIONS.get(order.action)
         if kind is not None:
             if supervisor.power not in (Power.RUNNING, Power.PAUSED):
                 if kind is FaultKind.PAUSE:
                     raise PowerRefused(f"{name} is {supervisor.power.value}; start it first")
                 if order.for_s is None:
-                    return f"{name} is {supervisor.power.value} already"
+                    return f"{name} is already {supervisor.power.value}"
             # In the table first: the event then precedes all that follows from the fault.
             now = self._now()
             self._set(self._table.power(kind, name, now, order.for_s))
@@ -166,7 +168,9 @@ class NodeControl:
                 await supervisor.restart(self._grace_s(supervisor.node.id) + STOP_MARGIN_S)
                 self._set(self._table.restored(name))
             case _:
-                raise InvalidFault(f"{order.action} is none of kill, stop, start, restart, pause, resume")
+                raise InvalidFault(
+                    f"unknown action '{order.action}': expected kill, stop, start, restart, pause or resume"
+                )
         return f"{name} is {supervisor.power.value}"
 
     async def cut(self, order: CutLinks) -> str:
@@ -354,7 +358,7 @@ class NodeControl:
     def _supervisor(self, name: str) -> NodeSupervisor:
         supervisor = self.supervisors.get(self._names.get(name, name))
         if supervisor is None:
-            raise InvalidFault(f"there is no node {name}; the nodes are {' '.join(self.supervisors)}")
+            raise InvalidFault(f"no such node: {name}; the nodes are {' '.join(self.supervisors)}")
         return supervisor
 
 

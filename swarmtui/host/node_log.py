@@ -1,4 +1,4 @@
-"""`node.log`: what a node and its launcher print, kept from growing without end."""
+"""Limits the size of `node.log`, the output of a node and its launcher."""
 
 from __future__ import annotations
 

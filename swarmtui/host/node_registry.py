@@ -1,6 +1,4 @@
-"""This machine's nodes: the manifest, and the orders that change it. One order at a time, each whole on the disk
-before the next begins, and before any node is told.
-"""
+"""Adds, removes and readdresses local nodes. Changes are made one at a time, and saved before any node is notified."""
 
 from __future__ import annotations
 
@@ -71,7 +69,7 @@ class NodeRegistry:
             supervisor = self._power.add(entry)
             await self._take_in(supervisor)
             self._feed.follow(self.manifest.managers)
-            self._events.emit("host", f"{entry.name} was made, it listens on {entry.address}", by=YOU, about=entry.id)
+            self._events.emit("host", f"{entry.name} was created with address {entry.address}", by=YOU, about=entry.id)
         await supervisor.start()
         return entry.address
 
@@ -80,7 +78,7 @@ class NodeRegistry:
         async with self._one_at_a_time:
             entry = self.manifest.node(order.node)
             if entry is None:
-                return f"there is no node {order.node} on this machine"
+                return f"no such node on this machine: {order.node}"
             supervisor = self._power.supervisors[entry.name]
             await supervisor.remove()
             await kill_marked(self.manifest.id, entry.id)
@@ -96,11 +94,13 @@ class NodeRegistry:
         async with self._one_at_a_time:
             entry = self.manifest.node(order.node)
             if entry is None:
-                raise NodeChangeRefused(f"there is no node {order.node} on this machine")
+                raise NodeChangeRefused(f"no such node on this machine: {order.node}")
             if self._power.supervisors[entry.name].runs:
                 stop = f"swarmtui stop {entry.name}"
-                raise NodeChangeRefused(f"{entry.name} runs and cannot change its address so; stop it first: {stop}")
+                raise NodeChangeRefused(
+                    f"cannot change the address of {entry.name} while it is running; stop it first: {stop}"
+                )
             manifest, moved = move_node(self.layout, self.manifest, entry, order.address)
             self.entry_changed(manifest, moved)
-        self._events.emit("host", f"{moved.name} moves to {moved.address}", by=YOU, about=moved.id)
+        self._events.emit("host", f"{moved.name} changed its address to {moved.address}", by=YOU, about=moved.id)
         return moved.address

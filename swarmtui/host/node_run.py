@@ -1,4 +1,4 @@
-"""One life of a node's process: how it begins where the system has no process to give at once, and what its end says."""
+"""One run of a node process: starts it, retrying if the system is out of processes, and interprets its exit status."""
 
 from __future__ import annotations
 
@@ -53,15 +53,15 @@ async def _begin_once(spawn: Spawn, layout: NodeLayout) -> NodeRun:
     name = ProcessName.of(process.pid)  # it is reaped only once it is waited for, so the pid is still this process's
     if name is None:
         await process.pipe.aclose()
-        raise ProcessLookupError("it ended at once")
+        raise ProcessLookupError("the process exited immediately")
     return NodeRun(process, name, psutil.Process(process.pid))
 
 
 def meaning_of(status: int | None, layout: NodeLayout) -> tuple[Power, str]:
     """What a node has become that ended without an order, and why, with its last words. None: the status is not known."""
     if status is None:
-        return Power.EXITED, "ended, and nobody can tell how"
-    how = f"killed by {_signal_name(-status)}" if status < 0 else f"ended with status {status}"
+        return Power.EXITED, "unknown exit status"
+    how = f"killed by {_signal_name(-status)}" if status < 0 else f"exit status {status}"
     said = last_line(layout.log) if status > 0 else ""
     if status == UNUSABLE_STATUS:
         return Power.REFUSED, said or how

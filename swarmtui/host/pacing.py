@@ -1,4 +1,4 @@
-"""Takes the nodes to the pace that the table of faults names, step by step, and ends slow motion whose holder is gone."""
+"""Moves the nodes gradually to the requested pace, and ends slow motion when the command that requested it exits."""
 
 from __future__ import annotations
 

@@ -188,7 +188,7 @@ class PublishedPorts:
             await self._until_room(published)
             return
         published.full = (
-            f"{published.connections} connections stand, and it may have no more; others wait until one ends"
+            f"connection limit reached ({published.connections} open); new connections wait until one closes"
         )
         if trio.current_time() >= published.full_told_at + WAIT_TOLD_AGAIN_S:
             published.full_told_at = trio.current_time()
@@ -210,9 +210,9 @@ class PublishedPorts:
                 check_before_bind(ADDRESS, port)
                 (listener,) = await trio.open_tcp_listeners(port, host=ADDRESS)
             except OSError as error:
-                problem = f"{error.strerror or error}; tried again every second"
+                problem = f"{error.strerror or error}; retrying every second"
                 if not published.problem:
-                    text = f"{name}: port {port} cannot be listened to: {problem}"
+                    text = f"{name}: cannot listen on port {port}: {problem}"
                     self._events.emit("host", text, about=published.service.id, data={"port": port})
                 published.problem = problem
                 await trio.sleep(LISTEN_RETRY_S)
@@ -286,7 +286,7 @@ class PublishedPorts:
 
 
 def _silence(target: Target) -> str:
-    return f"connections are closed, for nothing listens on port {target.port} of {target.task.name}, its $PORT"
+    return f"connections are closed because nothing listens on port {target.port} of {target.task.name}, its $PORT"
 
 
 def port_of(task: Task, config: PortConfig) -> int:

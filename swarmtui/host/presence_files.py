@@ -1,5 +1,4 @@
-"""The files by which others find a running cluster, put back when they are lost: `host.lock`, which keeps a second host from
-starting, `host.json`, without which `down` says that nothing runs, and `cluster.json`, without which there is no cluster.
+"""Restores `host.lock`, `host.json` and `cluster.json` if they are lost, since commands need them to find a running cluster.
 
 Not while the whole directory is being deleted, which is an order to end: `rm -r` would fail at the very last.
 """
@@ -51,11 +50,11 @@ class PresenceFiles:
             self._take_lock()
             if not layout.manifest.exists():
                 write_manifest(layout, manifest)
-                self._tell(f"{layout.manifest.name} was deleted, and is written again")
+                self._tell(f"{layout.manifest.name} was deleted and has been restored")
             if self._info is not None and read_info(layout) != self._info:
                 harm = "damaged" if layout.host_info.exists() else "deleted"
                 write_info(layout, self._info)
-                self._tell(f"{layout.host_info.name} was {harm}, and is written again")
+                self._tell(f"{layout.host_info.name} was {harm} and has been restored")
         except OSError:
             return
 

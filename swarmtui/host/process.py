@@ -1,4 +1,4 @@
-"""The host's process once it holds the lock: its log, its signals, its nursery, and how what went wrong is said."""
+"""Runs the host once it holds the lock: sets up logging and signals, and reports fatal errors."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def serve_directory(directory: Path, command: Callable[[Path], Sequence[str]], c
     try:
         log.open()
         preload.warm_up()
-        log.write("all is in memory: the package may be replaced")
+        log.write("all modules are loaded: the package may be replaced")
         manifest = adopt_own(layout, read_manifest(directory))
         events = EventRing(also=log.event)
         trio.run(_run, Host(directory, manifest, events, spawn=spawn, fork_server=fork_server))

@@ -1,4 +1,4 @@
-"""Signals to a node as to a machine: to its process, its launcher, and every process of its tasks.
+"""Sends a signal to a whole node: its process, its launcher and all its tasks.
 
 The processes of a node are those below it in the tree and those that carry its mark (`agent.task.sweep`), which finds the ones
 that left the tree. psutil compares pid and start time before each signal, so none reaches a stranger.

@@ -1,5 +1,4 @@
-"""Work of the host that goes on whatever it meets: nodes, and tasks that others live in, end with the host, so nothing but the
-user ends that. What failed is told, and begun again."""
+"""Reports and retries the host's background work when it fails, because all nodes and tasks would stop if the host exited."""
 
 from __future__ import annotations
 
@@ -32,7 +31,7 @@ async def carry_on(what: str, work: Callable[[], Awaitable[object]], events: Eve
             return
         if trio.current_time() - began > PAUSE_MAX_S:
             pause_s = PAUSE_S
-        events.emit("host", f"{what} failed, tried again in {pause_s:g} s: {reason_of(failed)}")
+        events.emit("host", f"{what} failed, retrying in {pause_s:g} s: {reason_of(failed)}")
         await trio.sleep(pause_s)
         pause_s = min(2 * pause_s, PAUSE_MAX_S)
 

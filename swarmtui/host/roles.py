@@ -1,4 +1,4 @@
-"""The roles of this machine's nodes, kept as the replicated records say: certificates and logs follow, then the node is told.
+"""Applies role changes from the replicated state: updates a node's certificate and log, then notifies the node.
 
     record: role manager   an empty log, a manager's certificate, node.json  ->  ReadRole  ->  the node opens its manager's side
     record: role worker    a worker's certificate, node.json                 ->  ReadRole  ->  it closes that side, forgets its log
@@ -93,7 +93,7 @@ class RoleKeeper:
             manifest = change_role(host.layout, host.manifest, entry, record.role, record.promotions, record.version)
         except NodeChangeRefused as error:
             if self._failed.get(entry.id) != str(error):
-                self._events.emit("host", f"{error}; tried again", about=entry.id)
+                self._events.emit("host", f"{error}; retrying", about=entry.id)
             self._failed[entry.id] = str(error)
             return
         self._failed.pop(entry.id, None)

@@ -1,4 +1,4 @@
-"""The directory that a host serves, held open: so it knows whether that was deleted or only renamed.
+"""Holds the cluster directory open, so that the host can distinguish a rename from a deletion.
 
 Everything in a running cluster, its nodes and their tasks, was started with paths, and paths do not follow a rename. Another
 cluster may also have been made where this one was.

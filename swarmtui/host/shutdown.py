@@ -1,4 +1,4 @@
-"""`down`: the order in which a cluster stops, and the note in its log that keeps what ends then from counting as a failure."""
+"""Shuts the cluster down, first recording the shutdown in the Raft log so that stopped tasks do not count as failures."""
 
 from __future__ import annotations
 
@@ -68,13 +68,13 @@ class Shutdown:
 
     async def stop_all(self) -> None:
         limit_s = self._feed.longest_grace_s() + STOP_MARGIN_S
-        self._tell(f"shutting down, within {limit_s:g} s")
+        self._tell(f"shutting down (timeout {limit_s:g} s)")
         supervisors = self._power.supervisors.values()
         self._power.end_slow_motion("shut down")
         if await self._commit_note():
             await self._end_stops()
             if not await end_dependents(lambda: self._feed.best, self._next_change, self._usable, self._stop_tasks):
-                self._tell("services that depend on others did not end in time; they end with their nodes")
+                self._tell("timed out stopping dependent services; they will stop with their nodes")
         with trio.move_on_after(limit_s):
             await all_at_once(partial(supervisor.stop, limit_s) for supervisor in supervisors)
         await all_at_once(supervisor.kill for supervisor in supervisors)
@@ -103,7 +103,7 @@ class Shutdown:
         with trio.move_on_after(NOTE_LIMIT_S):
             if await self._node_client.propose(self._powered_managers(), change, NOTE_LIMIT_S):
                 return True
-        self._tell("no quorum to note the shutdown; going on without")
+        self._tell("no quorum to record the shutdown; continuing anyway")
         return False
 
     async def clear_note(self) -> None:

@@ -250,10 +250,10 @@ class NodeSupervisor:
         self._become(power, text, status=status)
         if status == DISK_FAILED_STATUS and power is Power.EXITED:
             assert self._nursery is not None
-            returning = f"starting {self.node.name} again"
+            returning = f"restarting {self.node.name}"
             self._nursery.start_soon(carry_on, returning, partial(self._return, run), self._events)
         await trio.sleep(SWEEP_DELAY_S)
-        sweep = f"looking for what {self.node.name} left behind"
+        sweep = f"cleaning up after {self.node.name}"
         await carry_on(sweep, lambda: run_in_thread(self._sweep), self._events)
 
     async def _return(self, run: NodeRun) -> None:
@@ -270,7 +270,7 @@ class NodeSupervisor:
             return
         pause_s = RETURN_PAUSES_S[self._returns]
         self._returns += 1
-        self._events.emit("host", f"{name} is started again in {pause_s:g} s", about=self.node.id)
+        self._events.emit("host", f"restarting {name} in {pause_s:g} s", about=self.node.id)
         await trio.sleep(pause_s)
         async with self._turn:
             if self._run is None and self._power is Power.EXITED and self._nursery is not None:
@@ -295,11 +295,11 @@ class NodeSupervisor:
                 except NotReached as error:
                     # It is not listening yet, or it was so quick that its answer was lost.
                     if trio.current_time() >= give_up:
-                        return f"killed, for it cannot be asked to stop: {error}"
+                        return f"killed because it could not be stopped gracefully: {error}"
                     with trio.move_on_after(ASK_RETRY_S):
                         await run.ended.wait()
             return ""
-        return f"killed after a grace of {grace_s:g} s"
+        return f"killed after a grace period of {grace_s:g} s"
 
     async def _crash(self, run: NodeRun, meaning: Power, text: str) -> None:
         if not run.ended.is_set():
@@ -334,7 +334,7 @@ class NodeSupervisor:
         """A node's log that grew too long is cut under the node's feet: it appends, and goes on."""
         trouble = trim(self._layout.log)
         if trouble and trouble != self._log_trouble:
-            self._events.emit("host", f"the log of {self.node.name} cannot be cut: {trouble}", about=self.node.id)
+            self._events.emit("host", f"cannot truncate the log of {self.node.name}: {trouble}", about=self.node.id)
         self._log_trouble = trouble
 
     def _become(self, power: Power, text: str, *, announce: bool = True, status: int | None = None) -> None:

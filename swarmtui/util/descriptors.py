@@ -1,4 +1,4 @@
-"""How many files and connections this process may have open at once.
+"""Manages this process's limit on open file descriptors.
 
 Systems start every program with a low limit (1,024, macOS 256), because some still use select(2), and let programs that need
 more raise it up to a hard one. Host, nodes and launchers do, each for itself and first thing. What they start is to find

@@ -1,4 +1,4 @@
-"""Spans of time as people read them: never more digits than the eye can use."""
+"""Formats durations for display."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What programs print, made fit for a terminal: the one place that knows escape sequences.
+"""Makes program output safe to display in a terminal by handling its escape sequences.
 
 A program may colour what it says. It may not move the cursor, clear the screen, name the window or write over what
 stands in front of its line: on a screen that shows many programs at once that would be another's.

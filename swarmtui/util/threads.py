@@ -1,4 +1,4 @@
-"""Work off the event loop, where the system has a thread to give.
+"""Runs blocking work in a thread, with a fallback when no thread can be started.
 
 At `pids.max`, `TasksMax` or `ulimit -u` it has none, and any program on this machine may have taken the last. What is
 short enough to be done in place is then done in place: a loop that stands still for a moment is no reason to end anything.

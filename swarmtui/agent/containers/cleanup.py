@@ -1,7 +1,7 @@
-"""No container outlives its node, and no network its cluster: what is written down before there is one, and who removes it.
+"""Arranges for containers to be removed when their node dies, and networks when their cluster stops.
 
 Before a node makes a container it writes the engine's address into `engine` in its directory, and tells the launcher which program
-to run at the node's death (`container_removal`). If the launcher was killed too, the node looks for that file at its next start. The
+to run at the node's death (`engine.removal`). If the launcher was killed too, the node looks for that file at its next start. The
 host does at `down`, and then removes the cluster's network as well. Only what has the labels of this cluster is ever found.
 """
 

@@ -1,4 +1,4 @@
-"""What an engine is asked to make of a task: the body of its `containers/create`.
+"""Builds the body of the engine's `containers/create` request for a task.
 
 A container gets what its service names and nothing of the shell's.
 """
@@ -108,7 +108,7 @@ def add_secrets(config: dict[str, Any], task: Task, directory: Path, image: Mapp
     try:
         mounts = container_mounts(spec, directory / SECRETS_NAME, user)
     except OSError as error:
-        raise TaskRejected(f"its secrets cannot be given to its user: {error.strerror or error}") from None
+        raise TaskRejected(f"cannot make the secrets readable by the task's user: {error.strerror or error}") from None
     if mounts:
         config["HostConfig"]["Mounts"] += mounts
         config["Env"].append(f"{SECRETS_VARIABLE}={SECRETS_DIRECTORY}")

@@ -1,4 +1,4 @@
-"""Tasks as containers, through the engine that the docker command would take.
+"""Runs tasks as containers, on the engine that the `docker` command would use.
 
 Imported when a node is first given a container. What an image lacks is pulled; where the engine does not answer its tasks wait
 for it, and say so.
@@ -48,7 +48,7 @@ class ContainerExecutor:
         try:
             await run_in_thread(directory.make)
         except OSError as error:
-            raise TaskRejected(f"the task's directory cannot be made: {error.strerror or error}") from None
+            raise TaskRejected(f"cannot create the task's directory: {error.strerror or error}") from None
         have = functools.partial(have_image, engine, task.spec.container_spec.image, self._around.environment, tell)
         image = await patiently(engine, tell, have)
         taken: list[int] = []
@@ -107,7 +107,7 @@ async def have_image(engine: Engine, name: str, environment: Mapping[str, str], 
         if (image := await engine.image(name)) is not None:
             return image
     except EngineRefused as error:
-        raise TaskRejected(f"image {name!r} is refused by the engine: {error}") from None
+        raise TaskRejected(f"the engine rejected image {name!r}: {error}") from None
     try:
         login = await run_in_thread(login_for, name, environment)
         progress = PullProgress(name)
@@ -120,9 +120,9 @@ async def have_image(engine: Engine, name: str, environment: Mapping[str, str], 
                 tell(progress.text)
         image = await engine.image(name)
     except EngineRefused as error:
-        raise TaskRejected(f"image {name} cannot be pulled: {error}") from None
+        raise TaskRejected(f"cannot pull image {name}: {error}") from None
     if image is None:
-        raise TaskRejected(f"image {name} was pulled, and is not there")
+        raise TaskRejected(f"image {name} not found after pulling it")
     return image
 
 

@@ -1,4 +1,4 @@
-"""One task as a container, from its making to its removal.
+"""Creates, starts, watches, stops and removes one task's container.
 
 Its output goes through the node as it comes, into pipes that the launcher reads: a container that writes without end is slowed down
 there, as a process is. When the engine goes away its containers end with it, or run on unseen; either way the task goes on with the
@@ -52,12 +52,12 @@ async def patiently(engine: Engine, tell: Tell, work: Callable[[], Awaitable[T]]
             result = await work()
         except EngineAway as error:
             if not told:
-                tell("waits for the container engine", f"the container engine does not answer ({error}); start it")
+                tell("waits for the container engine", f"the container engine is unreachable ({error}); start it")
                 told = True
             await trio.sleep(ENGINE_RETRY_S)
         else:
             if told:
-                tell("goes on: the container engine answers")
+                tell("reconnected to the container engine")
             return result
 
 
@@ -124,7 +124,7 @@ class ContainerWorkload:
             note_engine(self._engine, self._around, self._made.config)
             await provide_removal(self._engine, self._around, self._made.config["Labels"][RUN], self._launcher)
         except (OSError, LauncherLost, LauncherRefused) as error:
-            raise TaskFailed(f"no container can be made now: {error}") from None
+            raise TaskFailed(f"cannot create the container: {error}") from None
         try:
             self._recording = await self._record()
             await patiently(self._engine, self._tell, self._bring_up)
@@ -189,9 +189,7 @@ class ContainerWorkload:
                     await run_in_thread(pack, places, archive)
                     await self._engine.unpack(self._id, archive)
             except (OSError, EngineRefused) as error:
-                raise OSError(
-                    f"the files that watch has synced cannot be copied (`down` forgets them): {error}"
-                ) from None
+                raise OSError(f"cannot copy the files synced by watch (`down` discards them): {error}") from None
 
     async def _state(self) -> dict[str, Any] | None:
         """None if there is no such container."""
@@ -219,7 +217,7 @@ class ContainerWorkload:
     # --------------------------------------------------------------------------------------------------------- life
 
     async def wait(self) -> Exit:
-        ended = Exit(137, reason=f"{self._made.name} is left behind: its engine did not end it; see: docker ps")
+        ended = Exit(137, reason=f"{self._made.name} may still be running: the engine did not stop it; see: docker ps")
         try:
             with self._life:
                 ended = await self._live()
@@ -241,7 +239,7 @@ class ContainerWorkload:
                 try:
                     await patiently(self._engine, self._tell, self._bring_up)
                 except (EngineRefused, OSError) as error:
-                    return Exit(CANNOT_RUN, reason=f"after its engine came back: {error}")
+                    return Exit(CANNOT_RUN, reason=f"after reconnecting to the engine: {error}")
 
     async def _wait_for_exit(self) -> Exit:
         """Until it has ended and all that it wrote is kept. Raises EngineAway."""
@@ -268,7 +266,7 @@ class ContainerWorkload:
         except EngineAway as error:
             return error
         except EngineRefused as error:
-            return Exit(137, reason=f"its container was taken away: {error}")
+            return Exit(137, reason=f"the container was removed externally: {error}")
         if self._lost:
             return Exit(code, lost=True)
         limit = self._made.task.spec.resources.limits.memory_bytes
@@ -283,7 +281,7 @@ class ContainerWorkload:
         with trio.move_on_after(SHUTDOWN_LIMIT_S):
             while not (await self._state() or {}).get("Running"):  # noqa: ASYNC110  (the engine sets no event)
                 await trio.sleep(ENGINE_RETRY_S)
-            raise EngineAway("somebody started it again")
+            raise EngineAway("the container was restarted externally")
 
     async def _keep_output(self, all_kept: trio.Event) -> None:
         if self._output is None:  # it ended while the engine could not be reached

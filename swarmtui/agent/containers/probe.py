@@ -1,4 +1,4 @@
-"""One look at a task that runs as a container: what its health check names is run inside, what needs no program is asked from here."""
+"""Runs one health check of a container: commands run inside it, HTTP and TCP checks from the node."""
 
 from __future__ import annotations
 
@@ -61,11 +61,11 @@ class _Program:
     async def look(self) -> str:
         try:
             if self._hangs and await self._engine.program_exit(self._hangs) is None:
-                return "its last health check has not ended yet"
+                return "the previous health check is still running"
             self._hangs = await self._engine.prepare_program(self._container(), self._argv)
             last_line = await self._engine.run_program(self._hangs)
             code = await self._engine.program_exit(self._hangs)
         except (EngineAway, EngineRefused) as error:
             return str(error)
         self._hangs = ""
-        return "" if code == 0 else last_line or f"the health check's command ended with {code}"
+        return "" if code == 0 else last_line or f"the health check exited with code {code}"

@@ -62,7 +62,7 @@ def _make_directory(path: str) -> None:
     try:
         os.makedirs(path, exist_ok=True)
     except OSError as error:
-        raise TaskRejected(f"{path}, which it is to find inside, cannot be made: {error.strerror or error}") from None
+        raise TaskRejected(f"cannot create mount source {path}: {error.strerror or error}") from None
 
 
 def add_slot_volumes(config: Json, task: Task, around: Surroundings, image: Mapping[str, Any]) -> tuple[str, ...]:

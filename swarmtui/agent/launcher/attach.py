@@ -1,5 +1,4 @@
-"""`attach`: a client that attaches to a task sees what it writes as it writes it, and may write to it. Part of the launcher: standard
-library only.
+"""Streams a task's output to attached clients, and their input to the task. Part of the launcher: standard library only.
 
 Each client is given a socket in a directory of its own, for one connection; both are deleted as soon as that is made. On it go
 the frames of `launcher_frames`:
@@ -75,7 +74,7 @@ class Attachments:
             if late is not None:
                 self._leave(late)
         if len(self._attachments) >= ATTACHMENTS_MAX:
-            raise TooMany(f"{ATTACHMENTS_MAX} have attached to tasks of this node already")
+            raise TooMany(f"too many clients attached to tasks on this node (limit {ATTACHMENTS_MAX})")
         directory = f"{os.environ.get('TMPDIR') or '/tmp'}/swarmtui-{os.getpid()}-{os.urandom(8).hex()}"
         os.mkdir(directory, 0o700)
         path = f"{directory}/attach"

@@ -1,5 +1,4 @@
-"""The launcher's program, kept in memory: a launcher that was killed is started again, and a node from another one's copy,
-also when the package was replaced or removed below the running cluster.
+"""Keeps the launcher's code in memory, so that a launcher can start after the package is upgraded or removed.
 
 Read and compiled once, with all that it imports of this package, and handed to the new interpreter in two files
 without a name: a short script, and the code of the modules.

@@ -1,4 +1,4 @@
-"""The node's end of its launcher: starts it, asks it to start and signal tasks, hears how they ended.
+"""The node's client for its launcher: starts it, asks it to start and signal tasks, and receives their exit status.
 
 `start_launcher` is called first thing in the node's process. If the launcher dies (it was killed), the kernel has
 killed every task's first process; `LauncherLink.run` then sweeps what those left behind, says of every task that it was
@@ -276,9 +276,9 @@ class LauncherLink:
                 "owner": owner,
             }
         except UnicodeError as error:
-            raise LauncherRefused(f"its command or environment is no text: {error}") from None
+            raise LauncherRefused(f"the command or environment is not valid text: {error}") from None
         if self._children.setdefault(task_id, child) is not child:
-            raise LauncherRefused(f"task {task_id} runs already")
+            raise LauncherRefused(f"task {task_id} is already running")
         try:
             with trio.CancelScope(shield=True):  # a task that was started must not be forgotten half-way
                 child.pid = int((await self._request(frame))["pid"])
@@ -293,7 +293,7 @@ class LauncherLink:
         when both have. The caller closes its own descriptors. Raises LauncherRefused or LauncherLost."""
         child = Child()
         if self._children.setdefault(task_id, child) is not child:
-            raise LauncherRefused(f"task {task_id} runs already")
+            raise LauncherRefused(f"task {task_id} is already running")
         try:
             with trio.CancelScope(shield=True):
                 await self._request({"do": "record", "task": task_id, "output": to_text(output)}, pipes)
@@ -336,7 +336,7 @@ class LauncherLink:
         with trio.move_on_after(REQUEST_LIMIT_S):
             await self._ready.wait()
         if self._stream is None:
-            raise LauncherLost("the launcher is gone, and no other can be started")
+            raise LauncherLost("the launcher exited and cannot be restarted")
         number = next(self._numbers)
         try:
             data = pack({**frame, "n": number})
@@ -353,7 +353,7 @@ class LauncherLink:
                         await self._stream.send_all(data)
                 await answer.event.wait()
         except (trio.BrokenResourceError, trio.ClosedResourceError, trio.TooSlowError) as error:
-            raise LauncherLost(f"the launcher does not answer: {error or 'time is up'}") from None
+            raise LauncherLost(f"the launcher is not responding: {str(error) or 'timed out'}") from None
         finally:
             self._answers.pop(number, None)
         if answer.frame is None:

@@ -1,4 +1,4 @@
-"""Which line of a task's standard error says why it failed. Part of the launcher: standard library only.
+"""Picks the line of a task's standard error that explains its failure. Part of the launcher: standard library only.
 
 It is the last one, except where a runtime prints a stack trace or a footer after its message.
 """

@@ -1,4 +1,4 @@
-"""The language between a node and its launcher: JSON objects, each behind its length in four bytes.
+"""The protocol between a node and its launcher: JSON objects with a four-byte length prefix.
 
 Standard library only, and little of it: the launcher imports this file, and one launcher runs for every node.
 
@@ -70,7 +70,7 @@ class BadFrame(Exception):
 def pack(frame: Frame) -> bytes:
     data = json.dumps(frame, separators=(",", ":")).encode("utf-8", "surrogatepass")
     if len(data) > FRAME_BYTES_MAX:
-        raise BadFrame(f"a frame of {len(data)} bytes, the limit is {FRAME_BYTES_MAX}")
+        raise BadFrame(f"a frame of {len(data)} bytes exceeds the limit of {FRAME_BYTES_MAX}")
     return _LENGTH.pack(len(data)) + data
 
 
@@ -88,7 +88,7 @@ class FrameReader:
         while len(self._buffer) >= _LENGTH.size:
             (length,) = _LENGTH.unpack_from(self._buffer)
             if length > FRAME_BYTES_MAX:
-                raise BadFrame(f"a frame of {length} bytes, the limit is {FRAME_BYTES_MAX}")
+                raise BadFrame(f"a frame of {length} bytes exceeds the limit of {FRAME_BYTES_MAX}")
             end = _LENGTH.size + length
             if len(self._buffer) < end:
                 break

@@ -1,4 +1,4 @@
-"""Holds one task to its limits. Part of the launcher: standard library only.
+"""Enforces one task's resource limits. Part of the launcher: standard library only.
 
 Each resource is left to a cgroup where one can be had. The others are watched: a tree with too much memory or too many processes is
 killed, and one that has used more than its share of the processors is stopped until it has earned that back.
@@ -83,7 +83,9 @@ class Limiter:
     def _watch_instead(self, resource: str, error: OSError) -> None:
         self.watched.add(resource)
         with contextlib.suppress(OSError):
-            print(f"launcher: {self._mark} gets no cgroup for {resource} and is watched: {error}", file=sys.stderr)
+            print(
+                f"launcher: no {resource} cgroup for {self._mark}, polling its usage instead: {error}", file=sys.stderr
+            )
 
     def killed_by_kernel(self) -> str:
         """Why it has killed one of the task's processes; "" if it has not."""

@@ -210,7 +210,7 @@ class Launcher:
         task = _want(frame, "task", str)
         running = self._tasks.by_name.get(task)
         if running is None or (running.status is not None and not ending):
-            raise BadRequest(f"task {task} does not run")
+            raise BadRequest(f"task {task} is not running")
         return running
 
     def _spawn(self, frame: Frame) -> int:
@@ -219,16 +219,16 @@ class Launcher:
         texts = [*argv, *env, *env.values()]
         mark = env.get(launcher_trees.MARK, "")
         if task in self._tasks.by_name:
-            raise BadRequest(f"task {task} runs already")
+            raise BadRequest(f"task {task} is already running")
         if len(self._tasks.by_name) >= TASKS_MAX:
-            raise BadRequest(f"{TASKS_MAX} tasks run here, the most that one node may have")
+            raise BadRequest(f"too many tasks on this node (limit {TASKS_MAX})")
         if not argv or not all(isinstance(text, str) for text in texts):
-            raise BadRequest("argv and env are texts, and argv is not empty")
+            raise BadRequest("argv and env must contain strings, and argv must not be empty")
         words = [to_bytes(text) for text in argv]
         variables = {to_bytes(key): to_bytes(value) for key, value in env.items()}
         limits = _want(frame, "limits", dict) if frame.get("limits") else {}
         if not all(isinstance(amount, int) for amount in limits.values()):
-            raise BadRequest("limits are whole numbers")
+            raise BadRequest("limits must be integers")
         owner = _want(frame, "owner", int) if frame.get("owner") else 0
         limiter = Limiter(mark, limits, time.monotonic()) if limits else None
         with (
@@ -289,7 +289,7 @@ class Launcher:
 def _want(frame: Frame, key: str, kind: type[T]) -> T:
     value = frame.get(key)
     if not isinstance(value, kind):
-        raise BadRequest(f"{key} is missing or no {kind.__name__}")
+        raise BadRequest(f"{key} is missing or not of type {kind.__name__}")
     return value
 
 

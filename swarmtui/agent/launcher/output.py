@@ -1,5 +1,4 @@
-"""What a task writes, kept: a JSON object a line, with time and stream, in a file that is rotated. Part of the launcher:
-standard library only.
+"""Writes a task's output to a rotated JSON Lines file. Part of the launcher: standard library only.
 
 The launcher reads the pipes, not the node: a task that prints without end then costs the node's event loop, and with it
 the elections, nothing. Such a task is slowed down: each may fill OUTPUT_BYTES_PER_S of files, and what does not fit waits

@@ -1,4 +1,4 @@
-"""The parent of one program: whatever that starts, however it tries to get away, ends when its time is over.
+"""Runs one program and kills all its descendants, even detached ones, when it has to stop.
 
 Started by `commands.machine.child` as a program of its own (`python -S -E program_parent.py LIBRARIES CONTROL GROUP PATH ARGV...`).
 Like the launcher (`launcher_process`), whose ways of finding whole trees it uses, it has one thread and few imports. LIBRARIES is

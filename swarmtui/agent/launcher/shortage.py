@@ -1,4 +1,4 @@
-"""When the system gives no more processes: which task took them. Part of the launcher: standard library only.
+"""Finds the task responsible when the system runs out of processes. Part of the launcher: standard library only.
 
 `pids.max`, systemd's `TasksMax` and `ulimit -u` hold for many programs together, and a task that forks without end takes
 from all of them what is left: no task starts any more, on no node. The launcher that has such a task tries now and then

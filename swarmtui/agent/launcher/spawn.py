@@ -1,4 +1,4 @@
-"""The one place where a task's process is made. Part of the launcher: standard library only, one thread only.
+"""Starts a task's process. Part of the launcher: standard library only, one thread only.
 
 fork and exec by hand, because six things must happen between them: its cgroup, a session of its own, the signal that the kernel sends
 when the launcher is gone (Linux), the default handling of all signals and none of them blocked (both are inherited through

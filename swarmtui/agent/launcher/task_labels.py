@@ -1,4 +1,4 @@
-"""A task's mark where no program overwrites it. Part of the launcher: standard library only.
+"""Labels a task's processes in a way that programs do not overwrite. Part of the launcher: standard library only.
 
 Servers that show their state in the process table (nginx, PostgreSQL, all that call setproctitle) write over their environment,
 the mark in it included, and `env -i` starts without one. Limits of resources stay: every descendant has them, whatever it runs

@@ -1,5 +1,4 @@
-"""The tasks below a launcher, from the start of each one's first process to the end of its last. Part of the launcher: standard
-library only.
+"""Tracks each task until its last process exits. Part of the launcher: standard library only.
 
 A task's end is told when nothing of it is left: what its first process leaves behind is killed, or first told to stop, where
 that process died of the stop signal. Two things are not waited for: processes that became another user's, and those that
@@ -226,7 +225,7 @@ class Tasks:
         """A daemon leaves the group of the process that began it, which ends well: to people it looks as if nothing had run."""
         daemons = [one.pid for one in left if one.group != running.root.pid]
         if daemons and running.status == 0 and not running.stop_signal and not running.reason:
-            running.reason = f"{_named(daemons)} went into the background and ended with it; run it in the foreground"
+            running.reason = f"{_named(daemons)} went into the background and stopped with the task; run the program in the foreground"
 
     def _give_up(self, running: Running, beyond: list[int], stuck: list[int]) -> None:
         """They may live on for long: no other task is to be asked for them."""
@@ -234,7 +233,7 @@ class Tasks:
         if beyond:
             running.reason = _beyond_text(beyond)
         elif stuck:
-            running.reason = f"killed, but the kernel still holds {_named(stuck)} for a disk or a network"
+            running.reason = f"killed, but disk or network I/O is still blocking {_named(stuck)}"
 
     def _pass_on_stop(self, running: Running, left: list[Process], now: float) -> None:
         """To those that the first process has left alone; their own children are theirs to tell."""
@@ -256,7 +255,7 @@ class Tasks:
         count = begun[culprit.root.pid]
         if launcher_shortage.is_culprit(count, lasted_s):
             culprit.reason = (
-                f"killed: it began {count} processes and threads in a minute, until the system gave no more"
+                f"killed: it started {count} processes and threads in a minute and reached the system limit"
             )
             self.kill(culprit)
             self._shortage.begin_anew()
@@ -266,7 +265,9 @@ def _beyond_text(pids: list[int]) -> str:
     """Processes that no signal of ours reaches."""
     numbers = " ".join(map(str, pids[:PIDS_SHOWN_MAX]))
     runs = "runs" if len(pids) == 1 else "run"
-    return f"{_named(pids)} {runs} as another user now (sudo?) and cannot be ended from here: sudo kill {numbers}"
+    return (
+        f"{_named(pids)} {runs} as another user now (sudo?) and cannot be killed by swarmtui; run: sudo kill {numbers}"
+    )
 
 
 def _named(pids: list[int]) -> str:

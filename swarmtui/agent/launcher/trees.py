@@ -1,4 +1,4 @@
-"""Which processes belong to which task: finding, killing, freezing them. Part of the launcher: standard library only.
+"""Finds, kills and freezes the processes of a task. Part of the launcher: standard library only.
 
 A task is the process that the launcher forked, and everything that came from it. The launcher is a child subreaper, so
 a process that loses its parent becomes the launcher's own child and is never lost. Whose it was is told, in this order, by

@@ -1,4 +1,4 @@
-"""What processes use, cheaply enough to be asked ten times a second. Part of the launcher: standard library only."""
+"""Measures resource usage, cheaply enough to poll ten times a second. Part of the launcher: standard library only."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tasks as processes of this machine, through the node's launcher."""
+"""Runs tasks as local processes, through the node's launcher."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.util.threads import run_in_thread
 
 GRACE_S_MAX = 3600.0
-NO_PROCESS = "no process can be had: too many run already (see ulimit -u, pids.max, and TasksMax of systemd)"
+NO_PROCESS = "cannot start a process: too many are running (see ulimit -u, pids.max and systemd's TasksMax)"
 
 
 class ProcessExecutor:
@@ -45,7 +45,7 @@ class ProcessExecutor:
         try:
             return await run_in_thread(self._prepare, task, addresses)
         except OSError as error:  # no descriptor is left, and the like
-            raise TaskRejected(f"it cannot be prepared now: {error.strerror or error}") from None
+            raise TaskRejected(f"cannot prepare the task: {error.strerror or error}") from None
 
     def _prepare(self, task: Task, addresses: Mapping[str, str]) -> ProcessWorkload:
         try:
@@ -56,7 +56,7 @@ class ProcessExecutor:
         except ValueError as error:
             raise TaskRejected(str(error)) from None
         except OSError as error:
-            raise TaskRejected(f"the task's directory cannot be made: {error.strerror or error}") from None
+            raise TaskRejected(f"cannot create the task's directory: {error.strerror or error}") from None
         port = self._choose_port(task)
         release = functools.partial(self._ports.release, port)
         try:
@@ -175,7 +175,7 @@ class ProcessWorkload:
 
     async def wait(self) -> Exit:
         if self._child is None:
-            raise TaskFailed("it was not started")
+            raise TaskFailed("the task was not started")
         ended = await self._child.ended()
         code = ended.status if ended.status >= 0 else 128 - ended.status
         return Exit(code, ended.last_line, ended.lost, ended.reason)

@@ -1,4 +1,4 @@
-"""One look at a task that runs as a process: does it answer, does it listen, has it said that it is ready?
+"""Runs one health check of a process: an HTTP request, a TCP connection, a command or a search of its output.
 
 Each returns "" if all is well, else a few words about what is wrong. They may be cancelled at any time, and leave nothing.
 """
@@ -85,7 +85,7 @@ def probe_from_outside(test: tuple[str, ...], connect: Connect, directory: Path,
             return partial(check_http, connect, address)
         case (Kind.OUTPUT, text):
             return _Output(directory / OUTPUT_NAME, text).look
-    raise ValueError(f"{test} tests nothing")
+    raise ValueError(f"invalid health check {test}")
 
 
 class _Output:
@@ -99,7 +99,7 @@ class _Output:
 
     async def look(self) -> str:
         self._seen = self._seen or await run_in_thread(self._read)
-        return "" if self._seen else f"it has not written {self._text!r} yet"
+        return "" if self._seen else f"it has not printed {self._text!r} yet"
 
     def _read(self) -> bool:
         if self._reader is None:
@@ -140,7 +140,7 @@ class _Command:
             raise
         if ended.status == 0:
             return ""
-        return ended.last_line or f"the health check's command ended with {ended.status}"
+        return ended.last_line or f"the health check exited with code {ended.status}"
 
     async def _end(self, child: Child) -> None:
         try:

@@ -1,4 +1,4 @@
-"""What the tasks of this machine use: processor, memory, disk. Each task is its first process with all that it started.
+"""Measures the CPU, memory and disk usage of local tasks, including their child processes.
 
 Memory that several processes share is counted by its share in each (PSS) where the system says so: workers that were forked share
 most of it.

@@ -1,4 +1,4 @@
-"""How a task reaches `kv`: a directory of its own that a client finds through SWARMTUI_CLUSTER, shaped as the cluster's.
+"""Gives a task access to `kv` through its own credentials directory, which clients find in SWARMTUI_CLUSTER.
 
     TASK_DIR/cluster/cluster.json    which managers there are: a link to the cluster's own, so that it stays true
     TASK_DIR/cluster/task.pem        this node's certificate for its tasks and its key: a link too, for it is renewed

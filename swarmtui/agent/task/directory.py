@@ -1,4 +1,4 @@
-"""Where a task's things are: `tasks/ID/` in the directory of its node.
+"""The layout of a task's directory, `tasks/ID/` under its node's directory.
 
     status.json     the last state that must be remembered across a restart of the node: started, or how it ended
     output.jsonl    what it wrote, with .1 and .2 (see launcher_output)
@@ -35,7 +35,7 @@ class TaskDirectory:
 
     def __attrs_post_init__(self) -> None:
         if not (self.task_id.isascii() and self.task_id.isalnum() and len(self.task_id) <= TASK_ID_LENGTH_MAX):
-            raise ValueError(f"{self.task_id!r} is no id of a task")
+            raise ValueError(f"invalid task id {self.task_id!r}")
 
     @property
     def path(self) -> Path:

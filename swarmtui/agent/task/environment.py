@@ -1,4 +1,4 @@
-"""The environment that a task is given, and the argument vector that it becomes.
+"""Builds a task's environment and command line.
 
 Later wins: the shell that ran `up`; `.env` beside the cluster file; swarmtui's own; the service's. Two things
 nothing overrides: the mark by which a task's processes are found, and that swarmtui's interpreter comes last in PATH.
@@ -87,7 +87,7 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
     """Fills in templates, lays the environments over one another and finds the program. Raises TaskRejected."""
     container = task.spec.container_spec
     if not container.args:
-        raise TaskRejected("the service names no command")
+        raise TaskRejected("the service has no command")
 
     account = account_of(container.user) if container.user and may_be_others() else None
     volumes = Volumes(around.state_directory, container.labels)
@@ -97,7 +97,7 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
             give(own, account)
         places = volumes.variables()
     except OSError as error:
-        raise TaskRejected(f"its volumes cannot be made: {error.strerror or error}") from None
+        raise TaskRejected(f"cannot create the task's volumes: {error.strerror or error}") from None
 
     def fill(text: str) -> str:
         return fill_for_task(text, task, around.node, port, volumes.path)
@@ -135,7 +135,7 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
         test = (Kind.COMMAND, *run_as(account, test[1:])) if test[:1] == (Kind.COMMAND,) else test
     notes = [*beside.faults, *beside.notes]
     if container.user and account is None:
-        notes.append(f"user {container.user} is left out: only a swarmtui that runs as root can run tasks as others")
+        notes.append(f"user {container.user} is ignored: swarmtui must run as root to run tasks as another user")
     return Program(tuple(argv), env, cwd, tuple(notes), test, _entry(container), account.uid if account else 0)
 
 
@@ -193,8 +193,8 @@ def _env_file(path: Path, shell: Mapping[str, str]) -> EnvFile:
     except FileNotFoundError:
         return EnvFile({})
     except OSError as error:
-        return EnvFile({}, (f"{path} is left out: {error.strerror or error}",))
-    faults = tuple(f"{path}: {fault}; the line is left out" for fault in read.faults)
+        return EnvFile({}, (f"{path} is ignored: {error.strerror or error}",))
+    faults = tuple(f"{path}: {fault}; the line is ignored" for fault in read.faults)
     return EnvFile(read.variables, faults, tuple(f"{path}: {note}" for note in read.notes))
 
 
@@ -237,7 +237,7 @@ def _find(name: str, cwd: str, path: str) -> str:
         if not os.path.exists(found):
             raise TaskRejected(f'exec: "{name}": no such file (looked in {cwd})')
         if not os.access(found, os.X_OK) or os.path.isdir(found):
-            raise TaskRejected(f'exec: "{name}": permission denied: it is no executable file')
+            raise TaskRejected(f'exec: "{name}": permission denied: not an executable file')
         return found
     located = shutil.which(name, path=path)
     if located is None:

@@ -1,4 +1,4 @@
-"""What a kind of task must be able to do, whatever it is made of: processes or containers.
+"""The interface that the process and container executors implement.
 
 An `Executor` turns an assigned task into a `Workload`, which is started once and ends once. Errors before it was started
 are `TaskRejected` (the node cannot run it: swarm's REJECTED), later ones `TaskFailed`; both texts are shown to people.

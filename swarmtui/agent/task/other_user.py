@@ -1,4 +1,5 @@
-"""`user` of a process: where swarmtui runs as root, a task may run as somebody else. Some servers refuse to be root, as PostgreSQL does.
+"""Runs a process as its service's `user` when swarmtui runs as root. Some servers, such as PostgreSQL, refuse to run as
+root.
 
 `setpriv` of util-linux changes the user and then becomes the program, so that the task's first process is the program itself.
 """
@@ -56,7 +57,7 @@ def run_as(account: Account, argv: Iterable[str]) -> tuple[str, ...]:
         return tuple(argv)
     program = shutil.which("setpriv", path="/usr/bin:/bin:/usr/sbin:/sbin")
     if program is None:
-        raise TaskRejected("it is to run as another user, which takes setpriv of util-linux")
+        raise TaskRejected("running a task as another user requires setpriv from util-linux")
     groups = "--init-groups" if account.name else "--clear-groups"
     return (program, f"--reuid={account.uid}", f"--regid={account.gid}", groups, "--", *argv)
 

@@ -1,4 +1,4 @@
-"""Reading back what tasks wrote: all that is kept or the last lines of it, and what follows, across rotations.
+"""Reads and follows a task's stored output, across log rotations.
 
 The launcher writes (`launcher_output`), here it is read, in worker threads and a little at a time: no more is held than one
 chunk, and the event loop gets its turn after each, however much a task wrote. Following looks at the file ten times a
@@ -26,7 +26,7 @@ CHUNK_BYTES = 32 * 1024  # that are read and told at once: half a thousand short
 LOOK_BACK_BYTES = 256 * 1024
 GOES_ON = f"{PARTIAL}}}\n".encode()
 """How a piece ends that is no line's last; no text can hold it, its quotes are escaped."""
-LOST = "some lines were rotated away before they could be read"
+LOST = "some lines were lost to log rotation before they could be read"
 
 _decode = msgspec.json.Decoder(OutputLine).decode
 
@@ -47,7 +47,7 @@ async def read_output(
                 told = reader.caught_up
                 yield OutputLines(task_id, tuple(lines), missing, caught_up=told)
         if not told:
-            missing = "" if ran or reader.exists else "the task wrote nothing, or nothing is left"
+            missing = "" if ran or reader.exists else "the task has no output, or its output was deleted"
             yield OutputLines(task_id, (), missing, caught_up=True)
         while follow:
             ran = runs()  # asked before reading: what it wrote before it ended is then in the file

@@ -55,7 +55,7 @@ async def check_http(connect: Connect, address: str) -> str:
             status = 0
     if not status:
         return f"port {port} does not speak HTTP"
-    return "" if status < 400 else f"{path} answers {status}"
+    return "" if status < 400 else f"{path} returned {status}"
 
 
 async def _final_status(stream: trio.SocketStream) -> int:

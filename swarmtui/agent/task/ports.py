@@ -1,4 +1,4 @@
-"""Listening ports for tasks: out of the cluster's range, the slot's last one if it is free.
+"""Allocates task ports from the cluster's range, preferring the slot's previous port.
 
 A port is only *found* free, not held: the task binds it itself a moment later. All nodes of a machine share the range, so
 each begins to look at a place that the task's id decides, and two that look at once hardly meet.
@@ -30,7 +30,7 @@ class Ports:
             if port not in self._taken and is_free(port):
                 self._taken.add(port)
                 return port
-        raise TaskRejected(f"no free port in {self._first}-{self._last} (task_ports of the cluster)")
+        raise TaskRejected(f"no free port in {self._first}-{self._last} (the cluster's task_ports)")
 
     def release(self, port: int) -> None:
         self._taken.discard(port)

@@ -1,4 +1,4 @@
-"""A task's secrets and configs on its node: `tasks/ID/secrets/`, from its preparation to its end.
+"""Stores a task's secrets and configs in `tasks/ID/secrets/` for the task's lifetime.
 
 Blocking file operations on small files.
 """

@@ -1,4 +1,4 @@
-"""Where a path in a task's spec leads on this machine."""
+"""Resolves a path in a task's spec to a path on this machine."""
 
 from __future__ import annotations
 

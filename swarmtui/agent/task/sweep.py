@@ -1,4 +1,4 @@
-"""Finding and killing what a dead node left behind: processes that carry the mark of one of its tasks.
+"""Finds and kills the task processes that a dead node left running.
 
 The last line of defence, for when a node *and* its launcher were killed at the same moment: then processes that left their
 task's session live on under process 1. Used when a node starts, and by `up` and `down`. A process is ours only if it runs

@@ -1,4 +1,4 @@
-"""The socket at which commands ask for a warm process (`cli/warm`). The fork server listens there while there is none, and makes one.
+"""The socket on which commands reach the warm process (`cli.warm`), which the fork server starts on demand.
 
 A warm process takes 25 MB, a third as much as a cluster of one node. There it comes with the first command and ends when it has
 had none for some minutes. In a larger cluster it comes once the nodes have started, and stays.

@@ -1,4 +1,4 @@
-"""A host process that imports what it needs while `up` still reads the project's files and creates the cluster.
+"""Starts the host process early, so that it loads its modules while `up` reads the project and creates the cluster.
 
 It is begun on a guess, waits on its standard input for the directory that it is to serve, and ends if none comes. `up` has
 much to import itself: on two processors a new cluster is up a third sooner.

@@ -1,4 +1,4 @@
-"""The fork server: a process that has imported everything of a node, and makes nodes by copying itself (fork).
+"""The fork server: imports a node's code once, then forks a process for each node.
 
     host --{"fork": directory} + power pipe + log--> fork server --fork--> node
     host <--{"forked": pid}, {"ended": pid, "status": n}---------------'

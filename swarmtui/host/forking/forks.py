@@ -1,4 +1,4 @@
-"""Copies of a process (fork): each lets go of what its original has, and takes a name of its own. Linux only."""
+"""Sets up a forked process: drops what it inherited and sets its title. Linux only."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Two ways to make a node's process: a fresh interpreter, or a copy of one that has everything imported (`fork_server`).
+"""Starts a node process, either in a new interpreter or through the `fork_server`.
 
 Either way the host holds the writing end of the power pipe, which no other process ever has, and waits for the end. A copy
 takes milliseconds where an interpreter takes half a second of a core, seven times over when a cluster starts.
@@ -194,7 +194,7 @@ class ForkServer:
 
     async def _let_reap(self, pid: int) -> None:
         """A copy is not reaped before we have said that we have seen it."""
-        with contextlib.suppress(OSError, trio.ClosedResourceError):  # the fork server has ended, and `run` says so
+        with contextlib.suppress(OSError, trio.ClosedResourceError):  # the fork server has exited, and `run` says so
             await self._send({"seen": pid})
 
     async def _ask(self, directory: Path, descriptors: list[int]) -> int:
@@ -207,7 +207,7 @@ class ForkServer:
             with trio.fail_after(FORK_LIMIT_S):
                 answer = await receive.receive()
         except (trio.EndOfChannel, trio.TooSlowError):
-            raise ForkServerGone("the fork server does not answer") from None
+            raise ForkServerGone("the fork server is not responding") from None
         finally:
             self._asked.pop(number, None)
         if "refused" in answer:
@@ -216,7 +216,7 @@ class ForkServer:
 
     async def _send(self, message: dict[str, Any], descriptors: Sequence[int] = ()) -> None:
         if self._gone:
-            raise ForkServerGone("the fork server has ended")
+            raise ForkServerGone("the fork server has exited")
         passed = [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", descriptors))] if descriptors else []
         await self._control.sendmsg([json.dumps(message).encode()], passed)
 

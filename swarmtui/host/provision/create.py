@@ -1,4 +1,4 @@
-"""Creates a cluster: everything that its first start needs, made in one step that happened or did not.
+"""Creates a cluster's directory atomically, with everything that its first start needs.
 
     .swarmtui.new/   written whole and synced      --rename-->   .swarmtui/
 
@@ -90,7 +90,7 @@ def create_cluster(
             with suppress(OSError):
                 layout.directory.rmdir()  # an empty one is no cluster's
             if layout.directory.exists() and not may_replace(layout.directory):
-                raise ClusterExists(f"{layout.directory} exists already")
+                raise ClusterExists(f"{layout.directory} already exists")
             manifest = _manifest(cluster_file, layout, [os.path.relpath(file, base) for file in files])
             new = Layout(base / NEW_DIRECTORY_NAME)
             if new.directory.exists():
@@ -124,8 +124,8 @@ def _refuse_without_permissions(directory: Path) -> None:
     """Keys lie there, and a cluster is believed only if no other user may have written it."""
     if not is_ours_alone(directory):
         raise CreationFailed(
-            f"the file system of {directory.parent} keeps no owners and permissions, so any user could give orders to a cluster "
-            "there: choose a directory on another one, such as your home (in WSL: not below /mnt)"
+            f"the file system of {directory.parent} does not support owners and permissions, so any user could control a cluster "
+            "there; use another file system, such as your home directory (in WSL, not under /mnt)"
         )
 
 
@@ -218,8 +218,8 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
             else "has lost its " + ("log" if own.birth.exists() else "node.json")
         )
         return (
-            f"its directory {own.directory} {what}; a manager's is never made again, for a voter that forgot its vote could "
-            f"make two leaders: {anew(node)}"
+            f"its directory {own.directory} {what}; a manager's directory is never recreated, because a lost vote could "
+            f"elect two leaders; replace the node: {anew(node)}"
         )
     new = NodeLayout(own.directory.with_name(f".{node.name}.new"))
     if new.directory.exists():
@@ -248,10 +248,10 @@ def _mismatch(own: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
         whose += f" of another cluster, {birth.manifest.name}"
     elif whose == node.name:
         whose = f"an earlier {whose}"
-    else_do = f"or else {anew(node)}"
+    else_do = f"or run {anew(node)}"
     if node.role is NodeRole.WORKER:
-        else_do = "or move this one away, and swarmtui up makes a new one"
-    return f"its directory {own.directory} is that of {whose}; put its own back, {else_do}"
+        else_do = "or move this one away and run swarmtui up to create a new one"
+    return f"its directory {own.directory} belongs to {whose}; restore the original, {else_do}"
 
 
 def anew(node: NodeEntry) -> str:
@@ -301,7 +301,7 @@ def _addresses(definition: ClusterFile) -> dict[str, str]:
     chosen = {node.name: node.address for node in definition.nodes if node.address is not None}
     taken = {int(address.rpartition(":")[2]) for address in chosen.values()}
     if len(set(chosen.values())) != len(chosen):
-        raise CreationFailed("two nodes have the same address; give each its own or leave `address` out")
+        raise CreationFailed("two nodes have the same address; use different addresses or omit `address`")
     taken |= {port.published_port for service in definition.services.values() for port in service.endpoint_spec.ports}
     first, last = definition.task_ports
     for node in definition.nodes:
@@ -318,14 +318,16 @@ def free_port(excluded: Callable[[int], bool]) -> int:
         port = random.choice(NODE_PORTS)
         if not excluded(port) and is_free(port):
             return port
-    raise CreationFailed(f"no free port found between {NODE_PORTS[0]} and {NODE_PORTS[-1]}; set `address` of each node")
+    raise CreationFailed(
+        f"no free port found between {NODE_PORTS[0]} and {NODE_PORTS[-1]}; set `address` for each node"
+    )
 
 
 @contextmanager
 def _alone_in(base: Path) -> Iterator[None]:
     """Holds the lock on this directory: waits while another creation goes on here."""
     if not base.is_dir():
-        raise CreationFailed(f"there is no directory {base}")
+        raise CreationFailed(f"no such directory: {base}")
     descriptor = os.open(base, os.O_RDONLY | os.O_CLOEXEC)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX)

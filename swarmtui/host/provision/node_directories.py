@@ -1,4 +1,4 @@
-"""Nodes that come, go, move and change their role on this machine while the cluster lives: what that means on the disk.
+"""Updates the files on disk when a node is added, removed, readdressed, promoted or demoted.
 
     made       a directory beside, synced   --rename-->   nodes/NAME/      then cluster.json
     promoted   raft-N/ with an empty log, a manager's certificate, the secrets' key, node.json (from then on it is one), then cluster.json
@@ -57,12 +57,12 @@ def make_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> tuple[Man
     """The directory of a node whose record exists, and the manifest with it. A directory of this name that belongs to no
     node is what a crash left over. Raises NodeChangeRefused."""
     if manifest.node(entry.name) is not None or manifest.node(entry.id) is not None:
-        raise NodeChangeRefused(f"there is a node {entry.name} here already; choose another name")
+        raise NodeChangeRefused(f"node {entry.name} already exists; choose another name")
     entry = attrs.evolve(entry, address=_address(manifest, entry.address))
     wanted = manifest.with_node(entry)
     own = layout.node(entry.name)
     new = NodeLayout(own.directory.with_name(f".{entry.name}.new"))
-    with _refusing(f"{entry.name} cannot be made"):
+    with _refusing(f"cannot create {entry.name}"):
         for leftover in (new.directory, own.directory):
             if leftover.exists():
                 shutil.rmtree(leftover)
@@ -77,7 +77,7 @@ def make_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> tuple[Man
 def forget_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest:
     """The manifest without this node, whose process has ended. Raises NodeChangeRefused."""
     wanted = manifest.without_node(entry.id)
-    with _refusing(f"{entry.name} cannot be forgotten"):
+    with _refusing(f"cannot remove {entry.name}"):
         write_manifest(layout, wanted)
     directory = layout.node(entry.name).directory
     shutil.rmtree(directory, ignore_errors=True)
@@ -90,7 +90,7 @@ def move_node(layout: Layout, manifest: Manifest, entry: NodeEntry, address: str
     """The node listens there from its next start on. Raises NodeChangeRefused."""
     others = manifest.without_node(entry.id)
     moved = attrs.evolve(entry, address=_address(others, address))
-    with _refusing(f"{entry.name} cannot move"):
+    with _refusing(f"cannot change the address of {entry.name}"):
         return _rewritten(layout, manifest, moved), moved
 
 

@@ -1,4 +1,4 @@
-"""What is left of a cluster's managers on this machine, and beginning anew from one of them when the majority is lost.
+"""Inspects the local managers' data, and starts a new cluster from one of them after the majority is lost.
 
 `survey` looks at every manager's directory that no process holds; `force_new_cluster` makes one of them the only voter of a
 new epoch (`storage.recovery`), holding its lock meanwhile. Those that it puts out are not started any more (`members`).
@@ -125,9 +125,9 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
     layout, manifest = Layout(directory), read_manifest(directory)
     node = manifest.node(name)
     if node is None or node.role is not NodeRole.MANAGER:
-        raise RecoveryRefused(f"{name} is no manager of {manifest.name}")
+        raise RecoveryRefused(f"{name} is not a manager of {manifest.name}")
     if out := why_out(layout, manifest, node):
-        raise RecoveryRefused(f"{node.name} cannot begin the cluster anew: {out}")
+        raise RecoveryRefused(f"cannot recover the cluster from {node.name}: {out}")
     own = layout.node(node.name)
     member = Member(node.member_id, node.name, node.address)
     try:
@@ -147,7 +147,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
     except NoSurvivor as error:
         raise RecoveryRefused(str(error)) from None
     except (StorageError, MalformedSnapshot) as error:
-        raise RecoveryRefused(f"{node.name} cannot begin the cluster anew: {error}") from None
+        raise RecoveryRefused(f"cannot recover the cluster from {node.name}: {error}") from None
     except OSError as error:
         raise RecoveryRefused(f"{error.filename or own.directory}: {error.strerror or error}") from None
     return Epoch(node.name, mark.index, mark.term, mark.configuration.removed)

@@ -1,5 +1,4 @@
-"""A backup, or a copied directory, becomes the beginning of a new cluster: new ids, new certificates, new nodes, the old
-services and keys.
+"""Creates a cluster from a backup or a copied directory, with the old services and keys but new ids, certificates and nodes.
 
     kept        services, secrets, configs and keys as they were, with their versions
                 (secrets have their values only if their key came along)
@@ -73,16 +72,18 @@ class Backup:
 def read_backup(path: Path) -> Backup:
     """Everything in the file, checked. Raises CreationFailed with one sentence."""
     if path.is_fifo():  # as of `<(zstd -dc …)`
-        raise CreationFailed(f"{path} is a pipe, and a backup is read more than once: save it in a file first")
+        raise CreationFailed(f"{path} is a pipe, which can only be read once; save the backup to a file first")
     try:
         head = check_backup(path)
         state = read_snapshot(read_state(path))
     except BackupRefused as error:
         raise CreationFailed(str(error)) from None
     except MalformedSnapshot as error:
-        raise CreationFailed(f"{path} holds a state that cannot be read: {error}") from None
+        raise CreationFailed(f"cannot read the state in {path}: {error}") from None
     if (state.index, state.term) != (head.index, head.term):
-        raise CreationFailed(f"{path} says index {head.index} and holds the state of index {state.index}")
+        raise CreationFailed(
+            f"{path} is inconsistent: its header has index {head.index} but its state has index {state.index}"
+        )
     return Backup(path, head, state)
 
 
@@ -92,7 +93,7 @@ def read_copy(directory: Path) -> Backup:
     layout = Layout(directory)
     try:
         if not holds_manifest(directory):
-            raise CreationFailed(f"{directory} holds neither a backup nor a cluster's data")
+            raise CreationFailed(f"{directory} contains neither a backup nor a cluster's data")
         manifest = read_manifest(directory)
     except (UnreadableCluster, PermissionError) as error:
         raise CreationFailed(str(error)) from None
@@ -118,7 +119,7 @@ def read_copy(directory: Path) -> Backup:
         )
         return Backup(directory, head, state)
     raise CreationFailed(
-        f"no manager in the copy {directory} can be read; begin with nothing: swarmtui down --volumes && swarmtui up"
+        f"cannot read any manager's data in the copy {directory}; to start from scratch: swarmtui down --volumes && swarmtui up"
     )
 
 
@@ -210,4 +211,4 @@ class Planter:
             SnapshotFiles(raft).save(state.index, state.term, genesis(manifest), state.chunks())
             RaftStorage.open(raft, node.member_id).close()  # puts the log behind the snapshot
         except StorageError as error:
-            raise CreationFailed(f"the backup cannot be restored: {error}") from None
+            raise CreationFailed(f"cannot restore the backup: {error}") from None

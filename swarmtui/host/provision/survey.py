@@ -1,4 +1,4 @@
-"""What is known of one manager's directory: plain data, apart from `recovery`, which finds it out.
+"""The result of inspecting one manager's directory (see `recovery`), as plain data.
 
 The commands decide by it and are imported at every start of the command line, so nothing that takes long is imported here.
 """
