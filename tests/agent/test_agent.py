@@ -203,8 +203,8 @@ async def test_orders_of_a_deposed_leader_are_ignored(tmp_path: Path) -> None:
         await w.session.until_state("t3", TaskState.RUNNING)
         assert set(w.agent.pids()) == {"t1", "t3"}
         assert w.stories.of("refused") == [
-            "order of term 4 index 900 ignored: term 5 index 100 was obeyed",
-            "order of term 5 index 99 ignored: term 5 index 100 was obeyed",
+            "ignored stale assignment (term 4 index 900): already applied term 5 index 100",
+            "ignored stale assignment (term 5 index 99): already applied term 5 index 100",
         ]
 
 
@@ -247,7 +247,7 @@ async def test_tasks_run_on_without_a_leader_and_everything_is_told_again(tmp_pa
         assert w.executor.workloads["t1"].acts == ["start"]
         lost = [text for text in w.stories.of("node") if "no session" in text]
         assert lost == [
-            "n1 has no session with a leader: the connection ended; its tasks run on"
+            "n1 has no session with a leader: the connection closed; its tasks keep running"
         ]  # once, not each time
 
 
@@ -274,7 +274,7 @@ async def test_a_registration_without_an_answer_is_given_up(tmp_path: Path, monk
         await session.accept()
         await session.order(make_task("t1"))
         await session.until_state("t1", TaskState.RUNNING)
-        assert "no answer to the registration" in w.stories.of("node")[0]
+        assert "registration timed out" in w.stories.of("node")[0]
 
 
 async def test_an_unacknowledged_report_is_sent_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -405,7 +405,7 @@ async def test_shutting_down_stops_all_tasks_and_tells_the_leader(tmp_path: Path
             await w.session.until_state("t2", TaskState.SHUTDOWN)
             while not isinstance(message := await w.session.receive(), SessionEnded):
                 continue
-        assert message.reason == "stopping: n1 was stopped in good order"
+        assert message.reason == "stopping: n1 was stopped gracefully"
         assert w.connector.attempts == 1
     async with world(tmp_path) as w:  # and it is not told otherwise after the next start
         await w.session.until_state("t1", TaskState.SHUTDOWN)
@@ -439,7 +439,7 @@ async def test_people_can_kill_stop_pause_and_resume_a_task(tmp_path: Path) -> N
         await w.session.until_state("t1", TaskState.RUNNING)
         assert await w.agent.signal_task("t1", "pause") == ""
         assert await w.agent.signal_task("t1", "resume") == ""
-        assert "does not run on n1" in await w.agent.signal_task("t9", "kill")
+        assert "is not running on n1" in await w.agent.signal_task("t9", "kill")
         assert "unknown action 'explode'" in await w.agent.signal_task("t1", "explode")
         assert await w.agent.signal_task("t1", "kill") == ""
         assert w.executor.workloads["t1"].acts == ["start", "pause", "resume", "kill"]

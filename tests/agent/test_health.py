@@ -257,7 +257,7 @@ async def test_a_line_of_output_says_that_it_is_ready(tmp_path: Path) -> None:
         os.mkfifo(tmp_path / "go")
         workload = await runner.prepare(task, {})
         await workload.start()
-        assert await workload.probe() == "it has not written 'ready' yet"
+        assert await workload.probe() == "it has not printed 'ready' yet"
         (tmp_path / "go").write_text("on\n")
         await until_well(workload.probe)
         await workload.act(TaskAction.KILL)

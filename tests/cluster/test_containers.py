@@ -90,7 +90,7 @@ def test_an_engine_that_is_away_is_told_and_its_tasks_come_up_with_it(project: R
     )
     engine.stop()
     up = project.run("up", "-d", expect=1)
-    assert "the container engine does not answer" in up.stdout + up.stderr
+    assert "the container engine is unreachable" in up.stdout + up.stderr
     engine.start()
     project.wait_running("db", 1)
     assert "1 task" in project.run("up", "-d").stdout
@@ -180,7 +180,7 @@ def test_run_needs_no_cluster_and_leaves_no_container_even_when_killed(project: 
     compose(project, {"tool": {"build": ".", "environment": {"A": "1", "B": "1"}}, "lost": {"image": "nosuch:1"}})
     with begun(project, "run", "-e", "B=2", "tool", "sh", "-c", "cat; echo $A$B {{x}}; exit 3") as run:
         assert (run.communicate("typed\n")[0], run.returncode) == ("typed\n12 {{x}}\n", 3)
-    assert "nosuch:1 cannot be pulled" in project.run("run", "lost", expect=125).stderr
+    assert "cannot pull image nosuch:1" in project.run("run", "lost", expect=125).stderr
     assert engine.names() == []
     with begun(project, "run", "tool", "sh", "-c", "echo up; sleep 300") as run:
         assert run.stdout.readline() == "up\n"

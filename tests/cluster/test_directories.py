@@ -79,4 +79,4 @@ def test_the_tasks_of_a_copy_never_call_the_database_of_the_original(others: Pat
 
     moved = RealCluster(shop.directory.rename(others / "moved"))
     moved.run("up", "-d")
-    assert "did not end in time" not in (moved.data / "host.log").read_text()
+    assert "timed out stopping" not in (moved.data / "host.log").read_text()

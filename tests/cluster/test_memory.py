@@ -40,4 +40,4 @@ def test_a_running_cluster_needs_its_package_no_more(cluster: RealCluster):
     cluster.run("node", "rm", "--force", "n5")
     cluster.run("down")
     assert gone.read_text() == ""
-    assert "failed, tried again" not in log.read_text()
+    assert "failed, retrying" not in log.read_text()

@@ -54,7 +54,7 @@ def test_a_survivor_begins_anew_twice_and_those_put_out_stay_out(cluster: RealCl
         cluster.ask(lambda client: client.kv.cas("color", version, b"old"))
     cluster.wait_running("web", 3, on={"n3", "n4"})
     # A majority of the old voters must not come back as a second cluster.
-    assert "n2 is refused: it was put out of the cluster" in cluster.run("start", "n2", expect=1).stderr
+    assert "n2 is refused: it was removed from the cluster" in cluster.run("start", "n2", expect=1).stderr
 
     cluster.run("kill", "n3")
     cluster.run("swarm", "init", "--force-new-cluster", "--force")

@@ -53,11 +53,11 @@ def test_podmans_socket_is_taken_where_there_is_no_docker(tmp_path: Path) -> Non
     [
         (
             {"DOCKER_HOST": "tcp://10.0.0.1:2375"},
-            "DOCKER_HOST names tcp://10.0.0.1:2375, and only an engine of this machine",
+            "DOCKER_HOST points to tcp://10.0.0.1:2375, but only a local engine",
         ),
-        ({"DOCKER_HOST": "ssh://me@there"}, "only an engine of this machine"),
+        ({"DOCKER_HOST": "ssh://me@there"}, "only a local engine"),
         ({"DOCKER_HOST": "tcp://localhost:port"}, "write unix:///PATH"),
-        ({"DOCKER_CONTEXT": "gone"}, "the docker context gone is not there"),
+        ({"DOCKER_CONTEXT": "gone"}, "the docker context gone does not exist"),
     ],
 )
 def test_an_engine_elsewhere_is_refused(tmp_path: Path, environment: Mapping[str, str], sentence: str) -> None:
@@ -117,7 +117,7 @@ async def test_an_engine_that_refuses_is_no_engine_that_is_away(tmp_path: Path) 
         with pytest.raises(EngineRefused, match="port is already allocated"):
             await engine.start("c1")
         fake.answers["POST /containers/c1/wait"] = Answer(200, (b'{"Stat',), hangs_up=True)
-        with pytest.raises(EngineAway, match="it broke off"):
+        with pytest.raises(EngineAway, match="connection lost"):
             await engine.wait("c1")
         assert await engine.image("nosuch") is None
     with pytest.raises(EngineAway, match=r"d\.sock: Connection refused"):
@@ -181,7 +181,7 @@ async def test_down_removes_what_a_cluster_left_whose_host_was_killed(tmp_path: 
         fake.answers |= {"DELETE /containers/c1": Answer(204), "DELETE /networks/w1": Answer(204)}
         fake.answers["GET /networks"] = said([{"Id": "w1"}])
         found = await clear(tmp_path / ".swarmtui", "x")
-        assert found == ["removed 1 container that earlier tasks had left"]
+        assert found == ["removed 1 container left by earlier tasks"]
         assert fake.asked[-1] == "DELETE /networks/w1"
         count = len(fake.asked)
         assert list(await clear(tmp_path / ".swarmtui", "x")) == []

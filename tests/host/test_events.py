@@ -58,7 +58,7 @@ async def test_what_was_missed_is_an_event() -> None:
     for _ in range(EVENTS_MAX + 10):
         ring.emit("host", "one of many")
     first, second = await take(ring, 3, 2)
-    assert (first.kind, first.text, first.seq) == ("gap", "7 events of the host were missed", 10)
+    assert (first.kind, first.text, first.seq) == ("gap", "missed 7 host events", 10)
     assert second.seq == 11
     assert (await take(ring, -1, 1))[0].seq == 11
 

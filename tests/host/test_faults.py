@@ -53,7 +53,7 @@ def test_three_groups() -> None:
         ([["n1"], []], "needs nodes on each side"),
         ([list(NODES)], "every node is on one side"),
         ([["n1"], ["n1"]], "n1 is named twice"),
-        ([["n9"]], "there is no node n9; the nodes are n1 n2"),
+        ([["n9"]], "no such node: n9; the nodes are n1 n2"),
     ],
 )
 def test_partitions_that_cannot_be(groups: list[list[str]], said: str) -> None:
@@ -94,11 +94,11 @@ def test_a_cut_and_a_delay_add_up_and_last_as_long_as_the_longer() -> None:
     ("order", "said"),
     [
         (lambda: EMPTY.cut("n1", "n1", 0.0), "no link to itself"),
-        (lambda: EMPTY.cut("n1", "n7", 0.0), "there is no node n7"),
+        (lambda: EMPTY.cut("n1", "n7", 0.0), "no such node: n7"),
         (lambda: EMPTY.link("n1", "n2", 0.0), "needs a delay, a jitter or a loss"),
         (lambda: EMPTY.link("n1", "n2", 0.0, loss=1.5), "loss is 150%"),
         (lambda: EMPTY.link("n1", "n2", 0.0, delay_ms=-1), "delay is -1 ms"),
-        (lambda: EMPTY.cut("n1", "n2", 0.0, for_s=0), "time limit is 0 s"),
+        (lambda: EMPTY.cut("n1", "n2", 0.0, for_s=0), "invalid time limit 0 s"),
     ],
 )
 def test_links_that_cannot_be(order: object, said: str) -> None:

@@ -110,12 +110,12 @@ async def test_a_node_killed_from_outside_is_shown_and_not_brought_back_but_heal
 @pytest.mark.parametrize(
     ("order", "said"),
     [
-        (PowerNode("n9", "kill"), "there is no node n9; the nodes are n1 n2 n3"),
-        (PowerNode("n1", "explode"), "explode is none of kill, stop"),
-        (PowerNode("n1", "start", for_s=3.0), "start has no time limit"),
-        (CutLinks((("n1", "n9"),)), "there is no node n9"),
+        (PowerNode("n9", "kill"), "no such node: n9; the nodes are n1 n2 n3"),
+        (PowerNode("n1", "explode"), "unknown action 'explode': expected kill, stop"),
+        (PowerNode("n1", "start", for_s=3.0), "start does not accept a time limit"),
+        (CutLinks((("n1", "n9"),)), "no such node: n9"),
         (SetLink("n1", "n1", cut=True), "n1 has no link to itself"),
-        (Heal(("n9",)), "there is no node n9"),
+        (Heal(("n9",)), "no such node: n9"),
     ],
 )
 async def test_orders_that_cannot_be_obeyed(shared: Machine, order: object, said: str) -> None:
@@ -171,7 +171,7 @@ async def test_an_observer_may_look_and_not_touch(shared: Machine) -> None:
     assert refused.group_contains(CallRefused, match="may not make the call PowerNode")
     with pytest.raises(BaseExceptionGroup) as refused:
         await shared.ask(GetStatus())
-    assert refused.group_contains(CallRefused, match="is asked of a node")
+    assert refused.group_contains(CallRefused, match="must be sent to a node")
 
 
 async def test_the_host_stopped_or_full_of_rubbish_serves_on(shared: Machine) -> None:

@@ -208,7 +208,7 @@ async def test_a_task_that_never_listens_is_told_of_once_until_one_does(monkeypa
         port = some.view.tasks["t1"].status.port
         some.crash(1)
         assert [await some.get(), await some.get()] == [b"", b""]
-        why = f"connections are closed, for nothing listens on port {port} of web.1, its $PORT"
+        why = f"connections are closed because nothing listens on port {port} of web.1, its $PORT"
         assert [text for text in some.told if "nothing listens" in text] == [f"web: port {some.port}: {why}"]
         assert [one.trouble for one in some.ports.report()] == [why]
         await some.task(1, named(b"again"))
@@ -304,7 +304,7 @@ async def test_idle_connections_to_one_port_leave_the_others_alone_and_are_told_
         await some.listening(busy)
         idle = [await trio.open_tcp_stream("127.0.0.1", busy) for _ in range(30)]
         await until(lambda: some.published(busy).trouble, "it is reported")
-        why = "10 connections stand, and it may have no more; others wait until one ends"
+        why = "connection limit reached (10 open); new connections wait until one closes"
         assert some.published(busy) == PublishedPort(busy, "chat", 1, listening=True, trouble=why)
         assert some.told[-1] == f"chat: port {busy}: {why}"
         assert [await some.get() for _ in range(5)] == [b"1"] * 5

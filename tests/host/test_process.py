@@ -75,7 +75,7 @@ async def test_a_running_host_is_found_again_when_its_host_json_was_damaged_or_d
     for what, harm in (("damaged", lambda path: path.write_text("{")), ("deleted", lambda path: path.unlink())):
         harm(machine.layout.host_info)
         assert await ensure_host(machine.layout.directory, command=dummy_host_command) == info
-        said = f"host.json was {what}, and is written again"
+        said = f"host.json was {what} and has been restored"
         await until(lambda said=said: said in machine.layout.host_log.read_text(), said)  # a moment after it is
 
 
@@ -204,7 +204,7 @@ async def test_a_host_that_cannot_read_its_cluster_says_why(machine: Machine) ->
     assert said.startswith(f"{machine.layout.manifest} cannot be read: "), (
         "the time of the log's line is nobody's business"
     )
-    assert "put a copy of it back" in said
+    assert "restore it from a copy" in said
 
 
 @linux_only("/proc")
@@ -240,7 +240,7 @@ async def test_a_node_that_refuses_or_crashes_says_why(machine: Machine) -> None
     why = (await machine.node("n1")).text
     assert why.startswith("damaged log: segment 3 at byte 17; ")
     assert why.endswith("do it"), "what to do was cut off"
-    assert (await machine.node("n3")).text == "ended with status 1: out of order"
+    assert (await machine.node("n3")).text == "exit status 1: out of order"
 
 
 async def test_managers_lost_directory_is_refused_and_the_others_start(machine: Machine) -> None:
@@ -251,7 +251,7 @@ async def test_managers_lost_directory_is_refused_and_the_others_start(machine: 
     n1 = await machine.node("n1")
     assert n1.power == "refused"
     assert "remove" in n1.text or "node rm" in n1.text
-    assert "never made again" in await machine.refused(PowerNode("n1", "start"))
+    assert "never recreated" in await machine.refused(PowerNode("n1", "start"))
 
 
 @pytest.mark.slow
@@ -292,7 +292,7 @@ async def test_nodes_outlive_the_fork_server_and_the_next_are_fresh(machine: Mac
     assert {node.name: node.pid for node in (await machine.report()).nodes} == pids
     os.kill(pids["n2"], signal.SIGKILL)
     await machine.until_power("exited", "n2")
-    assert (await machine.node("n2")).text == "ended, and nobody can tell how"
+    assert (await machine.node("n2")).text == "unknown exit status"
     await machine.order(PowerNode("n1", "restart"))
     await machine.order(PowerNode("n2", "start"))
     await machine.until_power("running")
@@ -303,7 +303,7 @@ async def test_without_a_fork_server_nodes_are_fresh_interpreters(machine: Machi
     machine.behave("n3", "crash")
     info = await ensure_host(machine.layout.directory, command=fresh_host_command)
     await machine.until_power("exited", "n3")
-    assert (await machine.node("n3")).text == "ended with status 1: out of order"
+    assert (await machine.node("n3")).text == "exit status 1: out of order"
     await machine.until_power("running", "n1", "n2")
     pid = (await machine.node("n1")).pid
     assert psutil.Process(pid).ppid() == info.pid

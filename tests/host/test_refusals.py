@@ -49,7 +49,7 @@ async def test_work_that_fails_is_told_and_begun_again(autojump_clock: trio.test
 
     await carry_on("forwarding", work, events)
     assert [after - before for before, after in itertools.pairwise(begun)] == [0.25, 0.5, 1.0]
-    assert texts(events)[0] == "forwarding failed, tried again in 0.25 s: Too many open files"
+    assert texts(events)[0] == "forwarding failed, retrying in 0.25 s: Too many open files"
 
 
 async def test_work_that_goes_on_can_be_cancelled(autojump_clock: trio.testing.MockClock) -> None:

@@ -202,11 +202,9 @@ async def test_a_container_comes_back_with_its_engine(tmp_path: Path, engine: Ow
         nursery.start_soon(workload.wait)
         await until(lambda: len(written(tmp_path)) == 1, "it to be up")
         await trio.to_thread.run_sync(engine.kill if killed else engine.stop)
-        await until(lambda: "the container engine does not answer" in told.trouble, "its engine's absence to be told")
+        await until(lambda: "the container engine is unreachable" in told.trouble, "its engine's absence to be told")
         await trio.to_thread.run_sync(engine.start)
-        await until(
-            lambda: told.texts[-1] == "goes on: the container engine answers" and not told.trouble, "its return"
-        )
+        await until(lambda: told.texts[-1] == "reconnected to the container engine" and not told.trouble, "its return")
         await until(lambda: len(written(tmp_path)) == 3, "it to be up again, with what it had written")
         await workload.stop()
     assert engine.names() == []
@@ -242,7 +240,7 @@ async def test_an_image_that_cannot_be_pulled_rejects_the_task(tmp_path: Path, e
     spec = TaskSpec(container_spec=ContainerSpec(image="nosuch:1"), runtime=Runtime.CONTAINER)
     told = Told()
     async with executor(tmp_path, engine) as runner:
-        with pytest.raises(TaskRejected, match=r"image nosuch:1 cannot be pulled: .*no test pulls anything"):
+        with pytest.raises(TaskRejected, match=r"cannot pull image nosuch:1: .*no test pulls anything"):
             await runner.prepare(make_task("t1", spec=spec), {}, told)
     assert told.texts == ["pulling nosuch:1"]
 

@@ -117,6 +117,6 @@ async def test_a_way_in_is_for_one_client(link: LauncherLink, tmp_path: Path) ->
         await stream.send_all(b"\xff\xff\xff\xff")  # nor is this a frame: it is over for this one
         with trio.fail_after(5):
             assert await stream.receive_some() == b""
-    with pytest.raises(LauncherRefused, match="does not run"):
+    with pytest.raises(LauncherRefused, match="is not running"):
         await link.enter("other", attach=False)
     assert link.running == {"t"}

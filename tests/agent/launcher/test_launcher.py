@@ -149,7 +149,7 @@ async def test_a_daemon_is_told_from_a_program_that_just_ended(tmp_path: Path, h
         (pid,) = herd.pids()
         (tmp_path / "go").touch()
         assert (await end.ended()).reason == (
-            f"process {pid} went into the background and ended with it; run it in the foreground"
+            f"process {pid} went into the background and stopped with the task; run the program in the foreground"
         )
         (tmp_path / "b").mkdir()
         end = await spawn(link, tmp_path / "b", "sleep 600 & exit 0", "task2")  # as a helper that has yet to end
@@ -261,7 +261,7 @@ async def test_what_cannot_be_started_is_refused_with_the_step(tmp_path: Path) -
             with pytest.raises(LauncherRefused) as refused:
                 await link.spawn("task1", argv, {}, cwd, str(tmp_path))
             assert refused.value.step == step
-        with pytest.raises(LauncherRefused, match="does not run"):
+        with pytest.raises(LauncherRefused, match="is not running"):
             await link.signal("task1", 15)
 
 

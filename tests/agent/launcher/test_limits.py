@@ -117,7 +117,7 @@ def test_a_task_that_forks_without_end_is_ended_and_nobody_else(what: str, own_d
     said = json.loads(process.stdout)
     assert said["refused"] == ["fork", errno.EAGAIN]
     assert (said["status"], said["after"], said["running"]) == (-9, 0, ["quiet"])
-    assert "processes and threads in a minute, until the system gave no more" in said["reason"]
+    assert "processes and threads in a minute and reached the system limit" in said["reason"]
 
 
 def refuse(number: int) -> Callable[..., int]:
@@ -207,7 +207,7 @@ async def test_a_task_that_became_root_is_given_up_in_one_sentence(own_directory
     pid = said["pid"]
     try:
         assert said["reason"] == (
-            f"process {pid} runs as another user now (sudo?) and cannot be ended from here: sudo kill {pid}"
+            f"process {pid} runs as another user now (sudo?) and cannot be killed by swarmtui; run: sudo kill {pid}"
         )
         assert said["next"] == [0, ""]  # which is not said to have left it
         assert f"launcher: process {pid} runs as another user" in process.stderr.decode()

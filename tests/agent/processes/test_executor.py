@@ -110,7 +110,7 @@ async def test_a_paused_task_can_be_stopped(tmp_path: Path) -> None:
         with trio.fail_after(5):
             await workload.stop()
         assert (await workload.wait()).code == 128 + signal.SIGTERM
-        with pytest.raises(TaskFailed, match="does not run"):
+        with pytest.raises(TaskFailed, match="is not running"):
             await workload.act(TaskAction.PAUSE)
 
 
@@ -130,7 +130,7 @@ async def test_a_node_without_descriptors_rejects_a_task_in_a_sentence(tmp_path:
 
     async with executor(tmp_path) as runner:
         monkeypatch.setattr("swarmtui.agent.task.ports.socket.socket", refuse)
-        with pytest.raises(TaskRejected, match=r"^it cannot be prepared now: Too many open files$"):
+        with pytest.raises(TaskRejected, match=r"^cannot prepare the task: Too many open files$"):
             await runner.prepare(shell("true"), {})
 
 

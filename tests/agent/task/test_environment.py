@@ -117,7 +117,7 @@ def test_programs_are_found_in_the_tasks_own_path_and_directory(tmp_path: Path) 
         (task_of("./.swarmtui"), "permission denied"),
         (task_of("true", dir="nowhere"), r"working directory .*/nowhere does not exist"),
         (task_of(""), "the command is empty"),
-        (make_task("t1"), "names no command"),
+        (make_task("t1"), "has no command"),
     ],
 )
 def test_what_cannot_be_run_is_refused(tmp_path: Path, task: Task, reason: str) -> None:
@@ -131,7 +131,7 @@ def test_a_bad_line_of_env_is_left_out_and_named(tmp_path: Path) -> None:
     assert (program.env["A"], program.env["B"]) == ("1", "1 and /home/me")
     (note,) = program.notes
     assert note.startswith(f"{tmp_path / '.env'}: line 2")
-    assert note.endswith("is no variable; write KEY=value; the line is left out")
+    assert note.endswith("is no variable; write KEY=value; the line is ignored")
 
 
 def test_programs_of_swarmtui_run_under_its_own_interpreter(tmp_path: Path) -> None:
@@ -202,7 +202,7 @@ def test_a_task_runs_as_another_user_only_for_root(tmp_path: Path, monkeypatch: 
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
     program = make(task, surroundings(tmp_path))
     assert program.argv[0].endswith("/true")
-    assert program.notes == ("user nobody is left out: only a swarmtui that runs as root can run tasks as others",)
+    assert program.notes == ("user nobody is ignored: swarmtui must run as root to run tasks as another user",)
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     program = make(task, surroundings(tmp_path))
     assert program.argv[0].endswith("/setpriv")

@@ -305,7 +305,7 @@ def test_what_was_rotated_away_unread_is_said(tmp_path: Path, pipes: Pipes) -> N
         batch, note = reader.more()
         seen += [line.text for line in batch]
         notes.append(note)
-    assert [note for note in notes if note] == ["some lines were rotated away before they could be read"]
+    assert [note for note in notes if note] == ["some lines were lost to log rotation before they could be read"]
     assert seen[-1] == "line 299"
     reader.close()
 
@@ -339,4 +339,4 @@ async def test_the_end_of_what_was_written_before_is_marked(tmp_path: Path, pipe
 
 async def test_a_task_that_wrote_nothing_says_so(tmp_path: Path) -> None:
     chunks = [chunk async for chunk in read_output("t1", tmp_path, 10, True, lambda: False)]
-    assert [chunk.missing for chunk in chunks] == ["the task wrote nothing, or nothing is left"]
+    assert [chunk.missing for chunk in chunks] == ["the task has no output, or its output was deleted"]

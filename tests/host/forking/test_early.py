@@ -26,7 +26,7 @@ async def test_it_becomes_the_host_of_the_next_cluster(machine: Machine, monkeyp
     assert process is not None
     info = await ensure_host(machine.layout.directory)
     assert info.pid == process.pid
-    assert "all is in memory" in machine.layout.host_log.read_text()
+    assert "all modules are loaded" in machine.layout.host_log.read_text()
     assert begun(machine.layout.directory, monkeypatch) is None, "one runs already"
     process.kill()
     await until(lambda: process.poll() is not None, "the host has ended")

@@ -151,7 +151,7 @@ def test_what_is_not_writable_is_named_as_a_person_knows_it(tmp_path: Path) -> N
 
 
 def test_no_directory(tmp_path: Path) -> None:
-    with pytest.raises(CreationFailed, match="there is no directory"):
+    with pytest.raises(CreationFailed, match="no such directory"):
         create_cluster(small_file(), tmp_path / "absent")
 
 
@@ -162,19 +162,19 @@ def test_a_file_system_without_permissions_is_refused_at_once(tmp_path: Path) ->
         if step == "sync":
             (tmp_path / ".swarmtui.new").chmod(0o777)
 
-    with pytest.raises(CreationFailed, match=r"keeps no owners and permissions.* choose a directory on another one"):
+    with pytest.raises(CreationFailed, match=r"does not support owners and permissions.* use another file system"):
         create_cluster(small_file(1, 0), tmp_path, step=as_there)
     assert list(tmp_path.iterdir()) == []
 
 
 def test_unreadable_clusters_are_named(tmp_path: Path) -> None:
-    with pytest.raises(UnreadableCluster, match="holds no cluster"):
+    with pytest.raises(UnreadableCluster, match="is not a cluster directory"):
         read_manifest(tmp_path)
     (tmp_path / "cluster.json").write_text('{"id": 7}')
     with pytest.raises(UnreadableCluster, match="cannot be read"):
         read_manifest(tmp_path)
     (tmp_path / "cluster.json").write_text('{"format": 9, "clusters": []}')
-    with pytest.raises(UnreadableCluster, match="has format 9, this version reads 2; use the newer swarmtui"):
+    with pytest.raises(UnreadableCluster, match="has format 9, this version reads 2; upgrade swarmtui"):
         read_manifest(tmp_path)
 
 
@@ -241,15 +241,15 @@ def test_another_nodes_directory_is_not_run_under_this_ones_name(tmp_path: Path)
     shutil.rmtree(n1)
     shutil.copytree(n2, n1)
     assert repair_node(layout, manifest.nodes[0], manifest) == (
-        f"its directory {n1} is that of n2; put its own back, or else swarmtui node rm --force n1 && swarmtui swarm join "
+        f"its directory {n1} belongs to n2; restore the original, or run swarmtui node rm --force n1 && swarmtui swarm join "
         "--role manager --name n1 --label zone=a"
     )
     for here in (n2, n4):
         shutil.rmtree(here)
         shutil.copytree(tmp_path / "other" / ".swarmtui" / "nodes" / here.name, here)
-    assert "is that of n2 of another cluster, test; " in repair_node(layout, manifest.nodes[1], manifest)
+    assert "belongs to n2 of another cluster, test; " in repair_node(layout, manifest.nodes[1], manifest)
     assert repair_node(layout, manifest.nodes[3], manifest).endswith(
-        "put its own back, or move this one away, and swarmtui up makes a new one"
+        "restore the original, or move this one away and run swarmtui up to create a new one"
     )
     assert repair_node(layout, manifest.nodes[2], manifest) == ""
 

@@ -57,7 +57,7 @@ def test_a_manager_that_joins_has_a_certificate_and_an_empty_log(born: tuple[Lay
 
 def test_a_name_and_an_address_belong_to_one_node(born: tuple[Layout, Manifest]):
     layout, manifest = born
-    with pytest.raises(NodeChangeRefused, match="there is a node n1 here already"):
+    with pytest.raises(NodeChangeRefused, match="node n1 already exists"):
         make_node(layout, manifest, entry("n1"))
     with pytest.raises(NodeChangeRefused, match="is the address of n1"):
         make_node(layout, manifest, entry("n9", address=manifest.nodes[0].address))
@@ -141,7 +141,7 @@ def test_a_full_disk_or_a_broken_authority_is_a_reason_and_not_the_end_of_the_ho
     layout.authority_key.write_text("no key")
     with pytest.raises(NodeChangeRefused, match="n3 cannot become a manager: not an authority's certificate and key"):
         change_role(layout, manifest, manifest.nodes[2], NodeRole.MANAGER, 1, 10)
-    with pytest.raises(NodeChangeRefused, match="n9 cannot be made"):
+    with pytest.raises(NodeChangeRefused, match="cannot create n9"):
         make_node(layout, manifest, entry("n9"))
     assert read_manifest(layout.directory) == manifest
 

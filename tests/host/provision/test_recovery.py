@@ -124,11 +124,11 @@ def test_who_was_put_out_is_not_started_and_cannot_begin_anew(cluster: Cluster, 
     assert why_out(cluster.layout, cluster.manifest, nodes["n2"]) == ""
     force_new_cluster(cluster.layout.directory, "n1")
     why = why_out(cluster.layout, cluster.manifest, nodes["n2"])
-    assert why.startswith(f"it was put out of the cluster: n1 went on without it at index {1 + INDEXES_SKIPPED}")
+    assert why.startswith(f"it was removed from the cluster: n1 continued without it at index {1 + INDEXES_SKIPPED}")
     assert "swarmtui node demote n2" in why
     assert why_out(cluster.layout, cluster.manifest, nodes["n1"]) == ""
     assert survey(cluster.layout.directory)[1].condition is Condition.OUT
-    with pytest.raises(RecoveryRefused, match="n2 cannot begin the cluster anew: it was put out"):
+    with pytest.raises(RecoveryRefused, match="cannot recover the cluster from n2: it was removed"):
         force_new_cluster(cluster.layout.directory, "n2")
 
 
@@ -138,8 +138,8 @@ def test_what_cannot_begin_anew_is_refused_and_nothing_changes(cluster: Cluster,
         "running": ("n1", "this node runs already"),
         "lost": ("n1", "is not there"),
         "damaged": ("n1", "is damaged at byte"),
-        "worker": ("n4", "n4 is no manager of test"),
-        "nobody": ("n9", "n9 is no manager of test"),
+        "worker": ("n4", "n4 is not a manager of test"),
+        "nobody": ("n9", "n9 is not a manager of test"),
     }[what]
     raft = cluster.layout.node("n1").directory / "raft"
     held = open_node_directory(cluster.layout.node("n1").directory) if what == "running" else None

@@ -192,7 +192,7 @@ def test_a_state_that_is_none_is_refused(backup: Path, tmp_path: Path) -> None:
         for piece in pieces:
             writer.put(piece)
         writer.finish()
-        with pytest.raises(CreationFailed, match="holds a state that cannot be read"):
+        with pytest.raises(CreationFailed, match="cannot read the state in"):
             read_backup(tmp_path / name)
     (tmp_path / "text").write_text("a long text that is no backup")
     with pytest.raises(CreationFailed, match="is no backup of a cluster"):
@@ -239,7 +239,7 @@ def test_a_copy_is_read_from_the_manager_that_knows_most_and_can_be_read(copied:
     assert (read_copy(layout.directory).head.saved_by, read_copy(layout.directory).state.index) == ("n3", 7)
     for name in ("n1", "n3"):
         damage(layout, name)
-    with pytest.raises(CreationFailed, match=r"no manager in the copy .* can be read; begin with nothing"):
+    with pytest.raises(CreationFailed, match=r"cannot read any manager's data in the copy .*; to start from scratch"):
         read_copy(layout.directory)
 
 
@@ -285,5 +285,5 @@ def test_what_is_no_file_is_refused_at_once(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe.swarm")
     with pytest.raises(CreationFailed, match=r"pipe\.swarm is a pipe"):
         read_backup(tmp_path / "pipe.swarm")
-    with pytest.raises(CreationFailed, match="holds neither a backup nor a cluster"):
+    with pytest.raises(CreationFailed, match="contains neither a backup nor a cluster"):
         read_copy(tmp_path)
