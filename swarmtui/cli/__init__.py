@@ -1,11 +1,12 @@
-"""cli: the command line, generated from the registry.
+"""The `swarmtui` program.
 
-    grammar   words to a command with its arguments, or to one sentence of what is wrong; nothing runs and nothing exits
-    formats   table, JSON, plain and templates: from what a command shows to text
-    terminal  the `Output` of a shell: standard output and error, progress, narrow and plain terminals
-    main      one order from beginning to exit code; start: the entry point, which begins and ends fast
-    order     a command that is to run: finds its cluster, runs it, reports what went wrong
-    handover  has a command run by a cluster's warm process, if there is one: `warm`, which does so in a `warm_copy`
+    start            the entry point
+    main             parses the command line and returns the exit code
+    run_command      finds the cluster, runs the command and reports errors
+    following        stops a streaming command when its output pipe is closed
+    lesson           runs a lesson on a temporary cluster
+    handover         passes the command to the cluster's warm process, if there is one
+    warm, warm_fork  the warm process, and its fork that runs the command
 
-Nothing here imports textual. Help and mistakes read the index of commands alone, and import neither trio nor attrs.
+Textual is imported only when the console opens. Help reads only the command index, and imports neither trio nor attrs.
 """

@@ -4,7 +4,7 @@
     4 no cluster or no quorum, try later    130 interrupted
 
 Whatever goes wrong is one line on standard error that says what happened and what to do next. Help and mistakes end here; only
-what is to run imports what that takes (`order`).
+what is to run imports what that takes (`run_command`).
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ def main(words: Sequence[str] | None = None) -> int:
 
 
 def obey(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
-    """Does what was parsed, with the standard streams. `when_done`: see `order.run`."""
+    """Does what was parsed, with the standard streams. `when_done`: see `run_command.run`."""
     try:
         code = _run(parsed, when_done) if parsed.help is None else _show(parsed.help)
         sys.stdout.flush()
@@ -40,7 +40,7 @@ def obey(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
     except BrokenPipeError:
         silence(sys.stdout)
         return DONE  # whoever reads has had enough, as `| head`
-    except OSError as error:  # of standard output alone: `order` tells of every other
+    except OSError as error:  # of standard output alone: `run_command` tells of every other
         from swarmtui.interpreter.terminal import OutputLost
 
         silence(sys.stdout)

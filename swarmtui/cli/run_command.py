@@ -20,8 +20,10 @@ from swarmtui.commands.framework.command import Arguments, Command, Context, Nee
 from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.follow_ups import MakeRecording, OpenConsole, OpenLesson, OpenReplay
+from swarmtui.interpreter.execution import internal_error_text, run_connected
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
-from swarmtui.interpreter.grammar import Parsed, group_help
+from swarmtui.interpreter.grammar import Parsed
+from swarmtui.interpreter.help_text import group_help
 from swarmtui.interpreter.terminal import Terminal, shell_terminal
 
 if TYPE_CHECKING:
@@ -114,17 +116,7 @@ async def _execute(
     directory = context.machine.find(context.place.selector, context.place.start)
     async with context.machine.connect(directory) as cluster:
         context.found, context.interrupted = cluster, command.interrupted
-        try:
-            if command.effect is None:
-                await command.run(context, arguments)
-            else:
-                from swarmtui.commands.query.confirmation import obey  # most commands never need it
-
-                await obey(context, command, arguments)
-        except Exception as error:
-            from swarmtui.commands.query.quorum_advice import with_way_back  # nor this
-
-            raise await with_way_back(context, error) from None
+        await run_connected(command, context, arguments)
         if when_done is not None and context.follow_up is None:
             assert isinstance(context.out, Terminal)
             context.out.close()
@@ -187,13 +179,8 @@ def _report_unexpected(error: Exception, terminal: Terminal) -> int:
         where = f"details are in {name}"
     except OSError:
         where = "details could not be written"
-    kind = type(error).__name__
-    terminal.fail(f"internal error: {kind}: {_first_line(str(error))}; {where}, please report it")
+    terminal.fail(f"{internal_error_text(error)}; {where}, please report it")
     return FAILED
-
-
-def _first_line(text: str) -> str:
-    return text.strip().partition("\n")[0][:200] or "no text"
 
 
 def _standard_input(limit: int) -> bytes:

@@ -1,20 +1,21 @@
-"""commands: the one registry of what a person can order: name, parameters, help, risk, undo, effect on the quorum.
+"""Defines and implements every command.
 
-The command line, the console's keys, its `:` line and its palette are generated from `registry.REGISTRY`. A command is data plus
-one function `run(context, arguments)`, which speaks to the cluster through the client only and shows what it finds through an
-`Output`. What goes wrong is an exception of `errors` or of the client, each with one line of text and an exit code.
+The CLI and the console's keys, `:` line and palette are generated from `registry.REGISTRY`. A command is a definition (name,
+parameters, help, risk) and a function `run(context, arguments)`. That function reaches the cluster through the client, writes to an
+`Output`, and fails by raising an error with an exit code. Parsing and printing belong to `swarmtui.interpreter`.
 
-    command        what a command is: Command, Parameter, Arguments, Context; follow_ups: what the shell does after one
-    registry       the list of all commands; index: the same as a file, for help and mistakes
-    output         what a command shows: listings, documents, lines, progress
-    ports          what is needed of the client; machine_port: of the machine; machine: the real one
-    targets        from the words `n1`, `web.2`, `leader` to nodes, tasks and services
-    effects        what a command would do to the quorum and to last replicas: pure arithmetic; asking: asks the user first
-    quorum_advice  what brings a quorum back, in each state
-    bring_up       `up`: up_plan finds the project, apply_file writes its services, healthy and service_wait wait for them
-    headline       the state that `status` and the console show, from cluster_health and service_trouble
-    up_apply       the half of `up` that needs a running host; run_dependencies: the `up` that `run` does first
-
-The commands themselves stand in one module a subject: `status`, `nodes`, `services`, `tasks`, `kv`, `faults` and so on. This package never
-prints, never exits and splits no words.
+    registry, index  the list of all commands, and a precomputed copy for help and completion
+    verbs/           the commands, one module per command or group: start here
+    framework/       `Command`, `Context`, errors and output
+    options/         options that several commands share
+    query/           resolves targets, determines health and builds listings
+    logs/            reads and merges task output
+    waiting/         waits for services, jobs and the cluster
+    up/              the steps of `up`
+    deploy/          applies a project or stack to the cluster
+    images/          builds container images
+    watch/           reacts to changes in source files
+    interactive/     connects programs and tasks to the user's terminal
+    machine/         starts and stops processes on this machine
+    teaching/        finds and plays lessons
 """

@@ -1,1 +1,9 @@
-"""Parses, completes and runs command lines and formats their output, for the shell and the console's `:` line."""
+"""Parses, completes and runs command lines and formats their output, for the shell and the console's `:` line.
+
+grammar, help_text            parse a command line; format `--help`
+completion, completion_names  Tab completion
+execution                     runs a command against a connected cluster
+captured_run, answer          run a command for the console and capture its output
+formats, terminal, streams    render output and write it
+exit_codes                    the exit codes
+"""

@@ -13,9 +13,9 @@ from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Item, Progress
 from swarmtui.commands.machine.machine import ThisMachine
-from swarmtui.commands.query.quorum_advice import with_way_back
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.answer import Answer
+from swarmtui.interpreter.execution import internal_error_text, run_connected
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.interpreter.terminal import Terminal
 
@@ -53,12 +53,12 @@ async def run_order(cluster: Cluster, words: Sequence[str], *, stays: bool = Tru
     code = 0
     with cluster.clock.move_on_after(ORDER_SECONDS) as limit:
         try:
-            await command.run(context, parsed.arguments)
+            await run_connected(command, context, parsed.arguments)
         except Exception as group:
-            reason = leading_error(await with_way_back(context, group))
+            reason = leading_error(group)
             known = exit_code_of(reason)
             code = 1 if known is None else known
-            terminal.fail(str(reason) if known is not None else f"internal error: {type(reason).__name__}: {reason}")
+            terminal.fail(str(reason) if known is not None else internal_error_text(reason))
     if limit.cancelled_caught:
         return Answer(
             3,

@@ -10,23 +10,20 @@ All of it reads the index of commands. A command itself is imported when it is t
 from __future__ import annotations
 
 import shlex
-import shutil
 from collections.abc import Mapping, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
-from swarmtui.commands.index import GROUPS, INDEX, Entry, Word, common_of
+from swarmtui.commands.index import INDEX, Entry, Word, common_of
 from swarmtui.interpreter.formats import Format, InvalidFormat, parse_format
+from swarmtui.interpreter.help_text import PROGRAM, command_help, group_help, usage
 from swarmtui.parsing.suggestions import did_you_mean
 from swarmtui.version import __version__
 
 if TYPE_CHECKING:
-    from swarmtui.commands.framework.command import Arguments, Command, Parameter
-
-PROGRAM = "swarmtui"
-HELP_WIDTH_MAX = 100  # columns
+    from swarmtui.commands.framework.command import Arguments, Command
 
 
 class UsageProblem(Exception):
@@ -125,7 +122,7 @@ def _find(words: list[str]) -> tuple[Entry | None, list[str]]:
         choices = words_after(prefix)
         if word not in choices:
             what = " ".join(prefix)
-            kind = f"{what!r} has no command" if prefix else "there is no command"
+            kind = f"unknown {what} command" if prefix else "unknown command"
             raise UsageProblem(f"{kind} {word!r}{_nearest_command(prefix, word, choices)}", prefix)
         prefix = (*prefix, word)
 
@@ -307,89 +304,3 @@ def _click_parameter(command: Entry, parameter: Word) -> click.Parameter:
         metavar=parameter.metavar,
         help=parameter.help,
     )
-
-
-# ------------------------------------------------------------------------------------------------------------------ help
-
-
-def usage(command: Entry | Command) -> str:
-    """`swarmtui service scale [OPTIONS] SERVICE=REPLICAS...`"""
-    words = [PROGRAM, *command.name]
-    if any(parameter.flags for parameter in command.parameters):
-        words.append("[OPTIONS]")
-    for parameter in command.parameters:
-        if parameter.flags:
-            continue
-        word = parameter.metavar + ("..." if parameter.repeated else "")
-        if parameter.rest:
-            word = parameter.metavar if parameter.bare else f"-- {parameter.metavar}"
-            word = word if parameter.required else f"[{word}]"
-        elif not parameter.required:
-            word = f"[{word}]"
-        words.append(word)
-    return " ".join(words)
-
-
-def command_help(command: Entry | Command) -> str:
-    """The help of one command, as docker lays it out."""
-    formatter = click.HelpFormatter(max_width=HELP_WIDTH_MAX, width=_width())
-    formatter.write(f"Usage:  {usage(command)}\n\n")
-    formatter.write_text(command.summary)
-    if command.detail:
-        formatter.write_paragraph()
-        formatter.write_text(command.detail)
-    named = [(parameter.metavar, parameter.help) for parameter in command.parameters if not parameter.flags]
-    if any(text for _, text in named):
-        with formatter.section("Arguments"):
-            formatter.write_dl([(name, text) for name, text in named if text])
-    options = [*(parameter for parameter in command.parameters if parameter.flags), *common_of(command)]
-    with formatter.section("Options"):
-        formatter.write_dl([(_option_words(parameter), _option_help(parameter)) for parameter in options])
-    if command.undo:
-        formatter.write_paragraph()
-        formatter.write_text(f"Undo: {command.undo}")
-    if command.examples:
-        with formatter.section("Examples"):
-            for example in command.examples:
-                formatter.write(f"  {PROGRAM} {example}\n")
-    return formatter.getvalue().rstrip("\n")
-
-
-def _option_words(parameter: Word | Parameter) -> str:
-    short = [name for name in parameter.flags if not name.startswith("--")]
-    long = [name for name in parameter.flags if name.startswith("--")]
-    text = (f"{short[0]}, " if short else "    ") + (long[0] if long else "")
-    return text.rstrip(", ") + ("" if parameter.is_flag else f" {parameter.metavar}")
-
-
-def _option_help(parameter: Word | Parameter) -> str:
-    if parameter.is_flag or parameter.default in (None, False):
-        return parameter.help
-    return f"{parameter.help} (default {parameter.default})"
-
-
-def group_help(prefix: tuple[str, ...] = ()) -> str:
-    """The help of `swarmtui` itself, or of one noun."""
-    formatter = click.HelpFormatter(max_width=HELP_WIDTH_MAX, width=_width())
-    formatter.write(f"Usage:  {' '.join((PROGRAM, *prefix))} COMMAND\n\n")
-    if prefix:
-        formatter.write_text(GROUPS[prefix[0]])
-        verbs = [(" ".join(name[1:]), command.summary) for name, command in INDEX.items() if name[0] == prefix[0]]
-        with formatter.section("Commands"):
-            formatter.write_dl(verbs)
-    else:
-        formatter.write_text(
-            "Run a swarm on this machine, with Raft, self-healing services and a live console. Start a cluster "
-            "with 'swarmtui up'. Without a command, swarmtui opens the console."
-        )
-        singles = [(command.words, command.summary) for name, command in INDEX.items() if len(name) == 1]
-        with formatter.section("Commands"):
-            formatter.write_dl(singles)
-        with formatter.section("Nouns with commands of their own"):
-            formatter.write_dl([(f"{noun} ({', '.join(words_after((noun,)))})", text) for noun, text in GROUPS.items()])
-    formatter.write(f"\nRun '{' '.join((PROGRAM, *prefix))} COMMAND --help' for more information on a command.\n")
-    return formatter.getvalue().rstrip("\n")
-
-
-def _width() -> int:
-    return min(HELP_WIDTH_MAX, max(40, shutil.get_terminal_size().columns - 1))

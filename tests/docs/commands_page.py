@@ -1,6 +1,6 @@
 """`docs/reference/commands.md` and `commands/index.json`, made from the registry of commands.
 
-python -m tests.docs.commands_page        writes them anew
+python -m tests.docs.commands_page        regenerates them
 """
 
 from __future__ import annotations
@@ -11,31 +11,41 @@ from pathlib import Path
 from swarmtui.commands import index
 from swarmtui.commands.framework.command import Command, Parameter
 from swarmtui.commands.registry import GROUPS, REGISTRY
-from swarmtui.interpreter.grammar import PROGRAM, usage
+from swarmtui.interpreter.help_text import PROGRAM, SECTIONS, usage
 
 PAGE = Path(__file__).parents[2] / "docs/reference/commands.md"
 
 HEAD = """# Commands
 
-`swarmtui COMMAND --help` says the same in the terminal. Everywhere: `--cluster NAME|DIR` chooses the cluster (otherwise the one of this directory
-or above, `$SWARMTUI_CLUSTER`, or `demo`), and `--format table|json|plain|TEMPLATE` the output; a template is text with `{{.Field}}`. The same
-commands work in the console after `:`. `--format json` prints one object a line for lists (nothing for an empty one), one object for `status` and
-`kv get`, and an array for `inspect`. A value that begins with a dash follows `--`: `swarmtui kv put offset -- -5`.
+`swarmtui COMMAND --help` shows the same information in the terminal. Most commands also work in the console after `:`.
 
-| exit code | |
+Every command accepts these options:
+
+- `--cluster NAME|DIR` selects the cluster. The default is `$SWARMTUI_CLUSTER`, then the cluster of this directory or a parent, then `demo`.
+- `--format table|json|plain|TEMPLATE` selects the output format. A template is text with `{{.Field}}` tags. `json` prints one object per line for
+  lists (nothing for an empty list), one object for `status` and `kv get`, and an array for `inspect`.
+
+Put `--` before a value that starts with a dash: `swarmtui kv put offset -- -5`.
+
+| Exit code | Meaning |
 |---|---|
-| 0 | done |
-| 1 | refused: nothing changed; or failed, and the message says what runs |
-| 2 | wrong usage |
-| 3 | the outcome is unknown, and the message says how to find out |
-| 4 | no cluster, or no quorum: try later |
+| 0 | success |
+| 1 | refused, and nothing changed; or failed, and the message says what is running |
+| 2 | usage error |
+| 3 | the outcome is unknown; the message says how to check |
+| 4 | no cluster or no quorum; try again later |
 | 130 | interrupted |
 
-In a terminal, a command that would lose the quorum or a service's last running task says so and asks. A no changes nothing, with exit code 1. `-y`
-answers yes beforehand, and scripts are not asked; only `swarm init --force-new-cluster` needs `--yes` there.
+In a terminal, a command asks for confirmation before it loses the quorum or stops a service's last running task. If you decline, nothing changes and
+the exit code is 1. `-y` skips the question. Scripts are never asked, but must pass `--yes` to `swarm init --force-new-cluster`.
 
-A target is a node (`n1`), a task (`web.2`), a service (`web`), `leader`, `follower`, `worker`, or the beginning of an id. Where a service has the
-same name, the service is meant.
+A target is a node (`n1`), a task (`web.2`), a service (`web`), an ID prefix, or one of `leader`, `follower` and `worker`. A service with one of these
+three names takes precedence.
+
+Two terms have two meanings each:
+
+- `up --watch` watches source files, like the `watch` command. `console --watch` opens the console read-only.
+- A *Compose profile* (`--profile`) enables optional services. A *timing profile* (`up --timing`) sets the cluster's heartbeats and timeouts.
 
 To complete commands, options and the names in your cluster with the Tab key:
 
@@ -52,15 +62,15 @@ def page() -> str:
 
 
 def _lines() -> Iterator[str]:
-    yield "## The cluster\n"
-    for name, command in REGISTRY.items():
-        if len(name) == 1:
-            yield from _described(command)
-    for noun, text in GROUPS.items():
-        yield f"## {text}\n"
-        for name, command in REGISTRY.items():
-            if name[0] == noun and len(name) > 1:
-                yield from _described(command)
+    yield "\n| Purpose | Commands |\n|---|---|\n"
+    for title, words in SECTIONS.items():
+        yield f"| [{title}](#{title.lower().replace(' ', '-')}) | {', '.join(f'`{word}`' for word in words)} |\n"
+    for title, words in SECTIONS.items():
+        yield f"## {title}\n"
+        for word in words:
+            for name, command in REGISTRY.items():
+                if name[0] == word:
+                    yield from _described(command)
 
 
 def _described(command: Command) -> Iterator[str]:

@@ -12,7 +12,8 @@ import pytest
 from swarmtui.commands import registry
 from swarmtui.commands.registry import GROUPS, REGISTRY
 from swarmtui.interpreter.formats import Style
-from swarmtui.interpreter.grammar import UsageProblem, command_help, group_help, parse, split_line, words_after
+from swarmtui.interpreter.grammar import UsageProblem, parse, split_line, words_after
+from swarmtui.interpreter.help_text import command_help, group_help
 
 
 @pytest.mark.parametrize(

@@ -159,7 +159,7 @@ def draining(view: View, names: Collection[str]) -> Effect:
 
 
 def standing(view: View) -> str:
-    """`5 of 5 managers answer, 3 needed: 2 may fail`."""
+    """`5 of 5 managers reachable, 3 needed: 2 may fail`."""
     quorum = view.status.quorum
     return (
         f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {spare_words(view.status)}"
@@ -167,7 +167,7 @@ def standing(view: View) -> str:
 
 
 def spare_words(status: ClusterStatus) -> str:
-    """How many more managers may fail: `2 may fail`, `at risk`, `no quorum`; `no leader`, `electing`, and `not known`
+    """How many more managers may fail: `2 may fail`, `at risk`, `no quorum`; `no leader`, `electing`, and `unknown`
     where the silent ones could have a leader."""
     quorum = quorum_of(status)
     if quorum.health is Health.UNKNOWN:
@@ -217,7 +217,7 @@ def _until_moved(endings: Sequence[Ending]) -> str:
 
 
 def _spare_sentence(spare: int) -> str:
-    return f"{spare} more may fail" if spare else "no more may fail"
+    return f"{spare} more may fail" if spare else "one more failure stops writes"
 
 
 def _voters_up(view: View) -> set[str]:

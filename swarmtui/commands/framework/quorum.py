@@ -1,4 +1,4 @@
-"""Whether the cluster can write and how many more managers may fail, for `status` and the console alike. Pure.
+"""Computes quorum and fault tolerance for `status` and the console. Pure.
 
 N voters need N // 2 + 1 for a write and so tolerate (N - 1) // 2 failures; every voter that is already missing is one of those.
 The callers count the voters: `client.quorum` from one round of answers, the console from the streams that it follows.
@@ -83,7 +83,7 @@ class Quorum:
         start = f"{self.up} of {self.voters} up, {self.needed} needed: "
         if self.health.stops_writes:
             return start + "no writes"
-        return start + ("none may fail" if not self.may_fail else f"{self.may_fail} may fail")
+        return start + ("one more failure stops writes" if not self.may_fail else f"{self.may_fail} may fail")
 
 
 def quorum_of(status: ClusterStatus) -> Quorum:

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-_NOT_A_CONTAINER = "tasks are plain processes of this machine"
-_NO_REGISTRY = "IMAGE is a version label, and nothing is pulled"
+_NOT_A_CONTAINER = "service create runs processes; define containers in a Compose file"
+_NO_NETWORKS = "processes use this machine's network, and a project's containers share one network"
+_NO_REGISTRY = "a process's IMAGE is only a version label, and nodes pull container images with your logins"
 
 _OF_CONTAINERS = (
     "-u --cap-add --cap-drop --credential-spec --endpoint-mode --generic-resource --group --host --hostname --init "
-    "--isolation --log-driver --log-opt --mount --network --read-only --sysctl --ulimit "
+    "--isolation --log-driver --log-opt --mount --read-only --sysctl --ulimit "
     "--user --dns --dns-option --dns-search --oom-score-adj"
 )
-_EDITED = "--cap --credential-spec --dns --dns-option --dns-search --generic-resource --group --host --mount --network --sysctl --ulimit"
+_EDITED = "--cap --credential-spec --dns --dns-option --dns-search --generic-resource --group --host --mount --sysctl --ulimit"
 
 
 def _edits(names: str) -> Iterable[str]:
@@ -23,5 +24,6 @@ FOREIGN: Mapping[str, str] = {
     **dict.fromkeys(_OF_CONTAINERS.split(), _NOT_A_CONTAINER),
     **dict.fromkeys(_edits(_EDITED), _NOT_A_CONTAINER),
     **dict.fromkeys(("--with-registry-auth", "--no-resolve-image"), _NO_REGISTRY),
+    **dict.fromkeys(("--network", *_edits("--network")), _NO_NETWORKS),
     "--entrypoint": "put the whole command after --",
 }

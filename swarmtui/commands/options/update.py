@@ -63,16 +63,18 @@ POLICIES: tuple[Parameter, ...] = (
         reader=parse_order,
     ),
     option("--rollback-parallelism", "Tasks to roll back at once, 0 for all", metavar="N", reader=parse_replicas),
-    option("--rollback-delay", "As --update-delay", metavar="DURATION", reader=parse_duration_ns),
-    option("--rollback-monitor", "As --update-monitor", metavar="DURATION", reader=parse_duration_ns),
+    option("--rollback-delay", "Delay between task rollbacks", metavar="DURATION", reader=parse_duration_ns),
+    option("--rollback-monitor", "Time to monitor each task for failure", metavar="DURATION", reader=parse_duration_ns),
     option(
         "--rollback-failure-action",
         "Action when a rollback fails (default pause)",
         metavar="pause|continue",
         reader=parse_action_of_rollback,
     ),
-    option("--rollback-max-failure-ratio", "As --update-max-failure-ratio", metavar="RATIO", reader=parse_ratio),
-    option("--rollback-order", "As --update-order", metavar="stop-first|start-first", reader=parse_order),
+    option("--rollback-max-failure-ratio", "Fraction of tasks allowed to fail", metavar="RATIO", reader=parse_ratio),
+    option(
+        "--rollback-order", "Like --update-order, for rollbacks", metavar="stop-first|start-first", reader=parse_order
+    ),
 )
 
 _FIELDS = {

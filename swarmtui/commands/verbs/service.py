@@ -145,7 +145,7 @@ def _refuse_besides_rollback(arguments: Arguments) -> None:
 
 
 def _option(name: str) -> str:
-    return "write no command" if name == "command" else f"leave out --{name.replace('_', '-')}"
+    return "leave out the command" if name == "command" else f"leave out --{name.replace('_', '-')}"
 
 
 async def run_rollback(context: Context, arguments: Arguments) -> None:

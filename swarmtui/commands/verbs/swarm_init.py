@@ -84,7 +84,7 @@ def _refuse_if_a_quorum_can_come_back(best: Survey, usable: Sequence[Survey]) ->
 
 
 def _where(one: Survey) -> str:
-    return "runs" if one.condition is Condition.RUNNING else "can be started"
+    return "is running" if one.condition is Condition.RUNNING else "can be started"
 
 
 def preview(plan: RecoveryPlan, cluster: str, holds: str) -> list[str]:
@@ -101,7 +101,7 @@ def preview(plan: RecoveryPlan, cluster: str, holds: str) -> list[str]:
         lines.append(f"  certainly lost: what {one.name} lost when its directory was restored from a copy")
     if plan.better is not None:
         lines.append(f"  certainly lost: the later entries on {plan.better.name}, up to index {plan.better.last_index}")
-    lines += [f"  out: {other.name}, {_fate(other)}" for other in plan.others]
+    lines += [f"  excluded: {other.name}, {_fate(other)}" for other in plan.others]
     lines.append("  then: a new epoch; indexes and terms are skipped so that no version is reused")
     return lines
 

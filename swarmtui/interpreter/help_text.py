@@ -1,0 +1,130 @@
+"""Formats `--help` from the command index."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+import click
+
+from swarmtui.commands.index import GROUPS, INDEX, Entry, Word, common_of
+
+if TYPE_CHECKING:
+    from swarmtui.commands.framework.command import Command, Parameter
+
+PROGRAM = "swarmtui"
+HELP_WIDTH_MAX = 100  # columns
+
+SECTIONS: Mapping[str, tuple[str, ...]] = {
+    "Run a project": ("up", "down", "ls", "console", "config", "watch", "run", "exec", "attach"),
+    "Observe the cluster": ("status", "ps", "logs", "stats", "events", "explain", "record", "replay"),
+    "Manage services and nodes": (
+        "service",
+        "stack",
+        "secret",
+        "node",
+        "swarm",
+        "start",
+        "stop",
+        "restart",
+        "drain",
+        "activate",
+    ),
+    "Share state": ("kv", "lock"),
+    "Inject faults": ("kill", "pause", "resume", "partition", "cut", "link", "heal", "undo"),
+    "Explore Raft": ("lesson", "raft", "pace", "timeout", "offer", "fill"),
+    "Set up your shell": ("completion",),
+}
+"""The top-level commands by purpose, for `swarmtui --help` and the command reference."""
+
+
+def usage(command: Entry | Command) -> str:
+    """`swarmtui service scale [OPTIONS] SERVICE=REPLICAS...`"""
+    words = [PROGRAM, *command.name]
+    if any(parameter.flags for parameter in command.parameters):
+        words.append("[OPTIONS]")
+    for parameter in command.parameters:
+        if parameter.flags:
+            continue
+        word = parameter.metavar + ("..." if parameter.repeated else "")
+        if parameter.rest:
+            word = parameter.metavar if parameter.bare else f"-- {parameter.metavar}"
+            word = word if parameter.required else f"[{word}]"
+        elif not parameter.required:
+            word = f"[{word}]"
+        words.append(word)
+    return " ".join(words)
+
+
+def command_help(command: Entry | Command) -> str:
+    """The help of one command, as docker lays it out."""
+    formatter = click.HelpFormatter(max_width=HELP_WIDTH_MAX, width=_width())
+    formatter.write(f"Usage:  {usage(command)}\n\n")
+    formatter.write_text(command.summary)
+    if command.detail:
+        formatter.write_paragraph()
+        formatter.write_text(command.detail)
+    named = [(parameter.metavar, parameter.help) for parameter in command.parameters if not parameter.flags]
+    if any(text for _, text in named):
+        with formatter.section("Arguments"):
+            formatter.write_dl([(name, text) for name, text in named if text])
+    options = [*(parameter for parameter in command.parameters if parameter.flags), *common_of(command)]
+    with formatter.section("Options"):
+        formatter.write_dl([(_option_words(parameter), _option_help(parameter)) for parameter in options])
+    if command.undo:
+        formatter.write_paragraph()
+        formatter.write_text(f"Undo: {command.undo}")
+    if command.examples:
+        with formatter.section("Examples"):
+            for example in command.examples:
+                formatter.write(f"  {PROGRAM} {example}\n")
+    return formatter.getvalue().rstrip("\n")
+
+
+def _option_words(parameter: Word | Parameter) -> str:
+    short = [name for name in parameter.flags if not name.startswith("--")]
+    long = [name for name in parameter.flags if name.startswith("--")]
+    text = (f"{short[0]}, " if short else "    ") + (long[0] if long else "")
+    return text.rstrip(", ") + ("" if parameter.is_flag else f" {parameter.metavar}")
+
+
+def _option_help(parameter: Word | Parameter) -> str:
+    if parameter.is_flag or parameter.default in (None, False):
+        return parameter.help
+    return f"{parameter.help} (default {parameter.default})"
+
+
+def group_help(prefix: tuple[str, ...] = ()) -> str:
+    """The help of `swarmtui` itself, or of one noun."""
+    formatter = click.HelpFormatter(max_width=HELP_WIDTH_MAX, width=_width())
+    formatter.write(f"Usage:  {' '.join((PROGRAM, *prefix))} COMMAND\n\n")
+    if prefix:
+        formatter.write_text(GROUPS[prefix[0]])
+        verbs = [(" ".join(name[1:]), command.summary) for name, command in INDEX.items() if name[0] == prefix[0]]
+        with formatter.section("Commands"):
+            formatter.write_dl(verbs)
+    else:
+        formatter.write_text(
+            "Run a swarm on this machine, with Raft, self-healing services and a live console. Start a cluster "
+            "with 'swarmtui up'. Without a command, swarmtui opens the console."
+        )
+        column = max(len(name[0]) for name in INDEX)
+        for title, words in SECTIONS.items():
+            with formatter.section(title):
+                formatter.write_dl([(word.ljust(column), _summary(word)) for word in words])
+    formatter.write(f"\nRun '{' '.join((PROGRAM, *prefix))} COMMAND --help' for more information on a command.\n")
+    return formatter.getvalue().rstrip("\n")
+
+
+def _summary(word: str) -> str:
+    """The line for a top-level command. `config` is both a command and a group, and gets both summaries."""
+    parts = [INDEX[(word,)].summary] if (word,) in INDEX else []
+    if word in GROUPS:
+        verbs = [name[1] for name in INDEX if len(name) == 2 and name[0] == word]
+        parts.append(f"{GROUPS[word]} ({', '.join(verbs)})")
+    return ". ".join(parts)
+
+
+def _width() -> int:
+    return min(HELP_WIDTH_MAX, max(40, shutil.get_terminal_size().columns - 1))
