@@ -37,7 +37,7 @@ def test_steps(pace, steps, then):
 
 @pytest.mark.parametrize("pace", [0.5, 0, -1, 101, math.nan, math.inf])
 def test_shell_host_and_node_each_refuse_a_pace_out_of_bounds(pace):
-    with pytest.raises(ValueError, match="is no pace"):
+    with pytest.raises(ValueError, match="invalid pace"):
         parse_pace(str(pace))
     with pytest.raises(InvalidFault):
         FaultTable(()).paced(pace, 0)

@@ -140,7 +140,7 @@ def test_wrong_usage_is_2_even_when_found_later(swarmtui):
     swarmtui("service create -d --name web -- sleep 1")
     outcome = swarmtui("service ls --format {{.Nope}}")
     assert outcome.code == 2
-    assert "there is no field .Nope; there are ID, Name" in outcome.error
+    assert "unknown field .Nope; available: ID, Name" in outcome.error
 
 
 def test_some_failed_says_each_once_and_is_1(swarmtui):
@@ -474,4 +474,4 @@ def test_words_that_are_no_text_are_refused_but_values_may_be_bytes(swarmtui, ma
     for line in ("kv put 'k\udcff' v", "kill 'n\udcff'", "service create -d --name x -- 'p\udcff'"):
         outcome = swarmtui(line)
         assert outcome.code == 2, line
-        assert "is no UTF-8 text" in outcome.error
+        assert "is not valid UTF-8" in outcome.error

@@ -67,7 +67,7 @@ def test_the_tasks_of_a_copy_never_call_the_database_of_the_original(others: Pat
     (shop.directory / "cluster.toml").write_text(SHOP)
     (shop.directory / ".env").write_text(f"DB_PORT={first}")
     shop.run("up", "-d")
-    assert "volumes are not in it" in shop.run("raft", "snapshot", "save", "backup").stderr
+    assert "volumes are not included" in shop.run("raft", "snapshot", "save", "backup").stderr
     (shop.directory / "called").unlink()
     shutil.copytree(shop.directory, copy.directory)
     assert f"port {first} of db is taken by the cluster in {shop.directory}" in copy.run("up", "-d", expect=1).stderr

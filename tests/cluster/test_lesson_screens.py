@@ -121,7 +121,7 @@ class Student:
 def student_of(cluster: RealCluster, name: str) -> Iterator[Student]:
     with on_terminal(cluster, f"lesson run {name}", 80, 24) as terminal:
         yield Student(terminal)
-        terminal.type("q", "the lesson's cluster is deleted")
+        terminal.type("q", "deleted the lesson's cluster")
     assert not list(cluster.directory.glob("state/*/lessons/*"))
 
 

@@ -24,7 +24,7 @@ def test_a_lesson_passes_its_check_and_leaves_nothing(cluster, name):
 def test_a_condition_that_does_not_come_fails_with_its_line(cluster):
     (cluster.directory / "mine.toml").write_text(BEGINNING + 'until = "term > 99"\nwithin = "2s"\n')
     said = cluster.run("lesson", "run", "--check", "mine.toml", expect=1).stderr
-    assert "line 7: after 2 s still waiting for term to be above 99 (it is " in said
+    assert "line 7: timed out after 2 s waiting for term to be above 99 (it is " in said
     assert not list(cluster.directory.glob("state/*/lessons/*"))
 
 

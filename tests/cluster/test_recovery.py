@@ -37,14 +37,14 @@ def test_a_survivor_begins_anew_twice_and_those_put_out_stay_out(cluster: RealCl
     assert "1 of 3 managers answer" in unsaved
     assert "--stale" in unsaved
     saved = cluster.run("raft", "snapshot", "save", "--stale", "left.swarm")
-    assert "stale: no quorum was asked; this is what n3 had applied" in saved.stderr
+    assert "stale: saved without a quorum; this is what n3 had applied" in saved.stderr
     assert check_backup(cluster.directory / "left.swarm").index >= version
     refused = cluster.run("swarm", "init", "--force-new-cluster", "--yes", expect=1).stderr
-    assert "2 of 3 managers are not lost (n2 can be started, n3 runs), 2 make a quorum" in refused
+    assert "2 of 3 managers are recoverable (n2 can be started, n3 is running) and a quorum needs 2" in refused
 
     begun = cluster.run("swarm", "init", "--force-new-cluster", "--node", "n3", "--force")
-    assert "n3 begins lost anew as its only manager" in begun.stderr
-    assert begun.stdout.startswith("n3 is the only manager now")
+    assert "n3 will become the only manager of lost" in begun.stderr
+    assert begun.stdout.startswith("n3 is now the only manager")
     status = cluster.status()
     assert (status["leader"], status["quorum"]["voters"]) == ("n3", 1)
     assert get(cluster) == "green"

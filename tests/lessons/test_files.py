@@ -44,8 +44,8 @@ def test_the_example_for_teachers_is_a_lesson():
     ("wrong", "said"),
     [
         ('run = "kil n1"', "did you mean 'kill'"),
-        ('run = ["heal", "down"]', "not for a lesson"),
-        ('run = "pace 0"', "is no pace"),
+        ('run = ["heal", "down"]', "cannot be used in a lesson"),
+        ('run = "pace 0"', "invalid pace"),
         ('run = "kv put \'a"', "quotation"),
         ('run = "fill 5000"', "at most 1000"),
         ('run = "offer n1"', "missing argument 'KEY'"),

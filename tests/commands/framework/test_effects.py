@@ -71,7 +71,7 @@ async def test_a_last_replica_is_named(five):
     five.run_services()
     effect = effect_of("kill n1", await view_of(five))
     assert effect.last_replicas == ("ticker",)
-    assert effect.text.endswith("ticker loses its last running task until it is moved")
+    assert effect.text.endswith("ticker loses its last running task until it is replaced")
     assert effect.needs_confirmation
     assert set(effect_of("kill n1 n2", await view_of(five)).last_replicas) == {"ticker", "web"}
 
@@ -79,7 +79,7 @@ async def test_a_last_replica_is_named(five):
 async def test_a_partition_keeps_the_largest_side(five):
     view = await view_of(five)
     effect = effect_of("partition n1 n2 / n3 n4 n5", view)
-    assert effect.text == "n1 is the leader; reachable voters 5 of 5 -> 3 of 5; 3 needed: no more may fail"
+    assert effect.text == "n1 is the leader; reachable voters 5 of 5 -> 3 of 5; 3 needed: one more failure stops writes"
     assert not effect.loses_quorum
     assert effect_of("partition n1 n2", view) == effect
     assert effect_of("partition n6", view) == Effect()
@@ -101,12 +101,12 @@ async def test_draining_the_last_active_node_is_said(five):
     for node in five.manifest.nodes:
         assert effect_of(f"drain {node.name}", await view_of(five)) == Effect()
     everyone = " ".join(node.name for node in five.manifest.nodes)
-    assert "nowhere to go" in effect_of(f"drain {everyone}", await view_of(five)).text
+    assert "cannot be replaced" in effect_of(f"drain {everyone}", await view_of(five)).text
 
 
 async def test_words_for_where_a_cluster_stands(five):
     view = await view_of(five)
-    assert standing(view) == "5 of 5 managers answer, 3 needed: 2 may fail"
+    assert standing(view) == "5 of 5 managers reachable, 3 needed: 2 may fail"
     five.states = {"n4": "down", "n5": "down"}
     assert spare_words(await five.status()) == "at risk"
     five.states |= {"n3": "unknown"}
@@ -132,9 +132,9 @@ async def test_a_demotion_says_how_many_may_fail_afterwards(five):
     effect = effect_of("node demote n2", view)
     assert effect.text == "managers 5 -> 4; 3 needed: 1 more may fail"
     assert not effect.needs_confirmation
-    assert "n1 is the leader and hands over" in effect_of("node demote n1", view).text
+    assert "n1 is the leader and transfers leadership" in effect_of("node demote n1", view).text
     assert effect_of("node rm n6", view).text == ""
     five.states = {"n3": "down", "n4": "down"}
     refused = effect_of("node demote n2", await view_of(five))
     assert refused.loses_quorum
-    assert refused.text == "4 managers would be left, 3 of them needed, 2 answer: no quorum"
+    assert refused.text == "4 managers would be left, 3 needed, 2 reachable: no quorum"

@@ -304,4 +304,4 @@ async def test_a_node_that_says_nothing_is_named_and_not_waited_for(order, talk,
     out = await order("logs web")
     assert trio.current_time() - began < PAST_PATIENCE_S + 0.1
     texts = [item.text.replace("    | ", " ") for item in out.items]
-    assert texts == [*PAST[::2], "web.2@n2: n2 says nothing; what it holds is not shown"]
+    assert texts == [*PAST[::2], "web.2@n2: n2 is not responding, so its logs are not shown"]

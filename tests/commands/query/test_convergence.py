@@ -150,7 +150,9 @@ def test_what_failed_for_good_says_why():
     failed = [over(slot, TaskState.FAILED, "task: non-zero exit (3): no such table") for slot in (1, 2)]
     standing = convergence_of(ONCE, failed, NODES)
     assert standing.is_over
-    assert standing.what_failed == ("2 of 2 tasks failed and are not restarted: task: non-zero exit (3): no such table")
+    assert standing.what_failed == (
+        "2 of 2 tasks failed and will not be restarted: task: non-zero exit (3): no such table"
+    )
     assert [slot.mark for slot in standing.slots] == [SlotMark.FAILED] * 2
 
 

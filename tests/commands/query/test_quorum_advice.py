@@ -21,10 +21,10 @@ def broken(cluster: FakeCluster) -> FakeCluster:
 @pytest.mark.parametrize(
     ("n2", "n3", "way"),
     [
-        ((Power.EXITED, "killed by SIGKILL"), (Power.RUNNING, ""), "bring back what is missing: swarmtui heal"),
-        ((Power.STOPPED, ""), (Power.STOPPED, ""), "bring back what is missing: swarmtui start n2 n3"),
+        ((Power.EXITED, "killed by SIGKILL"), (Power.RUNNING, ""), "restore the quorum with: swarmtui heal"),
+        ((Power.STOPPED, ""), (Power.STOPPED, ""), "restore the quorum with: swarmtui start n2 n3"),
         ((Power.REFUSED, "port 1 is taken"), (Power.RUNNING, ""), "n2 is refused: port 1 is taken"),
-        ((Power.RUNNING, ""), (Power.RUNNING, ""), "n2 and n3 are running and not answering: swarmtui restart n2 n3"),
+        ((Power.RUNNING, ""), (Power.RUNNING, ""), "n2 and n3 are running but not responding: swarmtui restart n2 n3"),
     ],
 )
 async def test_the_way_depends_on_what_became_of_them(broken: FakeCluster, n2, n3, way: str) -> None:
@@ -38,7 +38,9 @@ async def test_a_lost_majority_begins_anew(broken: FakeCluster, monkeypatch: pyt
 
     monkeypatch.setattr("swarmtui.host.provision.recovery.lost_managers", lost)
     broken.host.powers = {"n2": (Power.KILLED, ""), "n3": (Power.REFUSED, "gone")}
-    assert (await way_back(broken)).endswith("begin anew from what is left: swarmtui swarm init --force-new-cluster")
+    assert (await way_back(broken)).endswith(
+        "recover from a surviving manager: swarmtui swarm init --force-new-cluster"
+    )
     broken.host.powers["n1"] = (Power.KILLED, "")
     assert (await way_back(broken)).endswith("swarmtui down --volumes && swarmtui up --restore FILE")
 

@@ -108,7 +108,7 @@ async def test_roles_that_nobody_has(busy):
     busy.leader = None
     busy.states = {"n4": "down"} | dict.fromkeys(("n1", "n2", "n3"), "paused")
     view = await view_of(busy)
-    with pytest.raises(UnknownTarget, match="no node leads now"):
+    with pytest.raises(UnknownTarget, match="there is no leader"):
         resolve("leader", view)
     for role in ("follower", "worker"):
         with pytest.raises(UnknownTarget, match=f"no {role} runs now"):

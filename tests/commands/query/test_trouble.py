@@ -158,7 +158,7 @@ async def test_up_fails_as_soon_as_what_is_not_restarted_has_failed(order, empty
     order.wall = lambda: NOW + trio.current_time()
     with pytest.raises(SomeFailed):
         await order("up -d")
-    said = "1 of 1 tasks failed and are not restarted: task: non-zero exit (1): no such table"
+    said = "1 of 1 tasks failed and will not be restarted: task: non-zero exit (1): no such table"
     assert f"once: {said}; see: swarmtui logs once" in texts(order.out)
     assert 3 < trio.current_time() < 4
 
@@ -208,7 +208,7 @@ async def test_up_fails_for_a_port_that_another_program_has(order, empty, tmp_pa
     with pytest.raises(SomeFailed):
         await order("up -d")
     assert "port 8080 is taken by python3, process 7, in /shop" in texts(order.out)
-    said = "port 8080 of web does not listen: Address already in use; tried again every second"
+    said = "port 8080 of web is not listening: Address already in use; tried again every second"
     assert texts(order.out)[-2].startswith(said)
     assert not any("is up" in text for text in texts(order.out))
     assert trio.current_time() < 5
@@ -308,7 +308,7 @@ async def test_status_names_a_port_that_does_not_listen(order, cluster, web):
     cluster.host.published = (PublishedPort(8080, "web", 2, trouble="Address already in use"),)
     lines, _ = await status_of(order)
     assert lines[0] == "dev: web UNREACHABLE, leader n1, term 7"
-    assert "  port 8080 of web does not listen: Address already in use; free it, or publish another one" in lines
+    assert "  port 8080 of web is not listening: Address already in use; free it, or publish another one" in lines
 
 
 async def test_a_service_that_is_unhealthy_and_not_restarted_is_in_trouble(order, cluster, web):
@@ -343,7 +343,7 @@ async def test_ps_says_why_a_service_has_no_task(order, cluster):
     )
     await order("service create -d --name web --restart-condition none -- x")
     failed = Note(
-        "web: 1 of 1 tasks failed and are not restarted: task: non-zero exit (1): taken; see: swarmtui logs web"
+        "web: 1 of 1 tasks failed and will not be restarted: task: non-zero exit (1): taken; see: swarmtui logs web"
     )
     for words in ("ps", "ps web"):
         listing, note = (await order(words)).items
@@ -365,7 +365,7 @@ async def test_an_update_that_paused_is_said_with_both_ways_on(order, empty, tmp
     (tmp_path / "cluster.toml").write_text(FILE)
     await order("up -d")
     update_status(empty.cluster, UpdateState.PAUSED, f"update paused {FAILED}")
-    said = f"web: update paused {FAILED}; go on with: swarmtui service update web"
+    said = f"web: update paused {FAILED}; resume with: swarmtui service update web"
     assert said in texts(await order("service ls"))
     with pytest.raises(SomeFailed):
         await order("up -d")

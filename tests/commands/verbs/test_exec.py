@@ -76,7 +76,7 @@ async def test_what_does_not_run_is_said(order, cluster, web):
     await order("stop web")
     with pytest.raises(CommandFailed, match=r"web has no running task; .*: swarmtui run web"):
         await order("exec web ls")
-    with pytest.raises(CommandFailed, match="the command to run is missing"):
+    with pytest.raises(CommandFailed, match="missing command"):
         await order("exec web")
 
 
@@ -100,7 +100,7 @@ def test_keys_that_leave_are_those_of_docker() -> None:
     assert parse_keys("ctrl-p,ctrl-q") == b"\x10\x11"
     assert parse_keys("ctrl-@,ctrl-[,a,Z") == b"\x00\x1baZ"
     for text in ("", "ctrl-", "ab", "ctrl-é"):
-        with pytest.raises(ValueError, match="is no key"):
+        with pytest.raises(ValueError, match="invalid key"):
             parse_keys(text)
 
 

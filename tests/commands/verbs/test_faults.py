@@ -113,10 +113,10 @@ async def test_start_of_tasks_is_the_managers_business(order, cluster, web):
         task, id="dead".ljust(25, "0"), slot=9, status=attrs.evolve(task.status, state=TaskState.FAILED)
     )
     cluster.add_task(dead)
-    with pytest.raises(CommandFailed, match="replicas that have ended with: swarmtui start web"):
+    with pytest.raises(CommandFailed, match="exited replicas with: swarmtui start web"):
         await order("start web.9")
     await order("kill web.9")  # what is over is over: done
-    with pytest.raises(CommandFailed, match="does not run"):
+    with pytest.raises(CommandFailed, match="is not running"):
         await order("pause web.9")
 
 
@@ -157,7 +157,7 @@ async def test_a_refusing_node_is_heard(order, cluster, web):
 
 
 async def test_for_is_for_nodes(order, web):
-    with pytest.raises(CommandFailed, match="--for is for nodes; web is a service"):
+    with pytest.raises(CommandFailed, match="--for applies only to nodes; web is a service"):
         await order("kill web --for 3s")
 
 
@@ -167,7 +167,7 @@ async def test_partitions(order, cluster):
     for words, sentence in (
         ("n1 /", "a group is empty"),
         ("n1 n2 / n2", "n2 is named twice"),
-        ("n1 n2 n3 n4", "every node is in the one group"),
+        ("n1 n2 n3 n4", "all nodes are in the same group"),
     ):
         with pytest.raises(WrongUsage, match=sentence):
             await order(f"partition {words}")
@@ -178,7 +178,7 @@ async def test_links(order, cluster):
     assert out.items == [Line("n1 -> n2", "Text")]
     await order("link n1 n2 delay=200ms loss=10% --for 1m")
     assert cluster.host.orders == ["link n1 n2 one_way=True cut=True", "link n1 n2 delay_ms=200.0 loss=0.1 for 60"]
-    with pytest.raises(WrongUsage, match="a link has two ends; both are n1"):
+    with pytest.raises(WrongUsage, match="a link needs two different nodes; both are n1"):
         await order("cut n1 leader")
 
 
@@ -197,7 +197,7 @@ async def test_transfer_of_leadership(order, cluster):
     with pytest.raises(CommandFailed, match="too far behind"):
         await order("raft transfer n2")
     cluster.leader = None
-    with pytest.raises(TryLater, match="no node leads now"):
+    with pytest.raises(TryLater, match="there is no leader"):
         await order("raft transfer n2")
 
 

@@ -67,7 +67,7 @@ async def test_ls_by_prefix_with_short_values(order):
 
 
 async def test_limits_are_refused_before_anything_is_sent(order, cluster):
-    with pytest.raises(WrongUsage, match="at most 1048576 bytes, this one has more"):
+    with pytest.raises(WrongUsage, match="too large: at most 1048576 bytes"):
         await order("kv put k -", read_input=b"x" * (1024 * 1024 + 9))
     assert cluster.transactions == []
 

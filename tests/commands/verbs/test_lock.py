@@ -57,7 +57,7 @@ async def test_how_long_it_outlives_a_holder_that_was_killed(order, locks):
     assert locks.ttl_s == 30.0
     await order("lock deploy -- true")
     assert locks.ttl_s is None
-    with pytest.raises(WrongUsage, match="--ttl: at least 5s"):
+    with pytest.raises(WrongUsage, match="--ttl must be at least 5s"):
         await order("lock --ttl 4s deploy -- true")
 
 
@@ -76,13 +76,13 @@ async def test_not_waiting_for_a_while_is_no_order(order, locks):
 
 @pytest.mark.parametrize("line", ["lock deploy", "lock deploy --"])
 async def test_a_lock_without_a_command_takes_no_lock(order, locks, line: str):
-    with pytest.raises(WrongUsage, match="the command to run is missing; write it after --, as in: lock deploy -- "):
+    with pytest.raises(WrongUsage, match="missing command; put it after --, for example: lock deploy -- "):
         await order(line)
     assert locks.order == []
 
 
 async def test_what_cannot_be_a_locks_name_is_wrong_usage(order, locks):
-    with pytest.raises(UsageProblem, match="cannot be a lock's name"):
+    with pytest.raises(UsageProblem, match="invalid lock name"):
         await order("lock a/b -- true")
 
 

@@ -192,7 +192,9 @@ async def test_join_refuses_a_name_that_is_taken_and_leaves_nothing_behind_when_
 async def test_leave_stops_in_good_order_and_wants_force_for_a_manager(order, kept):
     assert lines(await order("swarm leave n4")) == ["n4 left the swarm."]
     assert kept.host.orders == ["stop n4", "forget n4"]
-    with pytest.raises(FailedWith, match="swarmtui node demote n2, or swarmtui swarm leave --force n2"):
+    with pytest.raises(
+        FailedWith, match="swarmtui node demote n2, or demote and remove it with: swarmtui swarm leave --force n2"
+    ):
         await order("swarm leave n2")
     assert lines(await order("swarm leave --force n2")) == ["n2 left the swarm."]
     assert node(kept, "n2") is None

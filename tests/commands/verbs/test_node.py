@@ -165,7 +165,7 @@ async def test_status_answers_the_three_questions_first(order, cluster):
     assert isinstance(document, Document)
     assert document.text.splitlines()[:2] == [
         "dev: HEALTHY, leader n1, term 7",
-        "3 of 3 managers answer, 2 needed: 1 may fail",
+        "3 of 3 managers reachable, 2 needed: 1 may fail",
     ]
     assert max(len(line) for line in document.text.splitlines()) <= 79  # one row a node on 80 columns
     assert set(document.value) == {
@@ -211,7 +211,7 @@ async def test_what_nobody_knows_is_not_said_as_if_sure(order, cluster):
     (document,) = (await order("status")).items
     assert document.text.splitlines()[:2] == [
         "dev: NOT KNOWN, term 7",
-        "1 of 3 managers answer, 2 needed: not known whether it may write; ask again",
+        "1 of 3 managers reachable, 2 needed: quorum unknown; try again",
     ]
     assert "swarmtui restart" not in document.text
     (listing,) = (await order("node ls")).items

@@ -33,7 +33,7 @@ async def test_a_dry_run_writes_nothing_and_a_second_order_is_refused(order, clu
     assert ([row.values["Name"] for row in listing.rows], cluster.store.index) == (["web.3", "web.2"], index)
     await order("service rebalance -d --max-moves 1 web")
     assert [move.task_id for move in cluster.store.get(Service, "web").moves] == ["t3"]
-    with pytest.raises(CommandFailed, match="being rebalanced already"):
+    with pytest.raises(CommandFailed, match="already being rebalanced"):
         await order("service rebalance web")
 
 
@@ -45,7 +45,7 @@ async def test_a_global_service_is_not_rebalanced(order, cluster):
 
 @pytest.mark.parametrize("plain", ["drain n1", "node update --availability drain n1"])
 async def test_a_drain_that_stands_still_says_where_and_a_plain_one_overrides_it(order, cluster, autojump_clock, plain):
-    with pytest.raises(CommandFailed, match=r"nothing has moved for 2 s: web\.1 still on n1") as raised:
+    with pytest.raises(CommandFailed, match=r"no progress for 2 s: web\.1 still on n1") as raised:
         await order("drain --order start-first --timeout 2s n1")
     assert raised.value.exit_code == 3
     assert cluster.store.by_name(Node, "n1").spec.drain_order is UpdateOrder.START_FIRST

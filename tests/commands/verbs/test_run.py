@@ -78,7 +78,7 @@ async def test_a_service_with_volumes_needs_its_cluster(order, said, tmp_path):
 async def test_a_service_of_a_profile_is_there_when_it_is_named(order, said, tmp_path):
     describe(tmp_path, free_port())
     await order("run debug")
-    with pytest.raises(CommandFailed, match="there is no service 'wep'; did you mean web"):
+    with pytest.raises(CommandFailed, match="no such service: wep; did you mean web"):
         await order("run wep")
 
 

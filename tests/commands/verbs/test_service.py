@@ -59,7 +59,7 @@ async def test_create_builds_the_spec_that_its_options_name(order, cluster):
 async def test_a_command_whose_first_word_is_empty_is_refused(order, cluster):
     await order("service create -d --name web -- sleep 100")
     for words in ("create -d --name other -- ''", "create -d --name other -- '' x", "update -d web -- ''"):
-        with pytest.raises(WrongUsage, match=r"^the command must name a program; its first word is empty$"):
+        with pytest.raises(WrongUsage, match=r"^the command must name a program; its first argument is empty$"):
             await order(f"service {words}")
     assert the_service(cluster).spec.task_template.container_spec.args == ("sleep", "100")
 
@@ -85,7 +85,7 @@ async def test_create_says_that_its_published_port_is_taken(order, cluster, auto
     cluster.host.published = (PublishedPort(8080, "web", trouble=taken), PublishedPort(8081, "other", trouble=taken))
     out = await order("service create -q --name web -p 8080:auto -- sleep 100")
     assert [item.text for item in out.items if isinstance(item, Note)] == [
-        "port 8080 of web does not listen: Address already in use; tried again every second"
+        "port 8080 of web is not listening: Address already in use; tried again every second"
     ]
 
 
@@ -94,7 +94,7 @@ async def test_create_of_what_fails_for_good_waits_no_longer_and_says_why(order,
     with trio.fail_after(20), pytest.raises(CommandFailed) as failed:
         await order("service create --name once --restart-condition none -- migrate")
     assert str(failed.value) == (
-        "once: 1 of 1 tasks failed and are not restarted: task: non-zero exit (3): no such table; "
+        "once: 1 of 1 tasks failed and will not be restarted: task: non-zero exit (3): no such table; "
         "see swarmtui service ps once"
     )
 
@@ -120,7 +120,7 @@ async def test_variables_come_from_files_and_from_whoever_orders_as_in_docker(or
     (tmp_path / "half.env").write_text("PASS=pa$word\n")
     out = await order("service create -d --name half --env-file half.env -- sleep 100")
     assert "--env-file half.env: line 1: PASS refers to a variable that is not set" in out.items[0].text
-    with pytest.raises(CommandFailed, match=r"^--env-file none.env cannot be read: No such file or directory$"):
+    with pytest.raises(CommandFailed, match=r"^cannot read --env-file none.env: No such file or directory$"):
         await order("service create -d --name b --env-file none.env -- sleep 100")
     (tmp_path / "some.env").write_text("A={{name}}")  # of a program that has templates of its own
     await order("service create -d --name b --env-file some.env -- sleep 100")
@@ -139,7 +139,7 @@ async def test_a_program_that_listens_on_its_published_port_itself_is_not_scaled
 
 
 async def test_create_without_a_command_says_where_it_goes(order):
-    with pytest.raises(WrongUsage, match="write it after --"):
+    with pytest.raises(WrongUsage, match="put it after --"):
         await order("service create --name web")
 
 
@@ -157,7 +157,7 @@ async def test_create_of_a_name_that_exists_is_refused(order):
 async def test_create_of_a_global_service(order, cluster):
     await order("service create -d --name agent --mode global -- sleep 1")
     assert the_service(cluster, "agent").spec.mode == GlobalMode()
-    with pytest.raises(WrongUsage, match="--replicas is for replicated mode"):
+    with pytest.raises(WrongUsage, match="--replicas requires replicated mode"):
         await order("service create -d --name b --mode global --replicas 2 -- sleep 1")
 
 
@@ -205,7 +205,9 @@ async def test_views_without_a_quorum_say_so_once_and_mark_each_object(order, cl
     cluster.states = {"n1": "down", "n2": "down"}
     out = await order("service ls")
     note, listing = out.items
-    assert note == Note(f"stale: no quorum, 1 of 3 managers answer, 2 needed; state as of index {cluster.store.index}")
+    assert note == Note(
+        f"stale: no quorum, 1 of 3 managers reachable, 2 needed; state as of index {cluster.store.index}"
+    )
     assert listing.rows[0].values["Stale"] is True
     with pytest.raises(FakeNoQuorum):
         await order("service ls --consistent")
@@ -444,11 +446,11 @@ async def test_dockers_options_of_health_checks(order, cluster):
     assert health() == HealthConfig(("CMD-SHELL", "curl -f localhost"), retries=5)
     await order("service update -d --health-interval 5s web")
     assert health() == HealthConfig(("CMD-SHELL", "curl -f localhost"), 5_000_000_000, retries=5)
-    with pytest.raises(WrongUsage, match="goes with no other"):
+    with pytest.raises(WrongUsage, match="cannot be used with --health-"):
         await order("service update -d --no-healthcheck --health-retries 1 web")
     await order("service update -d --no-healthcheck web")
     assert health() is None
-    with pytest.raises(WrongUsage, match="write its command with --health-cmd"):
+    with pytest.raises(WrongUsage, match="set one with --health-cmd"):
         await order("service update -d --health-retries 1 web")
 
 

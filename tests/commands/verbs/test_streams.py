@@ -134,7 +134,7 @@ async def test_logs_begin_with_the_last_start_of_the_cluster(order, talking):
     assert len((await order("logs web.1")).items) == 3  # it is named itself
     talking.host.started_at = NOW - 5
     (note,) = (await order("logs")).items
-    assert note == Note("nothing was written since the cluster started; what was before, shows: logs --all")
+    assert note == Note("no output since the cluster started; for earlier output, use: logs --all")
     talking.host.started_at = NOW + 60  # the clock was put back
     assert len((await order("logs")).items) == 6
 
@@ -233,7 +233,7 @@ async def test_raft_log_pages_through_a_nodes_own_log(order, cluster):
     assert len(listing.rows) == 1199
     assert note == Note("entries before 101 are compacted into a snapshot on n2")
     cluster.leader = None
-    with pytest.raises(TryLater, match="no node leads now; name the node"):
+    with pytest.raises(TryLater, match="there is no leader; specify a node"):
         await order("raft log")
 
 
@@ -285,7 +285,7 @@ async def test_a_stale_state_says_what_it_is_not(order, saved):
     document, note = (await order("raft snapshot save --stale --node n2 b.swarm")).items
     assert document.value["stale"] is True
     assert note == Note(
-        "stale: no quorum was asked; this is what n2 had applied, up to index 412, and what the others acknowledged later is "
+        "stale: saved without a quorum; this is what n2 had applied, up to index 412, and writes acknowledged later are "
         "missing"
     )
     assert saved == [{"file": "b.swarm", "node": "n2", "replace": False, "stale": True, "with_secrets": False}]
@@ -300,14 +300,14 @@ async def test_a_stale_state_says_what_force_new_cluster_would_keep_of_the_same_
     monkeypatch.setattr(cluster, "_report", lambda name: attrs.evolve(plain(name), last=last, applied=412))
     _, note = (await order("raft snapshot save --stale b.swarm")).items
     added = (
-        "; the log of n2 goes on to index 415, and what a lost leader acknowledged may be among that: this file has none of "
-        "it, swarm init --force-new-cluster --node n2 keeps it"
+        "; the log of n2 continues to index 415 and may contain acknowledged writes that are not in this "
+        "file; swarm init --force-new-cluster --node n2 keeps them"
     )
-    assert note.text.endswith("later is missing" + (added if says else ""))
+    assert note.text.endswith("later are missing" + (added if says else ""))
     assert "up to index 412" in note.text
 
 
 async def test_a_stale_state_is_told_of_even_if_its_manager_is_gone_by_then(order, cluster, saved):
     cluster.host.powers["n2"] = (Power.KILLED, "")
     _, note = (await order("raft snapshot save --stale b.swarm")).items
-    assert note.text.endswith("later is missing")
+    assert note.text.endswith("later are missing")

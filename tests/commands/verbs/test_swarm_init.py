@@ -48,11 +48,11 @@ def test_another_can_be_named_and_what_that_costs_is_said() -> None:
     plan = plan_recovery([one(1, last=9, commit=7), one(2, last=11), *lost(3, 4, 5)], "n1", give_up=False)
     assert plan == RecoveryPlan(plan.survivor, plan.others, plan.better)
     lines = preview(plan, "dev", "3 services")
-    assert lines[0] == "n1 begins dev anew as its only manager:"
-    assert "index 9, term 3, of which 2 were not known to be committed and are kept as well: 3 services" in lines[1]
-    assert any("certainly lost: what n2 holds behind that, up to index 11" in line for line in lines)
-    assert "  out: n2, which could be started and will not be any more" in lines
-    assert "  out: n3, lost: its directory is gone" in lines
+    assert lines[0] == "n1 will become the only manager of dev:"
+    assert "index 9, term 3, including 2 not known to be committed: 3 services" in lines[1]
+    assert any("certainly lost: the later entries on n2, up to index 11" in line for line in lines)
+    assert "  excluded: n2, which is intact but will not be started again" in lines
+    assert "  excluded: n3, lost: its directory is gone" in lines
 
 
 def test_it_is_refused_while_a_quorum_can_come_back() -> None:
@@ -60,8 +60,8 @@ def test_it_is_refused_while_a_quorum_can_come_back() -> None:
     with pytest.raises(CommandFailed) as refused:
         plan_recovery(surveys, "", give_up=False)
     assert str(refused.value) == (
-        "3 of 5 managers are not lost (n1 runs, n2 can be started, n3 can be started), 3 make a quorum: bring them back "
-        "with: swarmtui heal; only if they are to be given up: --force"
+        "3 of 5 managers are recoverable (n1 is running, n2 can be started, n3 can be started) and a quorum needs 3; bring them back "
+        "with: swarmtui heal; to abandon them instead, use --force"
     )
     assert plan_recovery(surveys, "", give_up=True).survivor.name == "n1"
 
@@ -78,8 +78,8 @@ def test_in_the_middle_of_a_change_both_halves_count() -> None:
     ("surveys", "wish", "reason"),
     [
         (lost(1, 2, 3), "", r"no manager is left .* swarmtui up --restore FILE"),
-        ([one(1), *lost(2, 3, 4, 5)], "n7", "there is no manager n7; the managers are n1 n2 n3 n4 n5"),
-        ([one(1), *lost(2, 3, 4, 5)], "n2", "n2 cannot begin the cluster anew: its directory is gone"),
+        ([one(1), *lost(2, 3, 4, 5)], "n7", "no such manager: n7; the managers are n1 n2 n3 n4 n5"),
+        ([one(1), *lost(2, 3, 4, 5)], "n2", "cannot recover the cluster from n2: its directory is gone"),
         ([one(1, voters=("id1",)), *lost(2)], "", "n1 is the only voter of its cluster; start it with"),
     ],
 )
@@ -99,7 +99,7 @@ def test_who_was_put_back_to_an_older_copy_makes_no_quorum() -> None:
 def test_an_older_copy_is_better_than_nothing() -> None:
     plan = plan_recovery([*lost(1), older(2), older(3, 11)], "", give_up=False)
     assert plan.survivor.name == "n3"
-    assert any("a copy of its directory was put back" in line for line in preview(plan, "dev", ""))
+    assert any("its directory was restored from a copy" in line for line in preview(plan, "dev", ""))
     assert plan_recovery([one(1), older(2), *lost(3)], "n2", give_up=False).better is None
 
 
@@ -146,11 +146,11 @@ def machine(tmp_path) -> Recovering:
 
 
 async def test_without_a_word_nothing_is_changed(order: Order, machine: Recovering) -> None:
-    with pytest.raises(CommandFailed, match="nothing was changed; to go on, say it again with --yes"):
+    with pytest.raises(CommandFailed, match="nothing was changed; to proceed, run the command again with --yes"):
         await order("swarm init --force-new-cluster")
     assert machine.begun == ()
     shown = [item.text for item in order.out.items if isinstance(item, Note)]  # type: ignore[attr-defined]
-    assert shown[0] == "n1 begins dev anew as its only manager:"
+    assert shown[0] == "n1 will become the only manager of dev:"
     assert "up to index 412, term 7" in shown[1]
 
 
@@ -161,14 +161,14 @@ async def test_confirmed_it_stops_writes_starts_and_waits(order: Order, machine:
     assert machine.cluster.host.orders == ["stop n1", "start n1"]
     (document,) = [item for item in out.items if isinstance(item, Document)]
     assert document.value == {"survivor": "n1", "index": 1000, "term": 70, "out": ["id2", "id3"]}
-    assert document.text == "n1 is the only manager now, from index 1000 and term 70 on; n1 leads"
+    assert document.text == "n1 is now the only manager, starting at index 1000 and term 70; n1 is the leader"
 
 
 async def test_a_quorum_is_never_overruled(order: Order, machine: Recovering) -> None:
     assert machine.cluster is not None
     machine.cluster.leader = "n1"
     machine.cluster.states = {"n3": "down"}
-    with pytest.raises(CommandFailed, match="there is a quorum: n1 leads, 2 of 3 managers answer, 2 are needed"):
+    with pytest.raises(CommandFailed, match="there is a quorum: n1 is the leader, 2 of 3 managers reachable, 2 needed"):
         await order("swarm init --force-new-cluster --force")
     assert machine.begun == ()
 
@@ -178,7 +178,9 @@ async def test_managers_that_were_promoted_again_can_come_back_too(order: Order,
     n1, *lost = machine.surveys
     back = [attrs.evolve(one, id=f"{one.id}.1", condition=Condition.INTACT, text="") for one in lost]
     machine.surveys = (n1, *back)
-    with pytest.raises(CommandFailed, match=r"3 of 3 managers are not lost \(n1 runs, n2 can be started, n3 can be"):
+    with pytest.raises(
+        CommandFailed, match=r"3 of 3 managers are recoverable \(n1 is running, n2 can be started, n3 can be"
+    ):
         await order("swarm init --force-new-cluster --yes")
     assert machine.begun == ()
 
@@ -195,5 +197,5 @@ async def test_a_cluster_that_does_not_run_is_begun_anew_on_its_disks(order: Ord
 
 
 async def test_alone_it_says_what_creates_a_cluster(order: Order, machine: Recovering) -> None:
-    with pytest.raises(WrongUsage, match="a cluster is created by: swarmtui up"):
+    with pytest.raises(WrongUsage, match="create a cluster with: swarmtui up"):
         await order("swarm init")

@@ -145,7 +145,7 @@ async def test_update_waits_until_the_managers_call_it_over(order, cluster, auto
     [
         (
             partial(set_state, state=UpdateState.PAUSED, message=f"update paused {FAILED}"),
-            f"web: update paused {FAILED}; go back with: swarmtui service rollback web, or go on with: "
+            f"web: update paused {FAILED}; roll back with: swarmtui service rollback web, or resume with: "
             "swarmtui service update web",
         ),
         (
