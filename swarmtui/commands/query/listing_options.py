@@ -18,7 +18,7 @@ from swarmtui.objects.records import Task
 T = TypeVar("T")
 
 FILTER = option("-f --filter", "Filter the output by KEY=VALUE", metavar="FILTER", repeated=True, reader=parse_filter)
-QUIET = flag("-q --quiet", "Only IDs")
+QUIET = flag("-q --quiet", "Only show IDs")
 NO_TRUNC = flag("--no-trunc", "Do not truncate output")
 NO_RESOLVE = flag("--no-resolve", "Show node IDs instead of names")
 CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state")

@@ -227,7 +227,7 @@ def test_the_command_line_asks_at_a_terminal(tmp_path: Path, answer: bytes, code
         while b"orders: " + orders not in said:
             assert select.select([terminal], [], [], 60)[0], said
             said += os.read(terminal, 4096)
-            if said.endswith(b"Go on? [y/N] "):
+            if said.endswith(b"Continue? [y/N] "):
                 os.write(terminal, answer)
         assert (
             b"n1 is the leader; reachable voters 1 of 1 -> 0 of 1; 1 needed: writes stop until a node comes back"
