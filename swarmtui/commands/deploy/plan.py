@@ -13,6 +13,7 @@ import os
 import re
 import shlex
 import unicodedata
+from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -30,10 +31,11 @@ from swarmtui.commands.deploy.cluster_files import (
     with_override,
 )
 from swarmtui.commands.deploy.compose_files import compose_files
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY, CLUSTER_FILE
-from swarmtui.objects.specs import NAME_LENGTH_MAX
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.objects.specs import NAME_LENGTH_MAX, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, bare_cluster_file, parse_cluster_file
 
 if TYPE_CHECKING:
@@ -65,6 +67,11 @@ class UpPlan:
         return None if self.backup is not None and not self.paths else self.file
 
     @property
+    def services(self) -> Mapping[str, ServiceSpec]:
+        """The services to apply."""
+        return self.file_to_apply.services if self.file_to_apply is not None else {}
+
+    @property
     def is_restore(self) -> bool:
         return self.backup is not None and self.copied is None
 
@@ -92,13 +99,13 @@ def _is_there(directory: Path) -> bool:
         return True  # who reads it will say what is wrong
 
 
-def plan_up(context: Context, arguments: Arguments) -> UpPlan:
-    """Which cluster these arguments mean, read and checked. Nothing is written."""
-    if arguments.get("restore") is not None:
-        return _restored(context, arguments)
-    plan = _plan(context, arguments)
-    if arguments.texts("names") and not plan.paths:
-        raise CommandFailed(f"{NO_PROJECT} from here upward that could have a service {arguments.texts('names')[0]}")
+def plan_up(context: Context, options: UpOptions) -> UpPlan:
+    """Find, read and validate the project that the options select. Nothing is written."""
+    if options.restore is not None:
+        return _restored(context, options, options.restore)
+    plan = _plan(context, options)
+    if options.names and not plan.paths:
+        raise CommandFailed(f"{NO_PROJECT} from here upward that could have a service {options.names[0]}")
     _refuse_foreign_name(plan.base)
     return _apart_from_original(context, plan)
 
@@ -128,16 +135,16 @@ def _apart_from_original(context: Context, plan: UpPlan) -> UpPlan:
     return attrs.evolve(plan, introduction=introduction, backup=backup, copied=attrs.evolve(file, name=name))
 
 
-def _restored(context: Context, arguments: Arguments) -> UpPlan:
+def _restored(context: Context, options: UpOptions, backup_path: str) -> UpPlan:
     """A new cluster in a directory that has none."""
     start = context.place.start
     if context.place.selector is not None:
         raise WrongUsage("--cluster names a cluster that exists and --restore makes a new one; choose one")
-    names_nodes = any(arguments.get(name) is not None for name in ("file", "managers", "workers"))
+    names_nodes = bool(options.file) or options.managers is not None or options.workers is not None
     path = None if names_nodes else nearest_file(start)
-    backup = context.machine.read_backup((start / arguments.text("restore")).expanduser())
+    backup = context.machine.read_backup((start / backup_path).expanduser())
     if names_nodes or path is not None:
-        plan = _plan(context, arguments)
+        plan = _plan(context, options)
     else:
         file = context.machine.file_of_backup(backup)
         plan = UpPlan(start, file, (), f"{NO_PROJECT} from here upward: nodes and settings are those of the backup")
@@ -149,18 +156,18 @@ def _restored(context: Context, arguments: Arguments) -> UpPlan:
     return attrs.evolve(plan, backup=backup)
 
 
-def _plan(context: Context, arguments: Arguments) -> UpPlan:
-    managers, workers = arguments.get("managers"), arguments.get("workers")
+def _plan(context: Context, options: UpOptions) -> UpPlan:
+    managers, workers = options.managers, options.workers
     choice = Choice(
-        arguments.texts("file"),
-        arguments.texts("env_file"),
-        arguments.texts("profile"),
-        arguments.texts("names"),
-        arguments.flag("no_deps"),
-        awaited=str(arguments.get("exit_code_from") or ""),
+        options.file,
+        options.env_file,
+        options.profile,
+        options.names,
+        options.no_deps,
+        awaited=options.exit_code_from,
     )
     if context.place.selector is not None:
-        if arguments.get("file") is not None:
+        if options.file:
             raise WrongUsage("--cluster names a cluster that exists and -f a file to make one from; choose one")
         try:
             directory = context.machine.find(context.place.selector, context.place.start)

@@ -11,6 +11,7 @@ from swarmtui.commands.deploy.plan import NO_PROJECT, plan_up
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Document, Line, Note
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.project.export.cluster_toml import as_toml, tables_of
 
 STANDARD_OUTPUT = 1
@@ -18,7 +19,7 @@ STANDARD_OUTPUT = 1
 
 async def show_config(context: Context, arguments: Arguments) -> None:
     """A cluster.toml on standard output; everything else that there is to say goes beside it."""
-    plan = plan_up(context, arguments)
+    plan = plan_up(context, UpOptions.from_arguments(arguments))
     if plan.file is None or not plan.paths:
         raise CommandFailed(f"{NO_PROJECT} from here upward; name one with -f")
     _refuse_own_output(plan.paths[0])

@@ -10,9 +10,10 @@ import attrs
 import trio
 
 from swarmtui.commands.deploy.plan import plan_up
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.datadir.host_info import is_same
 from swarmtui.objects.records import Config, KeyValue, Secret, Service
 from swarmtui.objects.spec_merging import differences
@@ -67,7 +68,7 @@ def _is_readable(source: ValueSource) -> bool:
 
 def _project_file(context: Context, directory: Path) -> ClusterFile | None:
     try:
-        plan = plan_up(context, Arguments({}))
+        plan = plan_up(context, UpOptions())
     except Exception as error:
         if exit_code_of(error) is None:
             raise

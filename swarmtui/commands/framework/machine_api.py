@@ -1,4 +1,7 @@
-"""What commands need of the machine, as a protocol, so that tests can pass their own. `machine` has the real one."""
+"""The interface through which commands use this machine.
+
+It is a protocol because its implementation, `machine.machine.ThisMachine`, is built on this package.
+"""
 
 from __future__ import annotations
 

@@ -9,7 +9,6 @@ import attrs
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Progress, Recorder
 
-PROJECT_OPTIONS = ("file", "env_file", "profile")
 PATIENCE_S = 5.0  # for all to be well: what is not well by then is seen best in the console
 
 Steps = Callable[[Context, float, Callable[[], None]], Awaitable[None]]
@@ -19,12 +18,8 @@ Steps = Callable[[Context, float, Callable[[], None]], Awaitable[None]]
 class RestOfUp:
     """What it says is kept in `said`, and printed once the console has left the terminal."""
 
-    def __init__(self, context: Context, arguments: Arguments, steps: Steps) -> None:
-        self.project_words = (  # with these another `up` means the same services
-            *(f"--{name.replace('_', '-')}={value}" for name in PROJECT_OPTIONS for value in arguments.texts(name)),
-            *(["--no-deps"] if arguments.flag("no_deps") else []),
-            *arguments.texts("names"),
-        )
+    def __init__(self, context: Context, project_words: tuple[str, ...], steps: Steps) -> None:
+        self.project_words = project_words  # with these, another `up` selects the same services
         self.said = Recorder()
         self.error: Exception | None = None
         self._context = attrs.evolve(context, out=self.said, confirm=None)

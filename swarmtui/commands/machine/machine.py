@@ -37,7 +37,7 @@ def permit(directory: Path) -> str:
 
 
 class ThisMachine:
-    """Implements `machine_port.Machine`."""
+    """Implements `framework.machine_api.Machine`."""
 
     def find(self, selector: str | None, start: Path, *, stopped_default: bool = False) -> Path:
         from swarmtui.client.discovery import find_cluster

@@ -3,26 +3,27 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 
 import trio
 
 from swarmtui.client.status import ClusterStatus
 from swarmtui.commands.deploy.apply_file import apply_file, differing_nodes, differing_settings
-from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.query.quorum_advice import only_way, way_back
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.free_ports import apply_with_free_port
-from swarmtui.commands.waiting.cluster import OFF, POLL_S, HealthWait, once_it_answers, status_now, summary, why_off
+from swarmtui.commands.waiting.cluster import OFF, HealthWait, once_it_answers, status_now, summary, why_off
+from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.stop_start import release_held, start_lost, start_or_say
-from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.specs import with_tasks_anew
 from swarmtui.objects.states import TaskState
+from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.wire.codec import prepare
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 
@@ -31,18 +32,14 @@ FIRST_POLL_S = 0.01  # a single manager leads as soon as it listens
 
 async def apply_and_wait(
     context: Context,
-    plan: UpPlan,
-    manifest: Manifest,
-    limit_s: float,
-    by_name: bool,
-    reset: Collection[str],
-    programs: Mapping[str, str],
-    patience_s: float,
-    on_applied: Callable[[], None],
+    deployment: Deployment,
+    patience_s: float = math.inf,
+    on_applied: Callable[[], None] = lambda: None,
 ) -> int:
-    """Applies the file once there is a leader and waits until all is well, but no longer than `patience_s` once it is
-    applied, and gives up when nothing has moved for `limit_s`. Returns how many parts were refused. `by_name`: services that were
-    named are started again if they were stopped. `programs`: see `bring_shell`."""
+    """Apply the project once there is a leader, wait until it is healthy, and return the number of failures.
+
+    Raises CommandFailed after --wait-timeout without progress. `patience_s` limits the wait for health without failing."""
+    plan, limit_s = deployment.plan, deployment.options.wait_timeout
     missing: list[str] = ["no answer from any node"]
     applied, refused = False, 0
     with trio.move_on_after(limit_s) as waiting:
@@ -55,22 +52,10 @@ async def apply_and_wait(
         await once_it_answers(context, missing, partial(_wait_for_leader, context, missing))
         file = plan.file_to_apply
         counted = file.services if file is not None else None
-        health = HealthWait(
-            context, missing, plan.env_file, counted, moved
-        )  # from now on: some fail before all is applied
+        # Created before the file is applied, because a service can fail while others are still being written.
+        health = HealthWait(context, missing, plan.env_file, counted, moved)
         if file is not None:
-            nodes = (await once_it_answers(context, missing, partial(fetch, context, "node"))).nodes
-            for line in differing_nodes(file, manifest, nodes):
-                context.out.show(Note(line))
-            lines = differing_settings(file, manifest)
-            for line in lines:
-                context.out.show(Failure(line))
-            if plan.is_packaged:
-                refused = len(lines) + await apply_with_free_port(context, file.services, reset)
-            else:
-                refused = len(lines) + await apply_file(context, file, reset, rerun=not plan.is_restore)
-            await _restart_for(context, programs)
-            await start_or_say(context, file.services, by_name)
+            refused = await _apply(context, deployment, file, missing)
         await release_held(context)
         applied = True
         on_applied()
@@ -94,6 +79,24 @@ async def apply_and_wait(
     )
 
 
+async def _apply(context: Context, deployment: Deployment, file: ClusterFile, missing: list[str]) -> int:
+    """Return the number of settings and services that were rejected."""
+    options, plan = deployment.options, deployment.plan
+    nodes = (await once_it_answers(context, missing, partial(fetch, context, "node"))).nodes
+    for line in differing_nodes(file, deployment.manifest, nodes):
+        context.out.show(Note(line))
+    settings = differing_settings(file, deployment.manifest)
+    for line in settings:
+        context.out.show(Failure(line))
+    if plan.is_packaged:
+        refused = await apply_with_free_port(context, file.services, options.reset)
+    else:
+        refused = await apply_file(context, file, options.reset, rerun=not plan.is_restore)
+    await _restart_for(context, deployment.changed_programs)
+    await start_or_say(context, file.services, by_name=bool(options.names) and not options.for_run)
+    return len(settings) + refused
+
+
 async def _start_all(context: Context) -> None:
     """`up` on a running cluster starts what was killed or stopped; what is paused or refused stays, and is named."""
     report = await context.cluster.host.report()
@@ -108,8 +111,7 @@ async def _start_all(context: Context) -> None:
 
 
 async def _wait_for_leader(context: Context, missing: list[str]) -> None:
-    pause_s = FIRST_POLL_S
-    while True:
+    async for _ in Poller(FIRST_POLL_S):
         status = await status_now(context)
         if status is not None and status.leader is not None and status.quorum.held:
             return
@@ -118,8 +120,6 @@ async def _wait_for_leader(context: Context, missing: list[str]) -> None:
             leader = "no leader" if quorum.known else "not known who leads"
             missing[:] = [f"{leader}, {quorum.reachable} of {quorum.voters} managers answer, {quorum.needed} needed"]
             await _give_up_on_lost(context, status, needed=quorum.needed)
-        await trio.sleep(pause_s)
-        pause_s = min(1.2 * pause_s, POLL_S)
 
 
 async def _give_up_on_lost(context: Context, status: ClusterStatus, needed: int) -> None:

@@ -6,7 +6,6 @@ from __future__ import annotations
 import signal
 from collections.abc import AsyncIterator, Awaitable, Callable
 from functools import partial
-from pathlib import Path
 
 import attrs
 import trio
@@ -17,6 +16,7 @@ from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, exit_c
 from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output
 from swarmtui.commands.logs.task_output import show_logs
 from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.waiting.task_exits import Endings
 
 AGAIN_S = 1.0  # before output that could not be followed is followed again
@@ -54,13 +54,15 @@ class _TillItStops:
             self._out.show(item)
 
 
-async def stay(context: Context, directory: Path, name: str, start: Step, bring_up: Step, until: str = "") -> None:
-    """Starts the cluster of this directory, brings it up and shows all output until it is to end, whenever that comes. `until` names
-    a service: its end is the end then, and raised with its exit code unless that is 0."""
+async def stay(context: Context, deployment: Deployment, start: Step, bring_up: Step) -> None:
+    """Start the cluster, show all output, and shut down on a signal or when the service of --exit-code-from exits.
+
+    Raises SomeFailed with that service's exit code unless it is 0."""
+    directory, name = deployment.plan.directory, deployment.manifest.name
     over, code = trio.Event(), 0
     seen = attrs.evolve(context, out=_WhileSeen(context.out, over.set))
     watched = attrs.evolve(seen, out=_TillItStops(seen.out, over))
-    endings = Endings(context.wall(), until)
+    endings = Endings(context.wall(), deployment.options.exit_code_from)
 
     async def show_all() -> None:
         await _unless(over, start, watched)

@@ -14,7 +14,8 @@ from swarmtui.commands.deploy.apply_file import apply_services
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import fetch
-from swarmtui.commands.waiting.cluster import IN_USE, POLL_S
+from swarmtui.commands.waiting.cluster import IN_USE
+from swarmtui.commands.waiting.polling import Poller
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec
 
 PORTS_TRIED_MAX = 200
@@ -35,7 +36,7 @@ async def apply_with_free_port(context: Context, services: Mapping[str, ServiceS
         for port in (service.file_spec or service.spec).endpoint_spec.ports
     ]
     port = before[0] if before else await _next_free(context, usual, last)
-    while True:
+    async for _ in Poller():
         moved = attrs.evolve(spec, endpoint_spec=EndpointSpec((attrs.evolve(config, published_port=port),)))
         refused = await apply_services(context, {**services, spec.name: moved}, reset=reset)
         if refused or port >= last:
@@ -59,9 +60,8 @@ async def _is_taken(context: Context, port: int) -> bool:
     if not any(one.published_port == port for service in services for one in service.spec.endpoint_spec.ports):
         return False  # it was changed by hand
     with trio.move_on_after(LISTEN_LIMIT_S):
-        while True:
+        async for _ in Poller():
             for one in (await context.cluster.host.report()).published:
                 if one.port == port and (one.listening or one.trouble):
                     return not one.listening and IN_USE in one.trouble.lower()
-            await trio.sleep(POLL_S)
     return False

@@ -16,17 +16,18 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
 from swarmtui.commands.framework.output import Item, Line, Note, Output
 from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.service_health import trouble_of
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.bring_up import bring_up
-from swarmtui.commands.waiting.progress import POLL_S, STILL_S
+from swarmtui.commands.waiting.polling import STILL_S, Poller
 from swarmtui.commands.waiting.stop_start import say_stopped
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.dependencies import known_from, unmet, waits_for
@@ -46,17 +47,17 @@ class _Aside:
 
 @asynccontextmanager
 async def dependencies_up(
-    context: Context, arguments: Arguments, directory: Path, services: Mapping[str, ServiceSpec]
+    context: Context, options: UpOptions, name: str, directory: Path, services: Mapping[str, ServiceSpec]
 ) -> AsyncIterator[None]:
-    """`arguments` are those of `run`, `services` the project's. Raises CommandFailed if a required one does not come up."""
-    name, marker = arguments.text("service"), Layout(directory).for_run
+    """Keep the dependencies of the service `name` running. Raises CommandFailed if a required one does not come up."""
+    marker = Layout(directory).for_run
     context = attrs.evolve(context, out=_Aside(context.out))
     needs = _Needs(context, directory, services, name)
     try:
         with ExitStack() as locks:
             _lock(marker, fcntl.LOCK_SH, locks)
             if not await needs.are_met():
-                await _unless_signalled(partial(needs.start, arguments))
+                await _unless_signalled(partial(needs.start, options))
                 _lock(marker, fcntl.LOCK_SH, locks)  # it may be new
                 await _unless_signalled(needs.wait)
             yield
@@ -111,11 +112,11 @@ class _Needs:
         say_stopped(self._context, there)
         return True
 
-    async def start(self, arguments: Arguments) -> None:
+    async def start(self, options: UpOptions) -> None:
         names = tuple(one.service for one in self._direct)
-        up = Arguments({**arguments.values, "names": names, "detach": True, "wait_timeout": STILL_S})
+        up = attrs.evolve(options, names=names, detach=True, wait_timeout=STILL_S, for_run=True)
         try:
-            await bring_up(self._context, up, for_run=True)
+            await bring_up(self._context, up)
         except SomeFailed:
             if all(one.required for one in self._direct):
                 raise CommandFailed(f"what {self._name} depends on has not come up; {self._way_out}") from None
@@ -125,12 +126,14 @@ class _Needs:
         said = ""
         async with self._context.machine.connect(self._directory) as cluster:
             context = attrs.evolve(self._context, found=cluster)
-            while missing := self._unmet(tables := await fetch(context, "service", "task", "node", consistent=True)):
+            async for _ in Poller():
+                tables = await fetch(context, "service", "task", "node", consistent=True)
+                if not (missing := self._unmet(tables)):
+                    return
                 if trouble := self._trouble(tables, missing):
                     raise CommandFailed(f"{trouble}\n{self._name} depends on it; {self._way_out}")
                 if said != (said := f"{self._name} {waits_for(missing)}"):
                     context.out.show(Note(said))
-                await trio.sleep(POLL_S)
 
     def _with_theirs(self, dependencies: tuple[Dependency, ...]) -> set[str]:
         return set(chosen(self._services, [one.service for one in dependencies]))

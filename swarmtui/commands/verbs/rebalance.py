@@ -6,7 +6,6 @@ from collections import Counter
 from collections.abc import Callable, Collection, Sequence
 
 import attrs
-import trio
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
 from swarmtui.commands.framework.docker_text import counted
@@ -15,7 +14,7 @@ from swarmtui.commands.framework.output import Column, Listing, Note, Progress, 
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.verbs.members import DETACH
-from swarmtui.commands.waiting.progress import Movement
+from swarmtui.commands.waiting.polling import Poller
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.fixed_ports import fixed_port
@@ -26,7 +25,6 @@ from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, RestartCondition, TaskState
 from swarmtui.placement.rebalance import MOVES_MAX, plan_moves, why_no_rebalance
 
-LOOK_S = 0.1
 EXIT_UNKNOWN = 3
 TABLES = ("node", "service", "task")
 MOVE_COLUMNS = (Column("TASK", "Name"), Column("FROM", "From"), Column("TO", "To"), Column("WHY", "Why", shrinks=True))
@@ -154,9 +152,9 @@ async def _follow(
 ) -> Sequence[SlotProgress]:
     """Shows how far each of these tasks has moved until it `is_over`, and returns that."""
     context.interrupted = "tasks are still being replaced; check with: swarmtui ps"
-    movement = Movement()
+    poller = Poller()
     history = {task.id for task in before.tasks if task.desired_state > TaskState.RUNNING}
-    while True:
+    async for _ in poller:
         tables = await fetch(context, *TABLES)
         successors: dict[tuple[str, int], list[Task]] = {}
         for task in sorted(tables.tasks, key=lambda task: task.spec_version):
@@ -165,18 +163,20 @@ async def _follow(
         found = [(old, tasks) for old in moving if (tasks := successors.get((old.service_id, old.slot)))]
         slots = tuple(_progress(old, tasks, tables, context.wall()) for old, tasks in found)
         moved = sum(slot.mark is SlotMark.RUNNING for slot in slots)
-        movement.look((tasks[-1] for _, tasks in found if not tasks[-1].failures), moved)  # a crash loop is no progress
+        poller.observe(
+            (tasks[-1] for _, tasks in found if not tasks[-1].failures), moved
+        )  # a crash loop is no progress
         over = is_over(tables, slots)
-        gives_up = trio.current_time() > movement.since + patience_s
+        gives_up = poller.has_stalled(patience_s)
         context.out.show(Progress(title, slots, moved, len(slots), done=over or gives_up, word="moved"))
         if over:
-            return slots
+            break
         if gives_up:
             why = "there is no quorum" if tables.stale else _first_trouble(slots)
             raise FailedWith(
                 f"no progress for {patience_s:g} s: {why}; the operation continues in the background", EXIT_UNKNOWN
             )
-        await trio.sleep(LOOK_S)
+    return slots
 
 
 def _progress(old: Task, in_slot: Sequence[Task], tables: Tables, now: float) -> SlotProgress:

@@ -27,6 +27,7 @@ from swarmtui.commands.framework.command import (
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_code_of
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.project import FILE_OPTIONS
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.objects.addresses import addresses_of
 from swarmtui.objects.quantities import SECOND_NS
 
@@ -48,12 +49,13 @@ RUN_FOREIGN = {
 
 async def run_run(context: Context, arguments: Arguments) -> None:
     name = arguments.text("service")
-    plan = _plan(context, arguments, name)
+    options = UpOptions.from_arguments(arguments)
+    plan = _plan(context, options, name)
     services = plan.file.services if plan.file is not None and plan.paths else {}
     if name in services and services[name].depends_on and not arguments.flag("no_deps"):
         from swarmtui.commands.up.run_dependencies import dependencies_up  # all of `up`
 
-        async with dependencies_up(context, arguments, plan.directory, services):
+        async with dependencies_up(context, options, name, plan.directory, services):
             await _run(context, arguments, plan)
     else:
         await _run(context, arguments, plan)
@@ -101,13 +103,13 @@ def with_variables(arguments: Arguments, context: Context) -> dict[str, str]:
     return variables
 
 
-def _plan(context: Context, arguments: Arguments, name: str) -> UpPlan:
+def _plan(context: Context, options: UpOptions, name: str) -> UpPlan:
     """The project that `up` would bring up. A service of a profile is there when it is named."""
     from swarmtui.commands.deploy.plan import plan_up
 
-    plan = plan_up(context, arguments)
+    plan = plan_up(context, options)
     if plan.file is not None and name in plan.file.others:
-        return plan_up(context, Arguments({**arguments.values, "names": (name,), "no_deps": False}))
+        return plan_up(context, attrs.evolve(options, names=(name,), no_deps=False))
     return plan
 
 

@@ -50,7 +50,7 @@ def _waiting(tables: Tables, now: float) -> tuple[str, ...]:
 
 def status_values(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> dict[str, Any]:
     """The JSON object that scripts read: its fields are a contract. `trouble` of a service is "" where all is well."""
-    values: dict[str, Any] = attrs.asdict(status)  # type: ignore[arg-type]
+    values: dict[str, Any] = attrs.asdict(status)
     for service in values["services"]:
         service["trouble"] = "; ".join(one.text for one in troubles if one.service == service["name"])
     return values

@@ -14,6 +14,7 @@ from swarmtui.commands.framework.command import (
     positional,
 )
 from swarmtui.commands.options.project import FILE_OPTIONS
+from swarmtui.commands.options.up import WAIT_TIMEOUT_S, UpOptions
 from swarmtui.objects.notations import parse_count
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.project.timing_profiles import PROFILES
@@ -28,7 +29,7 @@ def _parse_timing(text: str) -> str:
 async def run_up(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.up.bring_up import bring_up  # reads cluster files: nothing that `status` should wait for
 
-    await bring_up(context, arguments)
+    await bring_up(context, UpOptions.from_arguments(arguments))
 
 
 UP_FOREIGN = {
@@ -100,7 +101,7 @@ COMMANDS: tuple[Command, ...] = (
                 "--wait-timeout",
                 "Fail after this long without progress",
                 metavar="DURATION",
-                default="30s",
+                default=f"{WAIT_TIMEOUT_S:g}s",
                 reader=parse_duration_s,
             ),
         ),

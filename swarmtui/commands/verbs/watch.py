@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, positional
 from swarmtui.commands.options.project import FILE_OPTIONS
+from swarmtui.commands.options.up import UpOptions
 
 
 async def run_watch(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.watch.actions import watch_project  # with what it needs to watch files
 
-    await watch_project(context, arguments)
+    await watch_project(context, UpOptions.from_arguments(arguments))
 
 
 COMMANDS: tuple[Command, ...] = (

@@ -37,7 +37,7 @@ from swarmtui.commands.query.service_health import (
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.env_notes import outdated_by_env
 from swarmtui.commands.waiting.jobs import next_run_words
-from swarmtui.commands.waiting.progress import Movement
+from swarmtui.commands.waiting.polling import POLL_S, Poller
 from swarmtui.commands.waiting.services import STEADY_S
 from swarmtui.objects.crashing import ends_of
 from swarmtui.objects.dependencies import Known, known_from, why_not_running
@@ -50,7 +50,6 @@ from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power
 
 T = TypeVar("T")
 
-POLL_S = 0.1
 PORT_PATIENCE_S = 1.5  # for a port that cannot be had: who has it may be about to go, and the host tries every second
 LISTEN_PATIENCE_S = 10.0  # for a program to listen on its port
 START_S = 5.0  # a node that has run for less may not be ready for that reason alone
@@ -112,7 +111,7 @@ class HealthWait:
     _env_file: Path
     _services: Collection[str] | None = None
     _moved: Callable[[float], None] = lambda since: None
-    _movement: Movement = attrs.field(factory=Movement, init=False)
+    _poller: Poller = attrs.field(factory=Poller, init=False)
     _began: float = attrs.field(init=False, default=attrs.Factory(lambda self: self._context.wall(), takes_self=True))
     _well_since: float | None = None
     _silent_since: float | None = attrs.field(default=None, init=False)
@@ -123,7 +122,7 @@ class HealthWait:
 
     async def wait(self) -> Outcome:
         while True:
-            await trio.sleep(POLL_S)  # first too: what was just written begins to have tasks
+            await self._poller.pause()  # also before the first poll: a new service has no tasks yet
             outcome = await once_it_answers(self._context, self._missing, self._look)
             if outcome is not None:
                 self._say_holders(outcome.troubles)
@@ -153,8 +152,8 @@ class HealthWait:
         known = known_from(tables.services, tables.tasks, tables.nodes, now)
         every = [_standing_of(service, by_service[service.id], tables, known) for service in tables.services]
         standings = [one for one in every if self._is_awaited(one.service)]
-        self._movement.look([task for one in standings for task in one.own], status.leader, frozenset(unready))
-        self._moved(self._movement.since)
+        self._poller.observe([task for one in standings for task in one.own], status.leader, frozenset(unready))
+        self._moved(self._poller.progress_at)
         away = {node.name: _why_away(node, report, now) for node in report.nodes if node.name in unready}
         gone = tuple(filter(None, away.values()))
         troubles = self._troubles(standings, tables, report)

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-import trio
-
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, Progress, SlotMark, SlotProgress
 from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.commands.waiting.progress import POLL_S, STILL_S, STUCK_S, Movement
+from swarmtui.commands.waiting.polling import STILL_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, ends_of, where_to_look
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.jobs import Run, is_run_ordered, run_of, status_of
@@ -22,8 +20,8 @@ from swarmtui.objects.states import TaskState
 async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> None:
     """Of one on a schedule only a run that an order has just begun is waited for. Raises CommandFailed if tasks have failed for
     good, fail without end, or cannot start."""
-    movement = Movement()
-    while True:
+    poller = Poller()
+    async for _ in poller:
         service, tables = await _look(context, service)
         name, status, run = service.name, status_of(service), run_of(service, tables.tasks)
         if service.stopped:
@@ -42,11 +40,10 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
         _fail_for(service, run, tables, context.wall(), done)
         if done:
             return
-        movement.look(run.active, tables.stale, run.completed, run.failed)
+        poller.observe(run.active, tables.stale, run.completed, run.failed)
         works = not tables.stale and any(task.status.state >= TaskState.STARTING for task in run.active)
-        if not works and trio.current_time() - movement.since >= (STUCK_S if run.stuck else STILL_S):
+        if not works and poller.has_stalled(STUCK_S if run.stuck else STILL_S):
             raise CommandFailed(f"{name}: {run}: {why or 'nothing moves any more'}; see: swarmtui service ps {name}")
-        await trio.sleep(POLL_S)
 
 
 def next_run_words(service: Service) -> str:

@@ -18,7 +18,7 @@ from swarmtui.commands.query.convergence import Convergence, convergence_of, way
 from swarmtui.commands.query.port_notes import say_ports_in_trouble
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.jobs import wait_for_job
-from swarmtui.commands.waiting.progress import POLL_S, STILL_S, STUCK_S, Movement
+from swarmtui.commands.waiting.polling import STILL_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, ends_of, where_to_look
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.health import check_of
@@ -46,9 +46,9 @@ async def _wait_for_one(context: Context, service_id: str, quiet: bool, until_up
     steady_since: float | None = None
     began = trio.current_time()
     ended_before: set[str] | None = None
-    movement, placeable_at = Movement(), began
+    poller, placeable_at = Poller(), began
     only = service_id
-    while True:
+    async for _ in poller:
         tables = await fetch(context, "service", "task", "node", service_id=only)
         service = next((service for service in tables.services if service.id == service_id), None)
         if service is None:
@@ -89,17 +89,16 @@ async def _wait_for_one(context: Context, service_id: str, quiet: bool, until_up
         if done:
             await say_ports_in_trouble(context, {port.published_port for port in service.spec.endpoint_spec.ports})
             return
-        movement.look(own, tables.stale, service.spec_version)
-        if reached and is_watched and not standing.wanted and now - movement.since >= STUCK_S:
+        poller.observe(own, tables.stale, service.spec_version)
+        if reached and is_watched and not standing.wanted and poller.has_stalled(STUCK_S):
             raise CommandFailed(f"{service.name}: the update is waiting for an available node; see: swarmtui node ls")
         placeable_at = placeable_at if standing.stuck and standing.is_settled else now
-        if not reached and (now - placeable_at >= STUCK_S or now - movement.since >= STILL_S):
+        if not reached and (now - placeable_at >= STUCK_S or poller.has_stalled(STILL_S)):
             why = "; ".join(standing.stuck) or progress.text or "nothing moves any more"
             count = f"{standing.running} of {standing.wanted} tasks run"
             if standing.serving > standing.running:
                 count = f"{standing.running} of {standing.wanted} tasks updated, {standing.serving} serving"
             raise CommandFailed(f"{service.name}: {count}: {why}; see: swarmtui service ps {service.name}")
-        await trio.sleep(POLL_S)
 
 
 class UpdateVerdict:

@@ -16,6 +16,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import in_order, names_of
@@ -24,7 +25,6 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, started, stopped
 from swarmtui.project.selection import chosen
 
-POLL_S = 0.1
 STOP_MARGIN_S = 5.0  # beyond the grace period of the tasks
 
 
@@ -38,10 +38,9 @@ async def until_stopped(context: Context, service: Service, see: str) -> None:
     """Raises CommandFailed if its tasks take longer than they may."""
     grace_s = service.spec.task_template.container_spec.stop_grace_period_ns / SECOND_NS
     with trio.move_on_after(grace_s + STOP_MARGIN_S):
-        while True:
+        async for _ in Poller():
             if not await _runs(context, service.id):
                 return
-            await trio.sleep(POLL_S)
     raise CommandFailed(f"{service.name} is to stop, and has not yet; see: {see}")
 
 

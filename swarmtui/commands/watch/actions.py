@@ -15,11 +15,12 @@ import trio
 
 from swarmtui.commands.deploy.plan import plan_up
 from swarmtui.commands.deploy.spec_change import change_spec
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.images.build import make_image
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.watch.container_sync import places_of, remember, still_there, sync
 from swarmtui.commands.watch.file_changes import follow_changes
 from swarmtui.commands.watch.watched_directories import Enters
@@ -37,12 +38,12 @@ NO_RULES = (
 )
 
 
-async def watch_project(context: Context, arguments: Arguments) -> None:
+async def watch_project(context: Context, options: UpOptions) -> None:
     """Until somebody ends it. Raises CommandFailed if there is nothing to watch."""
-    plan = plan_up(context, arguments)
+    plan = plan_up(context, options)
     if plan.file is None or plan.path is None:
         raise CommandFailed("there is no project from here upward whose files could be watched; name one with -f")
-    names = arguments.texts("names") or tuple(plan.file.services)
+    names = options.names or tuple(plan.file.services)
     rules = {name: own for name, own in watch_rules(plan.file.tables).items() if name in names}
     await watch_files(context, plan.path.parent, rules, plan.file)
 

@@ -34,12 +34,8 @@ def lines(out) -> list[str]:
 @pytest.mark.parametrize(("stale", "doubt"), [(False, ""), (True, ", which no quorum vouched for")])
 async def test_a_restored_cluster_says_from_what(order, empty, autojump_clock, monkeypatch, stale, doubt):
     head = SimpleNamespace(manifest=SimpleNamespace(name="old"), index=412, stale=stale)
-    monkeypatch.setattr(
-        empty,
-        "read_backup",
-        lambda path: SimpleNamespace(head=head, running=lambda names: [], lost_secrets=()),
-        raising=False,
-    )
+    backup = SimpleNamespace(head=head, with_held=lambda names: backup, lost_secrets=())
+    monkeypatch.setattr(empty, "read_backup", lambda path: backup, raising=False)
     out = await order("up -d --restore b.swarm")
     assert lines(out)[0] == f"created cluster dev: 3 managers, 1 worker, from the state of old at index 412{doubt}"
 

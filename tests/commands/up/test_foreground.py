@@ -170,5 +170,5 @@ async def test_the_last_words_of_tasks_are_shown_while_they_are_stopped(order, p
 async def test_the_service_must_be_one_of_the_project_and_up_must_stay(order, project):
     with pytest.raises(WrongUsage, match="the project has no service 'test'; did you mean tests"):
         await order("up --exit-code-from test")
-    with pytest.raises(WrongUsage, match="--exit-code-from stays; choose one"):
+    with pytest.raises(WrongUsage, match="--detach cannot be combined with --exit-code-from"):
         await order("up -d --exit-code-from tests")

@@ -17,6 +17,7 @@ from swarmtui.commands.deploy.plan import name_of, plan_up
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import Failure, Line, Note, Progress, Recorder
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.operations import Advance, Create, Update
 from swarmtui.objects.records import Node, NodeStatus, Service, Task
@@ -283,7 +284,7 @@ def test_a_directory_whose_name_is_no_text_is_refused_in_a_sentence(tmp_path):
     directory = tmp_path / os.fsdecode(b"caf\xe9")
     context = Context(out=Recorder(), place=Place(None, directory, {}), machine=FakeMachine(tmp_path))
     with pytest.raises(CommandFailed, match=r"/caf\ufffd is no UTF-8; rename it, or choose another one$"):
-        plan_up(context, parse(["up", "--managers", "3"]).arguments)
+        plan_up(context, UpOptions.from_arguments(parse(["up", "--managers", "3"]).arguments))
 
 
 async def test_a_named_file_is_used_and_a_missing_one_refused(order, empty, tmp_path, autojump_clock):
@@ -576,7 +577,7 @@ async def test_ls_lists_clusters(order, cluster):
 
 async def test_detach_and_foreground_exclude_each_other(order, empty, tmp_path):
     write(tmp_path)
-    with pytest.raises(WrongUsage, match="choose one"):
+    with pytest.raises(WrongUsage, match="--detach cannot be combined with --foreground"):
         await order("up -d --foreground")
 
 

@@ -11,6 +11,7 @@ import pytest
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note, Recorder
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.version import __version__, rank
@@ -34,7 +35,7 @@ def context(machine: FakeMachine, tmp_path: Path) -> Context:
 def up(context: Context) -> Up:
     async def up(confirm: Callable[[str], bool] | None = None) -> list[str]:
         context.out, context.confirm = Recorder(), confirm
-        await bring_up(context, parse(split_line("up -d")).arguments)
+        await bring_up(context, UpOptions.from_arguments(parse(split_line("up -d")).arguments))
         return [item.text for item in context.out.items if isinstance(item, (Line, Note))]
 
     return up

@@ -9,6 +9,7 @@ from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.output import Note, Recorder
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.commands.verbs.console import run_console
 from swarmtui.interpreter.grammar import parse, split_line
@@ -67,7 +68,7 @@ async def test_a_terminal_that_cannot_draw_gets_no_console(machine, tmp_path, au
     (tmp_path / "cluster.toml").write_text(FILE)
     place = Place(None, tmp_path, {"TERM": "dumb"}, is_terminal=True)
     context = Context(out=Recorder(), place=place, machine=machine)
-    await bring_up(context, parse(split_line("up")).arguments)
+    await bring_up(context, UpOptions.from_arguments(parse(split_line("up")).arguments))
     assert context.follow_up is None
     with pytest.raises(CommandFailed, match="cannot draw on this terminal, TERM is 'dumb'; use: swarmtui status"):
         await run_console(context, parse(split_line("console")).arguments)
@@ -77,7 +78,7 @@ async def rest_of_up(machine, tmp_path):
     machine.cluster = None
     (tmp_path / "cluster.toml").write_text(FILE)
     context = Context(out=Recorder(), place=Place(None, tmp_path, {}, is_terminal=True), machine=machine)
-    await bring_up(context, parse(["up"]).arguments)
+    await bring_up(context, UpOptions.from_arguments(parse(["up"]).arguments))
     return context, context.follow_up.rest_of_up
 
 

@@ -1,0 +1,98 @@
+"""The second step of `up`: create the cluster's directory if needed, and record how its tasks are to start."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.deploy.apply_secrets import withhold_variables
+from swarmtui.commands.deploy.plan import UpPlan
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.docker_text import counted
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.up.prepare import is_running
+from swarmtui.commands.up.shell_change import bring_shell
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.left_out import leave_out
+from swarmtui.objects.manifest import Manifest
+
+
+@attrs.frozen
+class Deployment:
+    """Everything that the remaining steps of `up` need."""
+
+    options: UpOptions
+    plan: UpPlan
+    manifest: Manifest
+    was_running: bool
+    changed_programs: Mapping[str, str]  # by service: the program that this shell's PATH now resolves its command to
+
+
+def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Deployment:
+    running = is_running(context, plan)
+    manifest = _manifest(context, plan)
+    leave_out(plan.directory, plan.file.others if plan.file is not None and (options.names or not running) else ())
+    _note_purpose(plan.directory, options.for_run, is_new=not running)
+    return Deployment(options, plan, manifest, running, bring_shell(context, plan))
+
+
+def _note_purpose(directory: Path, for_run: bool, is_new: bool) -> None:
+    with suppress(OSError):  # a directory that is not writable is reported soon
+        if not for_run:
+            Layout(directory).for_run.unlink()
+        elif is_new:
+            Layout(directory).for_run.touch()
+
+
+def _manifest(context: Context, plan: UpPlan) -> Manifest:
+    """Creates the cluster unless it exists; two at once make one, and only the one that did says so."""
+    if plan.is_there and plan.copied is None:
+        return context.machine.manifest(plan.directory)
+    file = plan.copied or plan.file
+    if file is None:
+        raise CommandFailed(f"there is no cluster in {plan.base}")
+    try:
+        plan.base.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise CommandFailed(
+            f"{plan.base} cannot be made: {error.strerror}; for a cluster in this directory: swarmtui up --managers 3"
+        ) from None
+    backup = plan.backup.with_held(plan.services) if plan.backup is not None else None
+    made = context.machine.create(file, plan.base, plan.paths, backup)
+    context.interrupted = "the cluster is created and does not run; start it with: swarmtui up"
+    if made is not None:
+        context.out.show(Line(f"created cluster {_with_nodes(made)}{_origin(plan)}"))
+        withhold_variables(plan.directory, (plan.file or file).sources)  # restored services start at once
+        _say_lost_secrets(context, plan)
+        return made
+    found = context.machine.manifest(plan.directory)
+    context.out.show(Line(f"found cluster {_with_nodes(found)}; another swarmtui up has just created it"))
+    return found
+
+
+def _say_lost_secrets(context: Context, plan: UpPlan) -> None:
+    """Those of the project's file are stored anew."""
+    again = {one.name for one in plan.file.sources if not one.external} if plan.file is not None else set()
+    for name in plan.backup.lost_secrets if plan.backup is not None else ():
+        if name not in again:
+            what = f"secret {name} has no value, as the backup was saved without --with-secrets"
+            context.out.show(Note(f"{what}; set it again with: swarmtui secret update {name} FILE"))
+
+
+def _with_nodes(manifest: Manifest) -> str:
+    managers = len(manifest.managers)
+    return f"{manifest.name}: {counted(managers, 'manager')}, {counted(len(manifest.nodes) - managers, 'worker')}"
+
+
+def _origin(plan: UpPlan) -> str:
+    """What a restored cluster begins with."""
+    if plan.backup is None:
+        return ""
+    head = plan.backup.head
+    doubt = ", which no quorum vouched for" if head.stale else ""
+    return f", from the state of {head.manifest.name} at index {head.index}{doubt}"

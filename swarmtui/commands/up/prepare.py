@@ -1,0 +1,78 @@
+"""The first step of `up`: read and check the project and build its images. The cluster is not changed."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Mapping
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.deploy.plan import UpPlan, plan_up
+from swarmtui.commands.deploy.timing import with_timing
+from swarmtui.commands.deploy.volume_check import check_declared_volumes
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.up.host_names import hosts_line
+from swarmtui.commands.up.python_notes import inactive_venv_note
+from swarmtui.datadir.host_info import is_same
+from swarmtui.objects.dependencies import names_of
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.parsing.tables import nearest
+
+
+async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
+    plan = plan_up(context, options)
+    existing = context.machine.manifest(plan.directory) if plan.is_there else None
+    file = with_timing(plan.file, options.timing, existing)
+    running = is_running(context, plan)
+    if file is not None:
+        if not running:
+            await _refuse_ports_of_others(context, file.services, plan.directory)
+        await check_declared_volumes(context, file.services.values(), plan.base, None if plan.copied else existing)
+    if plan.introduction:
+        context.out.show(Line(plan.introduction))
+    if file is not None:
+        for note in file.notes:
+            context.out.show(Note(note))
+        if file.builds:
+            from swarmtui.commands.images.build import with_images  # most projects build nothing
+
+            file = await with_images(context, file, plan.env_file.parent, options.build)
+        if not running and (line := hosts_line(file.services)):
+            context.out.show(Note(line))
+    plan = attrs.evolve(plan, file=file)
+    if note := inactive_venv_note(plan.base, plan.services, context.place.environment):
+        context.out.show(Note(note))
+    _check_service_names(plan, options)
+    return plan
+
+
+def is_running(context: Context, plan: UpPlan) -> bool:
+    return plan.is_there and context.machine.is_running(plan.directory)
+
+
+def _check_service_names(plan: UpPlan, options: UpOptions) -> None:
+    for name in options.reset:
+        if name not in plan.services:
+            raise CommandFailed(f"the file has no service {name!r} to go back to; {nearest(name, plan.services)}")
+    name = options.exit_code_from
+    if plan.file is not None and name in plan.file.others:
+        raise WrongUsage(f"--exit-code-from: {name} is not among the services to start; name it too")
+    if name and name not in plan.services:
+        raise WrongUsage(f"--exit-code-from: the project has no service {name!r}; {nearest(name, plan.services)}")
+
+
+async def _refuse_ports_of_others(context: Context, services: Mapping[str, ServiceSpec], directory: Path) -> None:
+    """With the port of its database taken by a first checkout, a second one would migrate the database of the first."""
+    needed_by = {other: name for name, others in names_of(services.values()).items() for other in others}
+    for name in sorted(needed_by.keys() & services.keys()):
+        for port in (one.published_port for one in services[name].endpoint_spec.ports if one.protocol == "tcp"):
+            other = context.machine.cluster_at_port(port) if await context.machine.accepts(port) else None
+            if other is not None and not is_same(other, directory):
+                raise CommandFailed(
+                    f"port {port} of {name} is taken by the cluster in {other.parent}, and {needed_by[name]} would connect to "
+                    f"that one; publish another port, or stop it with: swarmtui down --cluster {shlex.quote(str(other.parent))}"
+                )
