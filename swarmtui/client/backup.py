@@ -22,7 +22,7 @@ PIECE_QUIET_S = 5.0  # between two pieces: a manager that was paused on the way 
 
 
 async def save_backup(
-    cluster: ReplicatedState,
+    state: ReplicatedState,
     path: Path,
     *,
     node: str = "",
@@ -33,40 +33,40 @@ async def save_backup(
     """A consistent copy of everything in the store at a linearizable index, in one new file that only its owner can read.
     `node` is the manager to ask ("": the leader, or whoever answers). `stale`: what that manager, or the most advanced one
     that answers, has applied, with no quorum asked. Raises NoQuorum, NoLeader, Refused, NotReached."""
-    key = key_of(cluster).encode() if with_secrets else b""
+    key = key_of(state.connections).encode() if with_secrets else b""
     if node:
         names = [node]
     elif stale:
-        names = await _most_advanced_first(cluster)
+        names = await _most_advanced_first(state)
     else:
-        best = await best_manager(cluster)
+        best = await best_manager(state.connections)
         first = best.name if best is not None else ""
-        names = sorted([manager.name for manager in cluster.managers()], key=lambda name: name != first)
+        names = sorted([manager.name for manager in state.connections.managers()], key=lambda name: name != first)
     failure: ClientError | None = None
     for name in names:
         try:
-            return await _save_from(cluster, name, path, replace, stale, key)
+            return await _save_from(state, name, path, replace, stale, key)
         except BackupRefused as error:
             raise Refused("file", str(error)) from None
         except ClientError as error:  # the next one may do
             failure = failure if _is_no_quorum(failure) else error
     if _is_no_quorum(failure):
-        raise await _without_quorum(cluster)
-    raise failure or cluster.unreachable_error(len(cluster.manifest.managers))
+        raise await _without_quorum(state)
+    raise failure or state.connections.unreachable_error(len(state.connections.manifest.managers))
 
 
-async def _most_advanced_first(cluster: ReplicatedState) -> list[str]:
+async def _most_advanced_first(state: ReplicatedState) -> list[str]:
     async def ask(name: str) -> NodeReport | None:
-        return await cluster.report(name, COMPARE_S)
+        return await state.connections.report(name, COMPARE_S)
 
-    everybody = await HedgedRequest(cluster, ask, lambda _: False).answers()
+    everybody = await HedgedRequest(state.connections, ask, lambda _: False).answers()
     reports = [report for report in everybody if report.raft_role]
     return [report.name for report in sorted(reports, key=lambda report: (-report.applied, -report.term, report.name))]
 
 
-async def _without_quorum(cluster: ReplicatedState) -> ClientError:
+async def _without_quorum(state: ReplicatedState) -> ClientError:
     """Why it was refused, with the arithmetic, and that it can be had all the same."""
-    quorum = (await cluster.status()).quorum
+    quorum = (await state.status()).quorum
     if quorum.known and quorum.reachable < quorum.needed:
         instead = "save what the most advanced manager has with --stale"
         return NoQuorum(quorum.reachable, quorum.needed, quorum.voters, instead=instead)
@@ -78,18 +78,18 @@ def _is_no_quorum(failure: ClientError | None) -> bool:
     return isinstance(failure, Refused) and failure.rule == NO_QUORUM
 
 
-async def _save_from(cluster: ReplicatedState, name: str, path: Path, replace: bool, stale: bool, key: bytes) -> Saved:
+async def _save_from(state: ReplicatedState, name: str, path: Path, replace: bool, stale: bool, key: bytes) -> Saved:
     writer: BackupWriter | None = None
     try:
-        async for piece in _pieces(cluster, name, stale):
+        async for piece in _pieces(state, name, stale):
             if writer is None:
                 head = Head(
-                    cluster=cluster.manifest.id,
+                    cluster=state.connections.manifest.id,
                     index=piece.index,
                     term=piece.term,
                     taken_at=time.time(),
                     saved_by=name,
-                    manifest=cluster.manifest,
+                    manifest=state.connections.manifest,
                     stale=stale,
                     secrets_key=key,
                 )
@@ -103,10 +103,10 @@ async def _save_from(cluster: ReplicatedState, name: str, path: Path, replace: b
             writer.close()
 
 
-async def _pieces(cluster: ReplicatedState, name: str, stale: bool) -> AsyncIterator[StatePiece]:
+async def _pieces(state: ReplicatedState, name: str, stale: bool) -> AsyncIterator[StatePiece]:
     """However long all of it takes, as long as it goes on. Raises NotReached if it does not."""
     call = StreamState(stale=stale)
-    answers = cluster.stream(name, call)
+    answers = state.connections.stream(name, call)
     patience_s = PIECE_QUIET_S if stale else PIECE_QUIET_S + call.timeout_s  # a quorum is asked before the first
     while True:
         with trio.move_on_after(patience_s) as waiting:

@@ -2,28 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import trio
 
+from swarmtui.client.connections import QUICK_REPORT_S, Connections
 from swarmtui.client.discovery import read_manifest
-from swarmtui.client.errors import NoCluster
+from swarmtui.client.errors import ClientError, NoCluster
 from swarmtui.client.events import merged_events
 from swarmtui.client.kv import Keys
 from swarmtui.client.nodes import Nodes
-from swarmtui.client.replicated_state import ReplicatedState
+from swarmtui.client.replicated_state import PROPOSE_TIMEOUT_S, ReplicatedState
 from swarmtui.client.secrets import Values
 from swarmtui.client.services import Services
+from swarmtui.client.status import ClusterStatus
 from swarmtui.client.tasks import Tasks
 from swarmtui.datadir.certificates import credentials_of
 from swarmtui.objects.events import Event
-from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.manifest import Manifest, NodeEntry
+from swarmtui.objects.one_put import OnePut
+from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.records import Config, Secret
-from swarmtui.wire.calls import PeerRole
+from swarmtui.wire.calls import Answer, Call, PeerRole
 from swarmtui.wire.certificates import Credentials, NotCertified
+from swarmtui.wire.host_calls import HostReport
+from swarmtui.wire.node_calls import Consistency, GetKey, ListRecords, NodeReport, Outcome, Records, RecordsChanged
 
 if TYPE_CHECKING:
     from swarmtui.storage.backup import Saved
@@ -57,25 +63,76 @@ def _default_role(path: Path) -> str:
     return task if (path / f"{task}.pem").exists() and not (path / f"{admin}.pem").exists() else admin
 
 
-class Cluster(ReplicatedState):
-    """One cluster. Made by `connect`; every method may be called by any number of tasks at once."""
+class Cluster:
+    """A connection to one cluster, created by `connect`. Any number of tasks may call its methods concurrently."""
 
     def __init__(self, directory: Path, manifest: Manifest, credentials: Credentials, nursery: trio.Nursery) -> None:
-        super().__init__(directory, manifest, credentials, nursery)
-        self.kv = Keys(self)
-        self.services = Services(self)
+        self._connections = Connections(directory, manifest, credentials, nursery)
+        self._state = ReplicatedState(self._connections)
+        self.directory = directory
+        self.nursery = nursery
+        self.clock = self._connections.clock
+        self.suspects = self._connections.suspects
+        self.host = self._connections.host
+        self.kv = Keys(self._state)
+        self.services = Services(self._state)
         self.nodes = Nodes(self)
-        self.tasks = Tasks(self)
-        self.secrets = Values(self, Secret)
-        self.configs = Values(self, Config)
+        self.tasks = Tasks(self._state)
+        self.secrets = Values(self._state, Secret)
+        self.configs = Values(self._state, Config)
+
+    @property
+    def manifest(self) -> Manifest:
+        """The cluster's settings and the current nodes on this machine."""
+        return self._connections.manifest
+
+    async def status(self) -> ClusterStatus:
+        """Query all nodes concurrently and return what `swarmtui status` shows."""
+        return await self._state.status()
+
+    async def records(
+        self,
+        *tables: str,
+        consistency: Consistency = Consistency.VIEW,
+        service_id: str = "",
+        node_id: str = "",
+        prefix: str = "",
+    ) -> Records:
+        """Return the objects in the given tables. The result's `stale` is set if no quorum confirmed it. Raises
+        NoQuorum (linearizable reads only), NotReached or NoHost."""
+        return await self._state.records(
+            *tables, consistency=consistency, service_id=service_id, node_id=node_id, prefix=prefix
+        )
+
+    def watch_records(self, *tables: str, prefix: str = "") -> AsyncIterator[RecordsChanged]:
+        """Yield all records in the given tables whose ID starts with `prefix` (marked `reset`), then their changes. If
+        the manager fails, the stream resumes on another one with a new `reset`. Raises NoHost when the cluster
+        stops."""
+        return self._state.watch_records(*tables, prefix=prefix)
+
+    def transact(
+        self, transaction: Transaction | OnePut, *, timeout_s: float = PROPOSE_TIMEOUT_S
+    ) -> Coroutine[Any, Any, Result]:
+        """Commit one transaction and return its result. Retries never apply it twice. Raises Conflict, Refused,
+        NoQuorum, NoLeader, Unknown or NoHost."""
+        return self._state.transact(transaction, timeout_s=timeout_s)
+
+    async def propose(self, *transactions: Transaction, timeout_s: float = PROPOSE_TIMEOUT_S) -> tuple[Outcome, ...]:
+        """Submit independent transactions and return the outcome of each. They are retried until the timeout, and never
+        applied twice. Raises NoHost or NoQuorum if no manager responds."""
+        return await self._state.propose(*transactions, timeout_s=timeout_s)
+
+    async def report(self, node: str, timeout_s: float = QUICK_REPORT_S) -> NodeReport | None:
+        """Return a node's own status report, or None if it does not respond in time."""
+        return await self._connections.report(node, timeout_s)
 
     def events(
         self, *, since: float | None = None, until: float | None = None, follow: bool = True
     ) -> AsyncIterator[Event]:
-        """Events of all nodes and the host in order of time; `since` is seconds since the epoch (None: from now on when
-        following, else all that is held). They end at `until`, at once if that is past. Raises NoCluster when the cluster has
-        been deleted."""
-        return merged_events(self, since, until, follow)
+        """Yield the events of all nodes and the host in time order. `since` and `until` are Unix timestamps. Without
+        `since`, start now when following, otherwise with the oldest retained event. Raises NoCluster if the cluster is
+        deleted."""
+        return merged_events(self._connections, since, until, follow)
 
     async def save_backup(
         self,
@@ -86,9 +143,83 @@ class Cluster(ReplicatedState):
         stale: bool = False,
         with_secrets: bool = False,
     ) -> Saved:
-        """All of the state at a linearizable index, in a new file that only its owner can read; `swarmtui up --restore`
-        makes a new cluster of it. `stale`: without asking a quorum, from the most advanced manager that answers.
-        `with_secrets`: with the key that decrypts them. Raises NoQuorum, NoLeader, Refused, NotReached."""
+        """Save a consistent snapshot of the cluster's state to a file that only its owner can read. Restore it with
+        `swarmtui up --restore`. `stale` needs no quorum and uses the most up-to-date reachable manager. `with_secrets`
+        includes the key that decrypts secrets. Raises NoQuorum, NoLeader, Refused or NotReached."""
         from swarmtui.client.backup import save_backup  # what a `status` need not wait for
 
-        return await save_backup(self, Path(path), node=node, replace=replace, stale=stale, with_secrets=with_secrets)
+        return await save_backup(
+            self._state, Path(path), node=node, replace=replace, stale=stale, with_secrets=with_secrets
+        )
+
+    # Low-level calls, mainly for the command line and the console.
+
+    async def read(self, call: ListRecords | GetKey) -> Records:
+        """Return the first fresh response from any manager, otherwise the most recent stale one."""
+        return await self._state.read(call)
+
+    async def read_one(self, name: str, call: ListRecords | GetKey) -> Records | None:
+        """Read from one manager. Return None if it does not respond."""
+        return await self._state.read_one(name, call)
+
+    async def status_with_sources(self) -> tuple[ClusterStatus, Records | None, HostReport | None]:
+        """Return `status` with the records and the host report it is based on (None where unavailable)."""
+        return await self._state.status_with_sources()
+
+    async def ask(self, node: str, call: Call, timeout_s: float | None = None) -> Answer:
+        """Send one call to a node, by name or ID. Raises NotReached, Refused or Unknown."""
+        return await self._connections.ask(node, call, timeout_s)
+
+    def stream(
+        self, node: str, call: Call, *, when_quiet: Callable[[], Awaitable[None]] | None = None
+    ) -> AsyncIterator[Answer]:
+        """Yield a node's responses to a streaming call. Raises NotReached or Refused."""
+        return self._connections.stream(node, call, when_quiet=when_quiet)
+
+    async def reports(self, *, for_writing: bool = False, timeout_s: float = QUICK_REPORT_S) -> list[NodeReport]:
+        """Return the status reports of the managers that respond in time."""
+        return await self._connections.reports(for_writing=for_writing, timeout_s=timeout_s)
+
+    def managers(self) -> list[NodeEntry]:
+        """Return the managers in the order in which the client tries them."""
+        return self._connections.managers()
+
+    async def reach_any(self, timeout_s: float) -> bool:
+        """Wait for a pending connection to any manager, and return whether one succeeded."""
+        return await self._connections.reach_any(timeout_s)
+
+    def heard_at(self, node: str) -> float:
+        """Return when the node was last heard from, on trio's clock (-inf if not connected)."""
+        return self._connections.heard_at(node)
+
+    def suspect(self, node: str) -> None:
+        """Try this node last until it responds again."""
+        self._connections.suspect(node)
+
+    def check_runs(self) -> None:
+        """Raise NoHost or NoCluster if the cluster is stopped or deleted."""
+        self._connections.check_runs()
+
+    def unreachable_error(self, asked: int) -> ClientError:
+        """Return the error to raise when none of `asked` managers responded."""
+        return self._connections.unreachable_error(asked)
+
+    @property
+    def is_deleted(self) -> bool:
+        """Whether the cluster's data has been deleted."""
+        return self._connections.is_deleted
+
+    @property
+    def leader(self) -> str:
+        """The name of the last known leader, or an empty string."""
+        return self._connections.leader
+
+    @property
+    def index_seen(self) -> int:
+        """The highest log index reported to this client."""
+        return self._connections.index_seen
+
+    @property
+    def term_seen(self) -> int:
+        """The highest term in which this client has seen a leader with a quorum."""
+        return self._connections.term_seen

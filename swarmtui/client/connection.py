@@ -16,18 +16,15 @@ if TYPE_CHECKING:
 
 
 def connect(directory: Path | str | None = None, *, role: str = "") -> Connection:
-    """The cluster found from here (see `discovery`), or in this directory, or of this name. Enter it by `async with` in trio and
-    asyncio, or by `with` for calls that block.
-
-    `role` is whose certificate is shown: `admin` may do anything, `observer` only look, at everything except for the values of
-    environments and configs (those of `kv` it does read), `task` reach `kv` alone. By default the admin's, and
-    inside a task the task's. Raises NoCluster.
-    """
+    """Connect to a cluster, given by directory or name; by default, the one that the command line would use here. Use
+    `async with` in trio and asyncio, or `with` for blocking calls. `role` selects the certificate: `admin` has full
+    access, `observer` can read everything (including `kv`) except environment and config values, and `task` can only
+    use `kv`. The default is `admin`, or `task` inside a task. Raises NoCluster."""
     return Connection(connect_to(find_cluster(directory), role))
 
 
 class Connection:
-    """What `connect` returns; it is entered once. Outside of trio the client runs in a thread of its own."""
+    """The single-use context manager that `connect` returns. Outside trio, the client runs in its own thread."""
 
     _blocking: AbstractContextManager[BlockingCluster]
 

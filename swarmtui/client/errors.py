@@ -9,13 +9,13 @@ REFUSED, UNKNOWN, TRY_LATER = 1, 3, 4
 
 
 class ClientError(Exception):
-    """Anything that kept an order from being done."""
+    """Base class of all client errors."""
 
     exit_code = REFUSED
 
 
 class Refused(ClientError):
-    """Certainly not done. `rule` is a short fixed name."""
+    """The request was rejected and had no effect. `rule` is a short, fixed name for the reason."""
 
     def __init__(self, rule: str, reason: str) -> None:
         super().__init__(reason)
@@ -23,7 +23,7 @@ class Refused(ClientError):
 
 
 class Conflict(Refused):
-    """Not at the expected version: somebody else was first. Read it again and decide anew."""
+    """The object is not at the expected version. Read it again before retrying."""
 
     def __init__(self, expected: int | None, found: int | None, reason: str) -> None:
         super().__init__("conflict", reason)
@@ -32,8 +32,7 @@ class Conflict(Refused):
 
 
 class NoQuorum(ClientError):
-    """Too few managers answer for anything to be written. Running tasks go on. What brings them back depends on what became
-    of them: `commands.query.quorum_advice` finds it out."""
+    """Too few managers are reachable to accept writes. Running tasks keep running."""
 
     exit_code = TRY_LATER
 
@@ -50,19 +49,19 @@ class NoQuorum(ClientError):
 
 
 class NoLeader(ClientError):
-    """Enough managers answer, but they have not elected a leader yet."""
+    """Enough managers are reachable, but they have not elected a leader yet."""
 
     exit_code = TRY_LATER
 
 
 class Unknown(ClientError):
-    """Sent, again and again, and not answered in time: it may have happened or may happen yet."""
+    """The request timed out and its outcome is unknown: it may have taken effect, or still may."""
 
     exit_code = UNKNOWN
 
 
 class NotReached(ClientError):
-    """A node does not answer. `refused`: nobody listens at its address, which is more than silence."""
+    """A node is unreachable. `refused` is true if nothing is listening at its address."""
 
     exit_code = TRY_LATER
 
@@ -74,12 +73,12 @@ class NotReached(ClientError):
 
 
 class NoHost(ClientError):
-    """The cluster's host does not run, so nothing of this cluster runs on this machine."""
+    """The cluster is not running on this machine."""
 
     exit_code = TRY_LATER
 
 
 class NoCluster(ClientError):
-    """No cluster is meant by what was said, or none is here."""
+    """No matching cluster was found."""
 
     exit_code = TRY_LATER

@@ -42,7 +42,8 @@ DOWN_TIMEOUT_S = 600.0
 
 
 class HostClient:
-    """`cluster.host`. Every order answers with one line of text; without a host each raises NoHost."""
+    """`cluster.host`: control node processes and inject faults. Commands return a one-line message, and raise NoHost if
+    the cluster is not running."""
 
     def __init__(self, directory: Path, credentials: Credentials, nursery: trio.Nursery) -> None:
         self._directory = directory
@@ -60,18 +61,18 @@ class HostClient:
         return info
 
     async def report(self, timeout_s: float = REPORT_TIMEOUT_S) -> HostReport:
-        """What the host powers. Raises NoHost, NotReached."""
+        """Return the state of the host and its nodes. Raises NoHost or NotReached."""
         answer = await self.ask(GetHost(), timeout_s)
         assert isinstance(answer, HostReport)
         return answer
 
     async def power(self, node: str, action: str, for_s: float | None = None) -> str:
-        """kill, stop, start, restart, pause or resume a node by name."""
+        """Kill, stop, start, restart, pause or resume a node, by name."""
         return await self._order(PowerNode(node, action, for_s))
 
     async def partition(self, groups: Sequence[Sequence[str]], for_s: float | None = None) -> str:
-        """Nothing passes between these groups of node names; who is not named belongs to the last, and to one group the rest is
-        the other. `for_s`: heal by itself after so long."""
+        """Split the network into isolated groups of nodes. Unlisted nodes join the last group, or form a second group
+        if only one is given. The partition heals after `for_s` seconds, if given."""
         return await self._order(CutLinks(tuple(as_names("each group", group) for group in groups), for_s))
 
     async def link(
@@ -86,14 +87,15 @@ class HostClient:
         loss: float = 0.0,
         for_s: float | None = None,
     ) -> str:
-        """Cut, delay (milliseconds) or lose (a share from 0 to 1) what passes between two nodes, both ways unless `one_way`."""
+        """Cut the link between two nodes, or add delay or loss (0 to 1). Affects both directions unless `one_way` is
+        set."""
         return await self._order(SetLink(source, target, one_way, cut, delay_ms, jitter_ms, loss, for_s))
 
     async def pace(
         self, factor: float | None = None, *, steps: int = 0, for_s: float | None = None, hold: bool = False
     ) -> str:
-        """Slow motion by this factor, or so many `steps` slower than now: for ten minutes, or `for_s`, or with `hold` as long as
-        this client lives."""
+        """Slow the cluster down by `factor`, or by `steps` from its current pace. Lasts ten minutes, `for_s` seconds,
+        or with `hold` until this client disconnects."""
         holder, answered = new_id() if hold else "", trio.Event()
         if hold:
             self._nursery.start_soon(self._hold_pace, holder, answered)
@@ -114,34 +116,34 @@ class HostClient:
                     return
 
     async def make(self, entry: NodeEntry) -> str:
-        """A new node of this machine, whose record exists; returns where it listens."""
+        """Create a local node for an existing node record, and return its address."""
         return await self._order(MakeNode(entry))
 
     async def forget(self, node: str) -> str:
-        """A node whose record is gone: its process ends and its directory is deleted."""
+        """Stop a removed node's process and delete its directory."""
         return await self._order(ForgetNode(node))
 
     async def move(self, node: str, address: str) -> str:
-        """Where a node that does not run listens from its next start on; returns that."""
+        """Change a stopped node's address and return it."""
         return await self._order(MoveNode(node, address))
 
     async def heal(self, nodes: Sequence[str] = ()) -> str:
-        """End every fault, or those of these nodes: links, pauses, kills."""
+        """Undo all link faults, pauses and kills, or only those of the given nodes."""
         return await self._order(Heal(as_names("nodes", nodes)))
 
     async def undo(self) -> str:
-        """End the last fault."""
+        """Undo the most recent fault."""
         return await self._order(Undo())
 
     async def shut_down(self) -> str:
-        """`down`: returns when everything has ended, the host last."""
+        """Stop the cluster, like `swarmtui down`, and wait until the host has exited."""
         try:
             return await self._order(ShutDown(), DOWN_TIMEOUT_S)
         except Unknown:
             return "the cluster is down"  # the host ended before its answer left
 
     async def observe(self, call: Observe | ReadJournal) -> AsyncIterator[Answer]:
-        """The host's own events, or a journal. Raises NoHost, NotReached, Broken."""
+        """Yield the host's events or a journal. Raises NoHost, NotReached or Broken."""
         self._versions.check(call)
         caller = await self._link.caller()
         async with caller.stream(call) as answers:
@@ -155,7 +157,7 @@ class HostClient:
         return answer.text if isinstance(answer, Done) else ""
 
     async def ask(self, call: Call, timeout_s: float) -> Answer:
-        """One call, one answer. Raises ClientError."""
+        """Send one call to the host and return its response. Raises ClientError."""
         self._versions.check(call)
         try:
             await self._link.caller(min(timeout_s, CONNECT_TIMEOUT_S))

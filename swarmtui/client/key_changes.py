@@ -18,8 +18,8 @@ from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
 
 @attrs.frozen
 class KeyChange:
-    """`record` None: the key was deleted. `version` is that of the change, also of a deletion, and never falls. `missed`: others
-    between the change told before and this one may be left out."""
+    """A change to a key. `record` is None for a deletion. `version` is the version of the change and never decreases.
+    `missed` means that changes before this one may have been skipped."""
 
     key: str
     record: KeyValue | None

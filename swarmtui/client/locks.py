@@ -73,14 +73,14 @@ def usual_ttl_s(election_timeout_s: float, grace_s: float = GRACE_S) -> float:
 
 
 class LockHeld(Refused):
-    """Somebody else holds the lock, and it was not waited for (any longer)."""
+    """The lock could not be acquired before the timeout."""
 
     def __init__(self, name: str, reason: str) -> None:
         super().__init__("held", f"lock {name} {reason}")
 
 
 class LockLost(ClientError):
-    """The lock was held, or waited for, and the lease could not be kept: what was done under it was ended, somewhere."""
+    """The lease was lost while holding or waiting for the lock. Work done under the lock may be incomplete."""
 
     exit_code = UNKNOWN
 
@@ -90,20 +90,20 @@ class LockLost(ClientError):
 
 @attrs.frozen
 class Fence:
-    """A lock that is held. `version` is higher than that of every holder before."""
+    """A held lock. `version` is a fencing token, higher than that of any earlier holder."""
 
     name: str
     version: int
     _left_s: Callable[[], float] = attrs.field(default=lambda: math.inf, eq=False, repr=False)
 
     def left_s(self) -> float:
-        """For so many seconds nobody else can have the lock. It is renewed long before they are over, if it can be."""
+        """Seconds for which no one else can acquire the lock. The lease is normally renewed well before then."""
         return self._left_s()
 
 
 @asynccontextmanager
 async def hold_lock(
-    cluster: ReplicatedState,
+    state: ReplicatedState,
     name: str,
     *,
     timeout_s: float | None = None,
@@ -116,11 +116,11 @@ async def hold_lock(
     if not LOCK_NAME.fullmatch(name):
         raise Refused("invalid", f"a lock's name has 1 to 128 letters, digits and . _ : -, not {name!r}")
     if ttl_s is None:
-        ttl_s = usual_ttl_s(cluster.manifest.raft.election_timeout_s, grace_s)
+        ttl_s = usual_ttl_s(state.connections.manifest.raft.election_timeout_s, grace_s)
     if not 0 <= grace_s < ttl_s / 2:
         raise Refused("invalid", f"a grace of {grace_s:g} s is not less than half of the lease's {ttl_s:g} s")
     lease = Lease(id=new_id(), holder=(holder or _holder_name())[:LEASE_HOLDER_LENGTH_MAX], ttl_s=ttl_s)
-    contender = _Contender(cluster, name, lease, grace_s)
+    contender = _Contender(state, name, lease, grace_s)
     failure: Exception | None = None
     async with trio.open_nursery() as nursery:
         nursery.start_soon(contender.keep)
@@ -143,10 +143,10 @@ async def hold_lock(
 class _Contender:
     """One who wants the lock, has it, or had it. `scope` is cancelled when it is lost."""
 
-    def __init__(self, cluster: ReplicatedState, name: str, lease: Lease, grace_s: float) -> None:
+    def __init__(self, state: ReplicatedState, name: str, lease: Lease, grace_s: float) -> None:
         self.scope = trio.CancelScope()
         self._ended = False  # the lease, by somebody else
-        self._cluster = cluster
+        self._state = state
         self._name = name
         self._key = PREFIX + name
         self._place = f"{self._key}/{lease.id}"
@@ -160,7 +160,7 @@ class _Contender:
         self._moved = trio.Event()
 
     async def _write(self, *operations: Operation) -> Result:
-        return await self._cluster.transact(Transaction(operations))
+        return await self._state.transact(Transaction(operations))
 
     # -------------------------------------------------------------------------------------------------------- taking
 
@@ -185,7 +185,7 @@ class _Contender:
 
     async def _look(self) -> tuple[KeyValue | None, list[KeyValue]]:
         """Who holds it, and who waits."""
-        found = await self._cluster.records(KeyValue.TABLE, consistency=Consistency.LINEARIZABLE, prefix=self._key)
+        found = await self._state.records(KeyValue.TABLE, consistency=Consistency.LINEARIZABLE, prefix=self._key)
         records = [record for record in found.records if isinstance(record, KeyValue)]
         waiting = [record for record in records if record.id.startswith(self._key + "/")]
         return next((record for record in records if record.id == self._key), None), waiting
@@ -226,7 +226,7 @@ class _Contender:
 
     async def _watch(self) -> None:
         try:
-            async for _ in self._cluster.watch_records(KeyValue.TABLE, prefix=self._key):
+            async for _ in self._state.watch_records(KeyValue.TABLE, prefix=self._key):
                 self._moved.set()
         except NoHost:
             return  # whoever looks will meet it

@@ -77,24 +77,23 @@ def _is_of_use(rows: KeyRows) -> bool:
 class Lookups:
     """The reading side of one `Cluster`, for keys."""
 
-    def __init__(self, cluster: ReplicatedState) -> None:
-        self._cluster = cluster
+    def __init__(self, state: ReplicatedState) -> None:
+        self._state = state
         self._together: dict[str, Coalescer[KeyBatch]] = {}  # by the manager to ask, "": whoever is nearest
         self._asked: dict[_Asked, None] = {}  # the oldest first
         self._looking = False
-        self._quorum_reads = QuorumReads(cluster)
+        self._quorum_reads = QuorumReads(state.connections)
         self._unvouched: dict[_Asked, None] = {}  # whose words are not overdue yet; the oldest first
         self._listening = False
 
     async def get(self, key: str, *, consistency: Consistency = LINEARIZABLE, manager: str = "") -> KeyValue | None:
-        """The key's record, None if there is none. `manager`: who is asked first, otherwise whoever led last; any manager
-        answers, led or leading. Raises NoQuorum unless a stale read is asked for, and Refused for a manager that there
-        never was."""
+        """Return the key's record, or None if it does not exist. `manager` is tried first (default: the last known
+        leader). Raises NoQuorum unless the read is stale, or Refused for an unknown manager."""
         if not isinstance(key, str):
             raise wrong_type("key", "str", key)
         if consistency is not LINEARIZABLE:
             return await self._alone(key, consistency)
-        if manager and manager in self._cluster.suspects:
+        if manager and manager in self._state.connections.suspects:
             manager = ""
         together = self._together.get(manager) or self._new(manager)
         batch = together.gathering
@@ -112,12 +111,12 @@ class Lookups:
 
     async def _alone(self, key: str, consistency: Consistency = LINEARIZABLE) -> KeyValue | None:
         """What there is, from any manager that answers. Raises NoQuorum unless a stale read is asked for."""
-        records = (await self._cluster.read(GetKey(key, consistency))).records
+        records = (await self._state.read(GetKey(key, consistency))).records
         return next((record for record in records if isinstance(record, KeyValue)), None)
 
     def _new(self, manager: str) -> Coalescer[KeyBatch]:
         if manager:
-            self._cluster.link(manager)
+            self._state.connections.link(manager)
         together = self._together[manager] = Coalescer(partial(self._send_batch, manager), KEYS_EARLY)
         return together
 
@@ -145,16 +144,16 @@ class Lookups:
             self._unvouched[asked] = None
             if not self._listening:
                 self._listening = True
-                self._cluster.nursery.start_soon(self._listen)
+                self._state.connections.nursery.start_soon(self._listen)
         return True
 
     def _send(self, manager: str, batch: KeyBatch) -> None:
         """Ask the one manager, which confirms it. Mostly there is a connection: then the call leaves now, and its answer wakes
         the tasks where it arrives."""
         call = GetKeys(batch.untold)
-        link = self._cluster.find_link(manager or self._cluster.leader)
+        link = self._state.connections.find_link(manager or self._state.connections.leader)
         if link is None or not self._leave(self._new_asked(manager, link, batch), call):
-            self._cluster.nursery.start_soon(self._ask, manager, call, batch)
+            self._state.connections.nursery.start_soon(self._ask, manager, call, batch)
 
     def _new_asked(self, manager: str, link: Link, batch: KeyBatch) -> _Asked:
         now = trio.current_time()
@@ -171,7 +170,7 @@ class Lookups:
             return False
         if not self._looking:
             self._looking = True
-            self._cluster.nursery.start_soon(self._look_after)
+            self._state.connections.nursery.start_soon(self._look_after)
         return True
 
     async def _ask(self, manager: str, call: GetKeys, batch: KeyBatch) -> None:
@@ -179,12 +178,12 @@ class Lookups:
 
         async def ask(name: str) -> KeyRows | None:
             try:
-                answer = await self._cluster.ask(name, call, PATIENCE_S)
+                answer = await self._state.connections.ask(name, call, PATIENCE_S)
             except ClientError:
                 return None
             return answer if isinstance(answer, KeyRows) else None
 
-        found = await HedgedRequest(self._cluster, ask, _is_of_use, first=manager).answers()
+        found = await HedgedRequest(self._state.connections, ask, _is_of_use, first=manager).answers()
         self._settle(manager, batch, next(filter(_is_of_use, found), None))
 
     def heard(self, asked: _Asked, answer: Answer | CallFailed | None) -> None:
@@ -262,7 +261,7 @@ class Lookups:
             for asked in [asked for asked in self._asked if asked.overdue_at <= now]:
                 asked.overdue_at = min(asked.link.heard_at + QUIET_S, asked.asked_at + PATIENCE_S)
                 if asked.overdue_at <= now:
-                    self._cluster.suspect(asked.link.name)
+                    self._state.connections.suspect(asked.link.name)
                     asked.heard(None)
         self._looking = False
 

@@ -56,18 +56,18 @@ class ClusterCalls(Protocol):
 
 
 class Nodes:
-    """`cluster.nodes`. A node is named by its id or its name."""
+    """`cluster.nodes`: manage nodes, by name or ID."""
 
     def __init__(self, cluster: ClusterCalls) -> None:
         self._cluster = cluster
 
     async def list(self) -> list[Node]:
-        """All nodes, by name."""
+        """Return all nodes, sorted by name."""
         records = (await self._cluster.records(Node.TABLE)).records
         return sorted((one for one in records if isinstance(one, Node)), key=lambda node: node.name)
 
     async def inspect(self, node: str) -> Node:
-        """Raises Refused if there is none."""
+        """Return one node. Raises Refused if it does not exist."""
         found = await self._find(node)
         if found is None:
             raise Refused("absent", f"there is no node {node}; see swarmtui node ls")
@@ -82,7 +82,8 @@ class Nodes:
     async def update(
         self, node: str, *, availability: Availability | str, order: UpdateOrder | str = "stop-first"
     ) -> None:
-        """`order` is that of a drain. Raises Conflict if somebody else set another one at the same moment."""
+        """Set a node's availability. `order` says whether a drain stops or starts tasks first. Raises Conflict on a
+        conflicting concurrent update."""
         wanted = Availability(availability)
         await self._change(await self.inspect(node), lambda spec: with_availability(spec, wanted, UpdateOrder(order)))
 
@@ -92,9 +93,9 @@ class Nodes:
     # -------------------------------------------------------------------------------------------------------- roles
 
     async def promote(self, node: str, *, timeout_s: float = ROLE_TIMEOUT_S, say: Say = unheard) -> bool:
-        """Make it a manager; returns once it votes, False if it was one already. With no time to wait it returns at once;
-        else `say` is told what it waits for, and a node that does not run is refused. Raises Unknown if it takes longer: it
-        goes on by itself."""
+        """Promote a node to manager and wait until it is a voter. Returns False if it already was a manager. `say`
+        receives progress messages. With a timeout of 0, returns immediately; otherwise a node that is not running is
+        refused. Raises Unknown on timeout; the promotion continues in the background."""
         found = await self.inspect(node)
         wants = found.spec.role is not NodeRole.MANAGER
         if wants and found.role is NodeRole.MANAGER:
@@ -108,8 +109,8 @@ class Nodes:
         return wants
 
     async def demote(self, node: str, *, timeout_s: float = ROLE_TIMEOUT_S, say: Say = unheard) -> bool:
-        """Make it a worker; returns once it has left the consensus, False if it was one already. `say` is told what it waits
-        for. Raises Refused where that would cost the quorum, Unknown if it takes longer."""
+        """Demote a manager to worker and wait until it has left the Raft cluster. Returns False if it already was a
+        worker. `say` receives progress messages. Raises Refused if quorum would be lost, or Unknown on timeout."""
         found = await self.inspect(node)
         changes = found.spec.role is not NodeRole.WORKER
         if changes:
@@ -226,8 +227,8 @@ class Nodes:
         timeout_s: float = ROLE_TIMEOUT_S,
         say: Say = unheard,
     ) -> Node:
-        """A new node on this machine; returns once it is ready and, a manager, votes. Its record is written first, so that
-        a refusal leaves nothing behind. Raises NoHost, Refused, Unknown."""
+        """Add a node on this machine and wait until it is ready and, for a manager, a voter. A refused join leaves
+        nothing behind. Raises NoHost, Refused or Unknown."""
         entry = await self._made(
             NodeEntry(
                 id=new_id(), name=name, role=role, address=address, availability=availability, labels=dict(labels)
@@ -269,8 +270,8 @@ class Nodes:
     async def remove(
         self, node: str, *, force: bool = False, timeout_s: float = ROLE_TIMEOUT_S, say: Say = unheard
     ) -> None:
-        """Out of the cluster for ever, and off this machine. Refused for a node that is ready and for a manager; `force`
-        removes a ready worker, and a manager that is down, which is demoted first. Raises Refused, Unknown."""
+        """Permanently remove a node from the cluster and this machine. Ready nodes and managers are refused; `force`
+        removes a ready worker, or demotes and removes a manager that is down. Raises Refused or Unknown."""
         found = await self._find(node)
         if found is None:
             here = self._cluster.manifest.node(node)
@@ -317,8 +318,7 @@ class Nodes:
         return power is not None and power.power not in (Power.RUNNING, Power.PAUSED)
 
     async def move(self, node: str, address: str = "") -> str:
-        """Another address, from its next start on; "" is a free port. The node must not run. Returns the address. Needs
-        no quorum, and no manager."""
+        """Change a stopped node's address and return it. An empty address picks a free port. Works without a quorum."""
         here = self._cluster.manifest.node(node)
         return await self._cluster.host.move(here.id if here is not None else node, address)
 

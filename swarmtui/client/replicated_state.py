@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Awaitable, Coroutine
-from pathlib import Path
 from typing import Any
-
-import trio
 
 from swarmtui.client.connections import Connections
 from swarmtui.client.errors import NoLeader, NoQuorum, NotReached, Refused, Unknown
@@ -15,11 +12,9 @@ from swarmtui.client.hedged_requests import HedgedRequest
 from swarmtui.client.leader_finder import LeaderFinder
 from swarmtui.client.status import ClusterStatus, gather_status
 from swarmtui.client.writes import Writes
-from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.records import KeyValue
-from swarmtui.wire.certificates import Credentials
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import (
     Consistency,
@@ -40,12 +35,12 @@ def _is_fresh(records: Records) -> bool:
     return not records.stale and not records.refused
 
 
-class ReplicatedState(Connections):
+class ReplicatedState:
     """All records of one cluster."""
 
-    def __init__(self, directory: Path, manifest: Manifest, credentials: Credentials, nursery: trio.Nursery) -> None:
-        super().__init__(directory, manifest, credentials, nursery)
-        self._writes = Writes(self, LeaderFinder(self))
+    def __init__(self, connections: Connections) -> None:
+        self.connections = connections
+        self._writes = Writes(self.connections, LeaderFinder(self.connections))
 
     async def propose(self, *transactions: Transaction, timeout_s: float = PROPOSE_TIMEOUT_S) -> tuple[Outcome, ...]:
         """The outcome of each. What is not answered is sent again until the time is over, and applied once. Raises NoHost
@@ -75,11 +70,11 @@ class ReplicatedState(Connections):
         """The first fresh answer of all managers side by side, else the most advanced stale one."""
 
         def answers() -> Awaitable[list[Records]]:
-            return HedgedRequest(self, lambda name: self.read_one(name, call), _is_fresh).answers()
+            return HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh).answers()
 
-        pace = self.clock.factor  # who learns of slow motion while it waits has given up too soon
+        pace = self.connections.clock.factor  # who learns of slow motion while it waits has given up too soon
         found = await answers()
-        if not found and (self.clock.factor > pace or await self.reach_any(FIRST_CONNECTION_S)):
+        if not found and (self.connections.clock.factor > pace or await self.connections.reach_any(FIRST_CONNECTION_S)):
             found = await answers()
         if fresh := next(filter(_is_fresh, found), None):
             return fresh
@@ -89,7 +84,7 @@ class ReplicatedState(Connections):
         quorum = (await self.status()).quorum
         if quorum.reachable < quorum.needed:
             if not found:
-                raise self.unreachable_error(quorum.voters)
+                raise self.connections.unreachable_error(quorum.voters)
             raise NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
         if not found:
             raise NoLeader(f"{quorum.reachable} of {quorum.voters} managers run, and none answered in time; try again")
@@ -100,7 +95,7 @@ class ReplicatedState(Connections):
     async def read_one(self, name: str, call: ListRecords | GetKey) -> Records | None:
         """What this manager answers; None if it does not."""
         try:
-            answer = await self.ask(name, call)
+            answer = await self.connections.ask(name, call)
         except (NotReached, Unknown):
             return None
         except Refused as error:
@@ -115,8 +110,8 @@ class ReplicatedState(Connections):
 
     async def status_with_sources(self) -> tuple[ClusterStatus, Records | None, HostReport | None]:
         """`status`, the nodes, services and tasks that it was made from, and the host's report; None for what did not come."""
-        status, records, host = await gather_status(self)
-        self.leader = status.leader or self.leader
+        status, records, host = await gather_status(self.connections)
+        self.connections.leader = status.leader or self.connections.leader
         return status, records, host
 
     async def watch_records(self, *tables: str, prefix: str = "") -> AsyncIterator[RecordsChanged]:
@@ -124,6 +119,6 @@ class ReplicatedState(Connections):
         another one goes on, again with everything first. Raises NoHost when nothing runs any more."""
         pauses = Pauses()
         while True:
-            async for change in follow_records(self, WatchRecords(tables, prefix)):
+            async for change in follow_records(self.connections, WatchRecords(tables, prefix)):
                 yield change
             await pauses.rest()

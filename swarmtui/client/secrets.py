@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 import attrs
 
 from swarmtui.client.changes import ATTEMPTS_MAX, ClusterCalls
+from swarmtui.client.connections import Connections
 from swarmtui.client.errors import Conflict, Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.identifiers import new_id
@@ -35,37 +36,40 @@ SERVICES_TOGETHER_MAX = 20  # that are given a new value in one transaction
 
 
 class Values(Generic[V]):
-    """`cluster.secrets` and `cluster.configs`. One is named by its name or its id; a text is taken as UTF-8."""
+    """`cluster.secrets` and `cluster.configs`: manage secrets and configs, by name or ID. Strings are encoded as
+    UTF-8."""
 
-    def __init__(self, cluster: ReplicatedState, cls: type[V]) -> None:
-        self._cluster, self._cls, self._kind = cluster, cls, cls.TABLE
+    def __init__(self, state: ReplicatedState, cls: type[V]) -> None:
+        self._state, self._cls, self._kind = state, cls, cls.TABLE
 
     async def create(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> str:
-        """Returns its id. Raises Refused if the name is taken."""
+        """Create a secret or config and return its ID. Raises Refused if the name is taken."""
         record = self._record(name, data, labels or {})
         if (await self._read(name))[0]:
             again = f"give it a new value with: swarmtui {self._kind} update {name} FILE"
             raise Refused(Verdict.EXISTS, f"{self._kind} {name} already exists; {again}")
-        await self._cluster.transact(Transaction((Create(record),)))
+        await self._state.transact(Transaction((Create(record),)))
         return record.id
 
     async def list(self) -> Sequence[V]:
-        """All, by name. The `data` of a secret is empty."""
-        records = (await self._cluster.records(self._kind)).records
+        """Return all secrets or configs, sorted by name. A secret's `data` is empty."""
+        records = (await self._state.records(self._kind)).records
         found = newest(one for one in records if isinstance(one, self._cls))
         return [found[key] for key in sorted(found)]
 
     async def inspect(self, name: str) -> V:
-        """Raises Refused if there is none."""
+        """Return one secret or config. Raises Refused if it does not exist."""
         return find_value(self._kind, name, await self.list())
 
     async def update(self, name: str, data: Data) -> Sequence[Service]:
-        """A new value, which the services that use it get by a rolling update. Returns these, and does not wait for them."""
+        """Set a new value and start a rolling update of the services that use it. Returns those services without
+        waiting."""
         found = await self.inspect(name)
         return await self._spread(found.name, self._record(found.name, data, found.labels))
 
     async def stage(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> V | None:
-        """Creates it or stores a new value, and changes no service: `roll_out` does. None if it has this value already."""
+        """Create or update a value without updating any service (see `roll_out`). Returns None if the value is
+        unchanged."""
         record = self._record(name, data, labels or {})
         for _ in range(ATTEMPTS_MAX):
             generations, _ = await self._read(name)
@@ -77,11 +81,11 @@ class Values(Generic[V]):
         raise self._contended(name)
 
     async def roll_out(self, name: str) -> Sequence[Service]:
-        """Begins a rolling update of each service that has an earlier value, and returns these."""
+        """Start a rolling update of the services that use an older value, and return them."""
         return await self._spread((await self.inspect(name)).name, None)
 
     async def remove(self, name: str) -> None:
-        """With all its earlier values. Raises Refused while a service uses it."""
+        """Remove a secret or config and its older values. Raises Refused while a service uses it."""
         name = (await self.inspect(name)).name
         while generations := (await self._read(name))[0]:
             await self._write(*(Remove(self._kind, one.id) for one in generations[:OPERATIONS_MAX]))
@@ -114,18 +118,18 @@ class Values(Generic[V]):
         needed = {reference.id for spec in specs for _, reference in references_of(spec)}
         unused = [Remove(self._kind, one.id) for one in earlier if one.id not in needed]
         if unused:  # if that is refused, the next new value tries again
-            await self._cluster.propose(Transaction(tuple(unused[:OPERATIONS_MAX])))
+            await self._state.propose(Transaction(tuple(unused[:OPERATIONS_MAX])))
 
     async def _read(self, name: str) -> tuple[Sequence[V], Sequence[Service]]:
         """The generations of this name, the oldest first, and all services."""
-        records = (await self._cluster.records(self._kind, Service.TABLE, consistency=Consistency.LINEARIZABLE)).records
+        records = (await self._state.records(self._kind, Service.TABLE, consistency=Consistency.LINEARIZABLE)).records
         named = [one for one in records if isinstance(one, self._cls) and one.name.lower() == name.lower()]
         return sorted(named, key=lambda one: one.generation), [one for one in records if isinstance(one, Service)]
 
     async def _write(self, *operations: Operation) -> bool:
         """False if somebody else was first."""
         try:
-            await self._cluster.transact(Transaction(operations))
+            await self._state.transact(Transaction(operations))
         except Refused as error:
             if error.rule not in (Verdict.CONFLICT, Verdict.EXISTS, Verdict.ABSENT):
                 raise
@@ -146,7 +150,7 @@ class Values(Generic[V]):
         id = new_id()
         record: Secret | Config
         if self._cls is Secret:
-            key = key_of(self._cluster)
+            key = key_of(self._state.connections)
             encrypted, fingerprint = key.encrypt(id, value), key.fingerprint(name, value)
             record = Secret(id=id, name=name, labels=dict(labels), data=encrypted, fingerprint=fingerprint)
         else:
@@ -155,7 +159,7 @@ class Values(Generic[V]):
         return record
 
 
-def key_of(cluster: ReplicatedState) -> SecretsKey:
+def key_of(cluster: Connections) -> SecretsKey:
     """Raises Refused."""
     from swarmtui.datadir.layout import Layout
     from swarmtui.datadir.secrets_keys import find_key

@@ -29,10 +29,10 @@ from swarmtui.parsing.command_text import read_program
 
 
 class Services:
-    """`cluster.services`. A service is named by its id or its name."""
+    """`cluster.services`: manage services, by name or ID."""
 
-    def __init__(self, cluster: ReplicatedState) -> None:
-        self._cluster = cluster
+    def __init__(self, state: ReplicatedState) -> None:
+        self._state = state
 
     async def create(
         self,
@@ -45,8 +45,8 @@ class Services:
         configs: Sequence[str] = (),
         spec: ServiceSpec | None = None,
     ) -> str:
-        """Create a service of `replicas` tasks that run `command`, or exactly `spec`; returns its id. It does not wait for
-        the tasks. A command in one text is split into words; no shell runs."""
+        """Create a service from `command` and `replicas`, or from a complete `spec`, and return its ID. Does not wait
+        for the tasks. A string command is split into arguments and runs without a shell."""
         if spec is None:
             env = tuple(f"{key}={value}" for key, value in (environment or {}).items())
             container = ContainerSpec(
@@ -58,18 +58,18 @@ class Services:
             template = with_image_label(TaskSpec(container))
             spec = ServiceSpec(name, task_template=template, mode=ReplicatedMode(replicas))
         if any(references_of(spec)):
-            spec = (await binder(self._cluster))(spec)
+            spec = (await binder(self._state))(spec)
         id = new_id()
-        await self._cluster.transact(Transaction((Create(Service(id=id, spec=spec)),)))
+        await self._state.transact(Transaction((Create(Service(id=id, spec=spec)),)))
         return id
 
     async def list(self) -> list[Service]:
-        """All services, by name."""
-        records = (await self._cluster.records(Service.TABLE)).records
+        """Return all services, sorted by name."""
+        records = (await self._state.records(Service.TABLE)).records
         return sorted((one for one in records if isinstance(one, Service)), key=lambda service: service.name)
 
     async def inspect(self, service: str) -> Service:
-        """Raises Refused if there is none."""
+        """Return one service. Raises Refused if it does not exist."""
         for found in await self.list():
             if service in (found.id, found.name):
                 return found
@@ -78,13 +78,13 @@ class Services:
     async def update(
         self, service: str, change: Callable[[ServiceSpec], ServiceSpec], *, against: Service | None = None
     ) -> None:
-        """Replace the spec by what `change` makes of it: of the spec as it is now, or of `against` as it was read before. A
-        default image label follows the change. If somebody else changed it meanwhile, `change` is asked again with what there
-        is now; where both set the same thing, and always with `against`, it raises Conflict. An update that had paused goes on."""
+        """Replace the service's spec with `change(spec)`, and resume a paused update. A default image label follows the
+        change. After a concurrent update, `change` is called again with the new spec; Conflict is raised if both set
+        the same field. With `against`, a service read earlier, any concurrent change to the spec raises Conflict."""
         found = against or await self.inspect(service)
-        bind = await binder(self._cluster)
+        bind = await binder(self._state)
         await self._respecify(found, lambda spec: bind(change(spec)), exactly=against is not None)
-        await resume(self._cluster, found)
+        await resume(self._state, found)
 
     async def _respecify(
         self, found: Service, change: Callable[[ServiceSpec], ServiceSpec], *, exactly: bool = False
@@ -94,13 +94,13 @@ class Services:
             return attrs.evolve(new, task_template=with_image_label(new.task_template, before=spec.task_template))
 
         if not exactly:
-            await change_spec(self._cluster, found, changed, respecified)
+            await change_spec(self._state, found, changed, respecified)
             return
         wanted = respecified(found, changed(found.spec))
-        await self._cluster.transact(Transaction((Update(wanted, spec_version=found.spec_version),)))
+        await self._state.transact(Transaction((Update(wanted, spec_version=found.spec_version),)))
 
     async def scale(self, service: str, replicas: int) -> None:
-        """Raises Refused for a global service."""
+        """Set the number of replicas. Raises Refused for a global service."""
 
         def scaled(spec: ServiceSpec) -> ServiceSpec:
             if not isinstance(spec.mode, ReplicatedMode | ReplicatedJobMode):
@@ -110,28 +110,28 @@ class Services:
         await self._respecify(await self.inspect(service), scaled)
 
     async def rollback(self, service: str) -> None:
-        """The spec before comes back, and its tasks replace those of now, as `rollback_config` says; twice is forward again.
-        Raises Refused if there is none."""
+        """Restore the previous spec, replacing tasks according to `rollback_config`. A second rollback undoes the
+        first. Raises Refused if there is no previous spec."""
         try:
-            await roll_back(self._cluster, await self.inspect(service))
+            await roll_back(self._state, await self.inspect(service))
         except ValueError as error:
             raise Refused("absent", str(error)) from None
 
     async def stop(self, service: str) -> None:
-        """Its tasks end, and none is started until `start`; all else of it stays as it is."""
-        await change_service(self._cluster, await self.inspect(service), stopped)
+        """Stop the service's tasks until `start` is called. The service is kept."""
+        await change_service(self._state, await self.inspect(service), stopped)
 
     async def start(self, service: str) -> None:
-        """After `stop`, or where its tasks have ended for good: each slot has a new task."""
-        await change_service(self._cluster, await self.inspect(service), started)
+        """Start new tasks for a service that was stopped or whose tasks will not be restarted."""
+        await change_service(self._state, await self.inspect(service), started)
 
     async def remove(self, service: str) -> None:
-        """The service is gone at once, its tasks as soon as they have stopped."""
+        """Remove the service immediately. Its tasks are removed once they have stopped."""
         found = await self.inspect(service)
-        await self._cluster.transact(Transaction((Remove(Service.TABLE, found.id),)))
+        await self._state.transact(Transaction((Remove(Service.TABLE, found.id),)))
 
     async def tasks(self, service: str) -> Sequence[Task]:
-        """All its tasks, the history included."""
+        """Return the service's tasks, including past ones."""
         found = await self.inspect(service)
-        records = (await self._cluster.records(Task.TABLE, service_id=found.id)).records
+        records = (await self._state.records(Task.TABLE, service_id=found.id)).records
         return [one for one in records if isinstance(one, Task)]

@@ -41,8 +41,8 @@ _POWERED_OFF = {
 
 @attrs.frozen
 class NodeStatus:
-    """One row. `state`: leader, follower, candidate, learner, worker, down, paused, stopped or unknown. `disk`: why its
-    disk refuses writes, "" if it does not."""
+    """One node's status. `state` is leader, follower, candidate, learner, worker, down, paused, stopped or unknown.
+    `disk` says why its disk rejects writes, and is otherwise empty."""
 
     name: str
     id: str
@@ -72,7 +72,7 @@ class ServiceStatus:
 
 @attrs.frozen
 class ClusterStatus:
-    """Field for field what `swarmtui status --format json` prints. `ports`: what is wrong with published ones."""
+    """The fields of `swarmtui status --format json`. `ports` lists problems with published ports."""
 
     cluster: str
     name: str

@@ -23,48 +23,53 @@ class TaskLine:
 
 
 class Tasks:
-    """`cluster.tasks`. A task is named by its id or by its name (`web.2`: the newest task of that slot)."""
+    """`cluster.tasks`: access tasks, by ID or name (`web.2` is the newest task in that slot)."""
 
-    def __init__(self, cluster: ReplicatedState) -> None:
-        self._cluster = cluster
+    def __init__(self, state: ReplicatedState) -> None:
+        self._state = state
 
     async def list(self, *, service: str = "", node: str = "") -> list[Task]:
-        """All tasks, or those of one service or on one node, the history included; by name, the newest first."""
+        """Return tasks, including past ones, sorted by name and then newest first. Optionally filter by service or
+        node."""
         tables = (Task.TABLE, Service.TABLE)
-        records = (await self._cluster.records(*tables)).records
+        records = (await self._state.records(*tables)).records
         tasks = [one for one in records if isinstance(one, Task)]
         if service:
             ids = {one.id for one in records if isinstance(one, Service) and service in (one.id, one.name)}
             tasks = [task for task in tasks if task.service_id in ids or task.service_name == service]
         if node:
-            entry = self._cluster.manifest.node(node)
+            entry = self._state.connections.manifest.node(node)
             tasks = [task for task in tasks if task.node_id == (entry.id if entry else node)]
         return sorted(tasks, key=lambda task: (task.service_name, task.slot, task.name, -task.spec_version))
 
     async def inspect(self, task: str) -> Task:
-        """Raises Refused if there is none."""
+        """Return one task. Raises Refused if it does not exist."""
         for found in await self.list():
             if task in (found.id, found.name):
                 return found
         raise Refused("absent", f"there is no task {task}; see swarmtui ps")
 
     async def signal(self, task: str, action: str) -> None:
-        """kill, stop, pause or resume all its processes, on whichever node it runs. Raises Refused, NotReached, Unknown."""
+        """Kill, stop, pause or resume all of a task's processes. Raises Refused, NotReached or Unknown."""
         found = await self.inspect(task)
         node = self._node_of(found)
-        if await self._cluster.report(node, SPEAKS_WITHIN_S) is None:  # a paused one would obey when it goes on
-            raise NotReached(self._cluster.link(node).name, "it is silent")
-        answer = await self._cluster.ask(node, SignalTask(found.id, action))
+        if (
+            await self._state.connections.report(node, SPEAKS_WITHIN_S) is None
+        ):  # a paused one would obey when it goes on
+            raise NotReached(self._state.connections.link(node).name, "it is silent")
+        answer = await self._state.connections.ask(node, SignalTask(found.id, action))
         if refused := getattr(answer, "refused", ""):
             raise Refused("task", refused)
 
     async def output(
         self, task: str, *, follow: bool = False, tail: int = OUTPUT_TAIL_MAX, since: float = 0.0
     ) -> AsyncIterator[TaskLine]:
-        """What it printed (`since`: seconds since the epoch), and with `follow` what it prints until it ends. Raises Refused,
+        """Yield a task's output; with `follow`, continue until it exits. `since` is a Unix timestamp. Raises Refused or
         NotReached."""
         found = await self.inspect(task)
-        async for answer in self._cluster.stream(self._node_of(found), TaskOutput(found.id, follow, tail, since)):
+        async for answer in self._state.connections.stream(
+            self._node_of(found), TaskOutput(found.id, follow, tail, since)
+        ):
             if isinstance(answer, OutputLines):
                 for line in answer.lines:
                     yield TaskLine(found, line)

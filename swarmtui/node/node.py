@@ -26,7 +26,7 @@ from swarmtui.node.refusals import Refusals
 from swarmtui.node.role_switch import RoleSwitch
 from swarmtui.node.secret_delivery import give_value
 from swarmtui.node.sessions import Sessions
-from swarmtui.node.sleep_gaps import duration_text, watch_gaps
+from swarmtui.node.sleep_gaps import watch_gaps
 from swarmtui.node.writes import Lost, NotSent
 from swarmtui.objects.dispatch import (
     Assignment,
@@ -41,6 +41,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.storage.directory import NodeDirectory
 from swarmtui.storage.errors import StorageError
 from swarmtui.stretched_clock import NODE_CLOCK
+from swarmtui.util.durations import elapsed
 from swarmtui.wire import dial as wire_dial
 from swarmtui.wire import rpc
 from swarmtui.wire.certificates import Credentials, NotCertified, load_credentials
@@ -168,7 +169,7 @@ class Node:
     def _gap(self, seconds: float) -> None:
         self.events.tell(
             "gap",
-            f"gap {duration_text(seconds)}: this node was paused or its machine slept",
+            f"gap {elapsed(round(seconds))}: this node was paused or its machine slept",
             data={"seconds": round(seconds, 3)},
         )
         self.agent.gap()

@@ -17,13 +17,3 @@ async def watch_gaps(longest_s: float, tell: Callable[[float], None]) -> None:
         late_s = trio.current_time() - asked
         if late_s > longest_s:
             tell(late_s)
-
-
-def duration_text(seconds: float) -> str:
-    """`3h12m`, `1m01s`, `42s`: the two largest units that matter."""
-    whole = round(seconds)
-    if whole < 60:
-        return f"{whole}s"
-    if whole < 3600:
-        return f"{whole // 60}m{whole % 60:02d}s"
-    return f"{whole // 3600}h{whole % 3600 // 60:02d}m"

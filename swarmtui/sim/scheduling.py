@@ -39,25 +39,26 @@ from swarmtui.store import Store
 SETTLED_S = 40.0  # within which every service of a healed cluster runs at its count
 
 
-class Scheduling(SchedulingState):
+class Scheduling:
     """Everything about tasks in one run; without services in its parameters it does nothing."""
 
     def __init__(self, cluster: Testbed, power: PowerTrouble) -> None:
-        super().__init__(cluster)
+        self.cluster = cluster
+        self.state = SchedulingState(cluster)
         self.leading: dict[str, Leading] = {}
         self.agents: dict[str, SimulatedAgent] = {}
-        self.roles = Roles(self, self.agents, power)
-        self.jobs = Jobs(self)
-        self.operator = Operator(self, self.agents, self.jobs, power)
-        self.verdicts = UpdateVerdicts(self) if cluster.parameters.updates else None
+        self.roles = Roles(self.state, self.agents, power)
+        self.jobs = Jobs(self.state)
+        self.operator = Operator(self.state, self.agents, self.jobs, power)
+        self.verdicts = UpdateVerdicts(self.state) if cluster.parameters.updates else None
         self.transitions = Transitions()
         self._placed: set[str] = set()  # tasks that were seen with a node
 
     def begin(self) -> None:
-        if not self.goes_on:
+        if not self.state.goes_on:
             return
         for id, node in self.cluster.nodes.items():
-            self.agents[id] = SimulatedAgent(self, self.to_leader, node)
+            self.agents[id] = SimulatedAgent(self.state, self.to_leader, node)
         for agent in self.agents.values():
             agent.begin()
         self.operator.order()
@@ -74,11 +75,11 @@ class Scheduling(SchedulingState):
             leading = None
         if leading is not None:
             leading.meet()
-        if leading is None and self.goes_on and core is not None and core.role.kind is Role.LEADER:
+        if leading is None and self.state.goes_on and core is not None and core.role.kind is Role.LEADER:
             first = getattr(core.role, "first_index", 0)
             if isinstance(node.machine, StoreMachine) and node.machine.index >= first:
                 self.leading[node.id] = Leading(
-                    self, self.agents, self.jobs, self.transitions, node, node.machine.store
+                    self.state, self.agents, self.jobs, self.transitions, node, node.machine.store
                 )
                 self.cluster.counts["leaderships"] += 1
 
@@ -128,16 +129,16 @@ class Scheduling(SchedulingState):
 
     def heal(self) -> None:
         """The operator wants nothing more, and programs do not fail any more."""
-        self.trouble_goes_on = False
+        self.state.trouble_goes_on = False
 
     def settle(self) -> None:
         """Every service comes to run at its count, on machines that run, each slot once."""
-        if not self.goes_on:
+        if not self.state.goes_on:
             return
         cluster = self.cluster
         cluster.run_until(cluster.now + SETTLED_S, lambda: not self._missing())
         require(not self._missing(), "every service of a healed cluster runs at its count", missing=self._missing())
-        self.goes_on = False
+        self.state.goes_on = False
 
     def _missing(self) -> str:
         leader = self.cluster.leader

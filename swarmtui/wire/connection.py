@@ -199,7 +199,6 @@ class Connection:
             return False
         queue, frame = self._queues[channel], self._frame(channel, message)
         if not queue.has_room(len(frame)):
-            self._statistics.frames_refused += 1
             return False
         self._put(queue, frame)
         return True
@@ -245,7 +244,6 @@ class Connection:
             while not self._stuck and self._failure is None and (frames := self._take()):
                 data = b"".join(frames)
                 self._stuck = not self._stream.write(data)
-                self._statistics.frames_sent += len(frames)
                 self._statistics.sends += 1
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
             self._failure = error

@@ -66,7 +66,6 @@ class Outgoing:
     def lose(self, channel: int) -> None:
         """A fault swallowed a frame. Raft is made for that; every other channel promises all or the connection's end,
         which comes as soon as the link carries anything again."""
-        self.counters.frames_lost += 1
         if channel not in (Channel.RAFT, Channel.CONTROL):
             self.torn = True
 

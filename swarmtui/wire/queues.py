@@ -17,14 +17,11 @@ from swarmtui.wire.channels import QUEUES, Channel
 
 @attrs.define
 class Statistics:
-    """Counters of one connection, from its beginning. `frames_refused`: full queues; `frames_lost`: link faults."""
+    """How often a connection has written to its socket, and how much is still queued."""
 
-    frames_sent: int = 0
     sends: int = 0
     frames_waiting: int = 0
     bytes_waiting: int = 0
-    frames_refused: int = 0
-    frames_lost: int = 0
 
 
 @attrs.define(eq=False)

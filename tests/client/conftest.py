@@ -449,7 +449,7 @@ async def connected(world: World, role: str = "admin"):
     async with connect(world.directory, role=role) as cluster:
         for node in world.nodes.values():
             with contextlib.suppress(NotReached):
-                await cluster.link(node.entry.name).caller(10.0)
+                await cluster._connections.link(node.entry.name).caller(10.0)
         yield cluster
 
 

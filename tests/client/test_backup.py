@@ -51,8 +51,8 @@ async def test_a_backup_without_a_quorum_says_so_whoever_is_asked_last(world, cl
     for name in ("n1", "n2"):
         world.nodes[name].heard = ("n1", "n2")
 
-    async def pieces(cluster, name, stale):
-        await cluster.report(name) or await cluster.ask(name, GetStatus())
+    async def pieces(state, name, stale):
+        await state.connections.report(name) or await state.connections.ask(name, GetStatus())
         raise Refused("no-quorum", VOUCHED)
         yield
 

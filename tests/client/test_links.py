@@ -110,13 +110,13 @@ async def test_in_a_crowd_a_call_waits_for_the_first_connection(world, monkeypat
     monkeypatch.setattr(links, "dial", crowded)
     await world.start()
     async with connect(world.directory) as cluster:
-        reaching, reach_any = trio.Event(), cluster.reach_any
+        reaching, reach_any = trio.Event(), cluster._connections.reach_any
 
         async def reach(timeout_s: float) -> bool:
             reaching.set()
             return await reach_any(timeout_s)
 
-        monkeypatch.setattr(cluster, "reach_any", reach)
+        monkeypatch.setattr(cluster._connections, "reach_any", reach)
         cluster.nursery.start_soon(until_all_wait_for_connections)
         if what == "write":
             assert await cluster.kv.put("color", "green")

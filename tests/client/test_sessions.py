@@ -193,7 +193,7 @@ async def test_writes_that_were_given_up_do_not_fill_the_session(world, cluster)
         await cluster.propose(Transaction((Put("a", b"1"),)))
     world.nodes["n1"].deaf_to = ()
     await cluster.kv.put("b", "1")
-    session = cluster._writes._session
+    session = cluster._state._writes._session
     assert (session.lowest, session._serial) == (4, 3)
 
 

@@ -98,7 +98,8 @@ async def _connected() -> dict[str, Any]:
     with tempfile.TemporaryDirectory() as directory:
         swarm = FORMAT_1.unpack(Path(directory), "ca/", "cluster.json", "admin.pem")
         async with import_module("swarmtui").connect(swarm) as cluster:
-            return {name: value for name, value in vars(cluster).items() if not name.startswith("_")}
+            attributes = inspect.getmembers(cluster, lambda value: not inspect.ismethod(value))
+            return {name: value for name, value in attributes if not name.startswith("_")}
 
 
 def _described(path: str, thing: Any) -> Iterator[str]:

@@ -44,7 +44,6 @@ async def test_messages_arrive_in_order_and_many_share_one_send():
             assert left.send_soon(Channel.RAFT, message)
         received = await receive_many(right, 500)
         assert received == [(Channel.RAFT, message) for message in sent]
-        assert left.statistics().frames_sent == 500
         assert left.statistics().sends <= 5
         assert left.statistics().frames_waiting == left.statistics().bytes_waiting == 0
 
@@ -65,7 +64,7 @@ async def test_a_full_queue_refuses_and_never_waits():
     left, _ = memory_pair(MANAGER_1, MANAGER_2)  # not entered: nobody writes
     accepted = sum(left.send_soon(Channel.RAFT, read_request(ticket)) for ticket in range(10_000))
     assert accepted == QUEUES[Channel.RAFT].frames_max
-    assert left.statistics().frames_refused == 10_000 - accepted
+    assert left.statistics().frames_waiting == accepted
     assert left.send_soon(Channel.AGENT, Beat("another queue"))
 
 

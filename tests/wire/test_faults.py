@@ -58,7 +58,6 @@ async def test_a_cut_is_silence_in_that_direction_only():
         right.send_soon(Channel.RAFT, word(N2, N1, "again"))
         assert words(await receive(left)) == ["again"]
         assert left.heard_at > heard_at
-        assert left.statistics().frames_lost == 2
 
 
 async def test_what_waits_when_the_link_is_cut_is_lost_too():

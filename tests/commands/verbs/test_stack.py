@@ -19,6 +19,7 @@ BOTH = DB + "  web: {command: serve, depends_on: [db], ports: ['8000:auto']}\n"
 @pytest.fixture
 def deploy(order, cluster, tmp_path):
     cluster.play = FakeCluster.run_services
+    cluster.connections = cluster  # where `Values` finds the key for secrets
     cluster.secrets, cluster.configs = Values(cluster, Secret), Values(cluster, Config)
     (tmp_path / "app").mkdir()
 
