@@ -41,7 +41,7 @@ def test_shell_host_and_node_each_refuse_a_pace_out_of_bounds(pace):
         parse_pace(str(pace))
     with pytest.raises(InvalidFault):
         FaultTable(()).paced(pace, 0)
-    with pytest.raises(ValueError, match="does not hold"):
+    with pytest.raises(ValueError, match="invalid pace"):
         Stretch(pace, pace)
 
 

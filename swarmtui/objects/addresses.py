@@ -1,4 +1,4 @@
-"""Where published services are reached."""
+"""Builds the addresses of published services."""
 
 from __future__ import annotations
 

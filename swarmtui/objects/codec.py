@@ -1,4 +1,4 @@
-"""The one boundary between objects and bytes: cattrs over msgpack, and over JSON for the files that people read.
+"""Encodes and decodes objects with cattrs: as msgpack, or as JSON for files that people read.
 
 An object is a map of its fields by name; fields at their default are left out (so a default is part of the format, and
 never changes), unknown keys are ignored (a newer minor field). An object whose class belongs to a union also carries its
@@ -244,7 +244,7 @@ def _by_tag(some: cattrs.Converter, members: dict[str, type]) -> Callable[[Any, 
 
     def make(name: str) -> tuple[Callable[[Any, Any], Any], type]:
         if name not in members:
-            raise ValueError(f"{name!r} is none of {', '.join(sorted(members))}")
+            raise ValueError(f"{name!r} is not one of {', '.join(sorted(members))}")
         made = hooks[name] = (some.get_structure_hook(members[name]), members[name])
         return made
 
@@ -298,7 +298,7 @@ def encode(value: object) -> bytes:
             return _pack(one)
         return _pack(plain(value))
     except (OverflowError, UnicodeError) as error:
-        raise MalformedObject(f"{_name(type(value))} cannot be written: {error}") from None
+        raise MalformedObject(f"cannot encode {_name(type(value))}: {error}") from None
 
 
 def encode_request(asked: Transaction | OnePut, session: int, serial: int, lowest: int, since: int) -> bytes:
@@ -308,7 +308,7 @@ def encode_request(asked: Transaction | OnePut, session: int, serial: int, lowes
     try:
         return _pack(OnePut(asked.key, asked.value, asked.expected, session, serial, lowest, since))
     except (OverflowError, UnicodeError) as error:
-        raise MalformedObject(f"Transaction cannot be written: {error}") from None
+        raise MalformedObject(f"cannot encode Transaction: {error}") from None
 
 
 def decode(data: bytes, cls: type[T]) -> T:

@@ -1,4 +1,4 @@
-"""How many tasks run: of a service, and of the whole cluster. Pure; a leaf.
+"""Counts the running tasks of a service and of the whole cluster.
 
 A task runs if it says so, is wanted to, and its node is not down: what a node that went down last said of its tasks stays in
 the store, and Docker does not count it either.

@@ -1,4 +1,4 @@
-"""Is a service in a crash loop? Judged from the ends of its tasks alone, for all that shows services.
+"""Detects crash loops from the way a service's tasks exited.
 
 A service that crashes, is started again and crashes runs most of the time, so how many of its tasks run says nothing. It is
 `crashing` from its third end, if between the first and the third it was healthy for no more than WINDOW_S, and until nothing has
@@ -55,7 +55,7 @@ class CrashLoop:
         span = f"{seconds} s" if seconds < 120 else f"{seconds // 60} min"
         if not self.ran:
             return f"not starting: {self.restarts} attempts in {span}: {self.why}"
-        word = "crashing" if self.failed else "ends again and again"
+        word = "crashing" if self.failed else "exiting repeatedly"
         return f"{word}: {self.restarts} restarts in {span}{f': {self.why}' if self.why else ''}"
 
 

@@ -1,5 +1,4 @@
-"""`depends_on`: whether what a task waits for is there. Pure; one rule for the managers, who hold the task back, and for all
-that shows why.
+"""Decides whether a task's `depends_on` conditions are met. The managers and the status displays share these rules.
 
     service_started                   a task of it has been started
     service_healthy                   a task of it runs and is healthy

@@ -1,4 +1,4 @@
-"""What a node's agent and the leader's dispatcher say to one another.
+"""Defines the messages between a node's agent and the leader's dispatcher.
 
 The agent opens a session through any manager; a manager that does not lead relays it to the leader. An assignment is
 believed by its (term, index): the agent persists the highest it has obeyed and ignores anything lower, so a deposed

@@ -1,4 +1,4 @@
-"""One line of what happened: the event that logs, the console and `swarmtui events` share."""
+"""Defines the event record shared by logs, the console and `swarmtui events`."""
 
 from __future__ import annotations
 

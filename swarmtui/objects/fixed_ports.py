@@ -1,4 +1,4 @@
-"""Ports that are listened on by their number, by swarmtui or by a program: each by one alone.
+"""Decides whether a service's tasks listen on a fixed port, which two tasks cannot share.
 
 8080:auto     swarmtui listens on 8080, every task on a port of its own
 8080:80       swarmtui listens on 8080, the program on 80
@@ -12,7 +12,7 @@ from swarmtui.objects.states import PublishMode
 
 
 def auto_port_hint(port: PortConfig) -> str:
-    return f'write "{port.published_port}:auto" and let the program listen on $PORT'
+    return f'use "{port.published_port}:auto" and have the program listen on $PORT'
 
 
 def is_own(port: PortConfig) -> bool:
@@ -45,8 +45,6 @@ def why_one_task(spec: ServiceSpec) -> str:
     if own is None or runs_alone(spec):
         return ""
     if own.publish_mode is PublishMode.HOST:
-        way_out = (
-            "" if own.protocol != "tcp" else f'; write "{own.published_port}:{own.target_port}" without an address'
-        )
-        return f"the engine listens on port {own.published_port} for each of its containers, which one alone can have{way_out}"
-    return f"its program listens on port {own.published_port} itself, which one task alone can; {auto_port_hint(own)}"
+        way_out = "" if own.protocol != "tcp" else f'; use "{own.published_port}:{own.target_port}" without an address'
+        return f"the container engine publishes port {own.published_port} directly, so only one task can run{way_out}"
+    return f"its program listens on port {own.published_port} itself, so only one task can run; {auto_port_hint(own)}"

@@ -1,4 +1,4 @@
-"""Identifiers, as Docker makes them: 25 characters of base 36 for every object."""
+"""Generates object IDs in Docker's format: 25 base-36 characters."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Jobs: services whose tasks run to their end. Pure; one rule for the managers, and for all that shows how far a job is.
+"""Computes the progress of jobs, which are services whose tasks run to completion.
 
 A job does its work in *runs*, which the leader numbers (`JobStatus.iteration`); each task belongs to one.
 
@@ -116,7 +116,7 @@ def job_words(service: Service, run: Run) -> str:
     status = status_of(service)
     if not service.schedule or not run.is_over:
         return str(run)
-    coming = f"next {local_time_words(status.next_at)}" if status.next_at else "nothing planned"
+    coming = f"next {local_time_words(status.next_at)}" if status.next_at else "no run scheduled"
     return f"{run}, {coming}" if status.iteration else coming
 
 
@@ -126,9 +126,11 @@ def check_job(spec: ServiceSpec) -> None:
     if not isinstance(mode, JobMode):
         return
     if spec.update_config != UpdateConfig() or spec.rollback_config != UpdateConfig():
-        raise ValueError("a job has no update or rollback config: it is run again, never updated task by task")
+        raise ValueError("a job cannot have an update or rollback config: jobs are rerun, not updated")
     if isinstance(mode, ReplicatedJobMode) and not 0 <= mode.max_concurrent <= REPLICAS_MAX:
-        raise ValueError(f"a job runs 1 to {REPLICAS_MAX} tasks at once, or 0 for all, not {mode.max_concurrent}")
+        raise ValueError(
+            f"invalid max_concurrent {mode.max_concurrent}: expected 1 to {REPLICAS_MAX}, or 0 for no limit"
+        )
     if mode.schedule and not check_schedule(mode.schedule):
         raise ValueError("a schedule cannot be blank")
     if check_timezone(mode.timezone) and not mode.schedule:

@@ -1,4 +1,4 @@
-"""What a cluster was created as, and which nodes exist here: the manifest that `cluster.json` and every node's `node.json` hold.
+"""Defines the manifest stored in `cluster.json` and each `node.json`: the cluster's initial settings and its local nodes.
 
 The settings are read once, at creation. `nodes` are those of this machine; the host writes `cluster.json` anew when one
 joins, leaves, moves to another address or changes its role, and that node's `node.json` before it. Who votes comes from the

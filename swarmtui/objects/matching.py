@@ -1,5 +1,4 @@
-"""Whether a task is what its service asks for now: one rule for the managers, who replace what is not, and for commands that wait
-until they have."""
+"""Decides whether a task matches its service's current spec. The managers and the commands that wait for them share this rule."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who a node is in the consensus: its own id, until it has been demoted and promoted again. And how many decide there.
+"""Maps nodes to Raft member IDs, and computes the size of a quorum.
 
 A member that leaves the consensus is removed for ever: it forgets its log and its vote, and a voter that forgot its vote
 must never speak under the same id again. So a node that becomes a manager anew is a new member, `ID.1`, `ID.2` and so on,

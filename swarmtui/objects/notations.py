@@ -1,4 +1,4 @@
-"""The short notations that files and the command line share: ports, addresses, constraints, preferences, names.
+"""Validates names, addresses, signals and counts, wherever they come from.
 
 Every reader raises `ValueError` with a sentence that says what would be valid.
 """
@@ -21,11 +21,11 @@ from swarmtui.parsing.tables import as_integer, nearest
 _NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?")
 
 
-def check_name(text: str, what: str = "a name") -> str:
+def check_name(text: str, what: str = "name") -> str:
     """A name that can be a DNS label, of at most 63 characters."""
     if not _NAME.fullmatch(text) or len(text) > NAME_LENGTH_MAX:
         raise ValueError(
-            f"{text!r} cannot be {what}: letters, digits, - and _ between them, at most {NAME_LENGTH_MAX} characters"
+            f"invalid {what} {text!r}: expected at most {NAME_LENGTH_MAX} letters, digits, - and _, starting and ending with a letter or digit"
         )
     return text
 
@@ -33,7 +33,7 @@ def check_name(text: str, what: str = "a name") -> str:
 def check_service_name(text: str) -> str:
     if len(text) > NAME_LENGTH_MAX or not SERVICE_NAME.fullmatch(text):
         raise ValueError(
-            f"{text!r} cannot be a service's name: letters and digits with . _ and -, no - first, at most {NAME_LENGTH_MAX} characters"
+            f"invalid service name {text!r}: expected at most {NAME_LENGTH_MAX} letters, digits, dots, _ and -, not starting with -"
         )
     return text
 
@@ -41,7 +41,7 @@ def check_service_name(text: str) -> str:
 def parse_port_number(text: str) -> int:
     """A port by its number alone."""
     if not text.isdecimal() or not 1 <= int(text) <= PORT_MAX:
-        raise ValueError(f"{text!r} is no port; write one from 1 to {PORT_MAX}")
+        raise ValueError(f"invalid port {text!r}: expected a number from 1 to {PORT_MAX}")
     return int(text)
 
 
@@ -54,17 +54,17 @@ def check_address(text: str) -> str:
             return f"{host}:{parse_port_number(port)}"
     except ValueError:
         pass
-    raise ValueError(f'{text!r} is no loopback address; write one such as "127.0.0.1:7101"')
+    raise ValueError(f'invalid address {text!r}: expected a loopback address such as "127.0.0.1:7101"')
 
 
 def parse_port_range(text: str) -> tuple[int, int]:
     """`20000-29999`, first and last."""
     first, dash, last = str(text).partition("-")
     if not (dash and first.strip().isdecimal() and last.strip().isdecimal()):
-        raise ValueError(f'{text!r} is no range of ports; write one such as "20000-29999"')
+        raise ValueError(f'invalid port range {text!r}: expected a range such as "20000-29999"')
     low, high = int(first), int(last)
     if not 1024 <= low <= high <= PORT_MAX:
-        raise ValueError(f"{text!r}: a range of ports goes upward from at least 1024 to at most {PORT_MAX}")
+        raise ValueError(f"invalid port range {text!r}: expected an ascending range between 1024 and {PORT_MAX}")
     return low, high
 
 
@@ -75,10 +75,10 @@ def check_signal(text: str | int) -> str:
         try:
             return signal.Signals(int(word)).name
         except ValueError:
-            raise ValueError(f"{text!r} is no signal; write a name such as SIGTERM") from None
+            raise ValueError(f"unknown signal {text!r}: expected a name such as SIGTERM") from None
     name = word if word.startswith("SIG") else f"SIG{word}"
     if name not in signal.Signals.__members__:
-        raise ValueError(f"{text!r} is no signal; {nearest(name, sorted(signal.Signals.__members__))}")
+        raise ValueError(f"unknown signal {text!r}; {nearest(name, sorted(signal.Signals.__members__))}")
     return name
 
 
@@ -94,7 +94,7 @@ def merge_env(*layers: Iterable[str]) -> tuple[str, ...]:
 def parse_count(text: str) -> int:
     """A whole number as words write it: `3`. The caller checks its bounds."""
     if not text.removeprefix("-").isdecimal():
-        raise ValueError(f"{text!r} is no whole number")
+        raise ValueError(f"{text!r} is not a whole number")
     return int(text)
 
 

@@ -1,4 +1,4 @@
-"""The short form of a transaction that is one Put and nothing else, as most of a busy cluster are.
+"""Encodes the most common transaction, a single Put, in a compact form.
 
 It is written as an array of what it says, and read without the objects in between. Any other, and such a one too where it was written
 so, is a map like all objects (`codec`).

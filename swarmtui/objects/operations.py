@@ -1,4 +1,4 @@
-"""What a proposal may ask of the store, and what it may answer.
+"""Defines the operations that a proposal can apply to the store, and their results.
 
 A transaction is a list of operations that happen together or not at all. It is judged when it is *applied*, identically
 on every replica, and its result goes back to its proposer; so any number of transactions can be in flight.

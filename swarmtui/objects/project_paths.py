@@ -1,4 +1,4 @@
-"""The paths of this machine in a stored spec, and how they follow a project that is moved or copied.
+"""Rewrites the host paths in a stored spec when a project is moved or copied.
 
 They are a process's working directory, and a container's bind sources and bound volume devices. Relative ones start at the
 project's directory. Paths inside commands and variables are the user's text and are never changed.

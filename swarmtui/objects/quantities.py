@@ -1,4 +1,4 @@
-"""Durations, sizes and CPUs as people write them in Docker's command line and files, read into the Engine's integers.
+"""Parses and formats durations, sizes and CPU counts in Docker's notation.
 
 Every reader raises `ValueError` with a sentence that says what would be valid; who reads a file or a command line adds
 which key or option it was.
@@ -44,7 +44,7 @@ _SIZE_VALID = 'a size such as 65536, "512k", "64MB" or "1g"'
 def parse_duration_ns(text: str | int) -> int:
     """Nanoseconds of Go's notation: `500ms`, `1s`, `1m30s`, `0`; written out as well: `2 minutes`. Never negative."""
     if isinstance(text, bool) or (isinstance(text, int) and text != 0):
-        raise ValueError(f"{text!r} is no duration; write {_DURATION_VALID}")
+        raise ValueError(f"invalid duration {text!r}: expected {_DURATION_VALID}")
     text = str(text).strip()
     if text == "0":
         return 0
@@ -54,9 +54,9 @@ def parse_duration_ns(text: str | int) -> int:
         total += Decimal(match[1]) * _UNIT_NS[_UNIT_OF[match[2]]]
         position = match.end()
     if not position or position != len(text):
-        raise ValueError(f"{text!r} is no duration; write {_DURATION_VALID}")
+        raise ValueError(f"invalid duration {text!r}: expected {_DURATION_VALID}")
     if total > DURATION_NS_MAX:
-        raise ValueError(f"{text!r} is longer than 292 years; write {_DURATION_VALID}")
+        raise ValueError(f"{text!r} is longer than 292 years; expected {_DURATION_VALID}")
     return int(total)
 
 
@@ -83,13 +83,13 @@ def format_duration_ns(duration_ns: int) -> str:
 def parse_size_bytes(text: str | int) -> int:
     """Bytes of Docker's notation. Units are powers of 1024, whatever their spelling (`k`, `kb`, `KiB`), as in Docker."""
     if isinstance(text, bool):
-        raise ValueError(f"{text!r} is no size; write {_SIZE_VALID}")
+        raise ValueError(f"invalid size {text!r}: expected {_SIZE_VALID}")
     match = _SIZE.fullmatch(str(text).strip())
     if match is None:
-        raise ValueError(f"{text!r} is no size; write {_SIZE_VALID}")
+        raise ValueError(f"invalid size {text!r}: expected {_SIZE_VALID}")
     size = int(Decimal(match[1]) * 1024 ** "bkmgtp".index(match[2].lower() or "b"))
     if size > SIZE_BYTES_MAX:
-        raise ValueError(f"{text!r} is too large; write {_SIZE_VALID}")
+        raise ValueError(f"{text!r} is too large; expected {_SIZE_VALID}")
     return size
 
 
@@ -97,7 +97,7 @@ def parse_memory_bytes(text: str | int) -> int:
     """Memory to reserve or to limit: a size of at least 4 MiB, or 0 for none."""
     size = parse_size_bytes(text)
     if 0 < size < MEMORY_BYTES_MIN:
-        raise ValueError(f"{text!r} of memory is too little; at least 4MB, or 0 for none")
+        raise ValueError(f"invalid memory size {text!r}: expected at least 4MB, or 0 for none")
     return size
 
 
@@ -111,7 +111,7 @@ def parse_nano_cpus(text: str | float) -> int:
             raise OverflowError
         nano = int(cpus * 1_000_000_000)
     except (ArithmeticError, ValueError):
-        raise ValueError(f'{text!r} is no number of CPUs; write one such as "0.5"') from None
+        raise ValueError(f'invalid CPU count {text!r}: expected a number such as "0.5"') from None
     if nano < 0 or 0 < nano < NANO_CPUS_MIN:
-        raise ValueError(f"{text!r} CPUs is too little; at least 0.001, or 0 for none")
+        raise ValueError(f"invalid CPU count {text!r}: expected at least 0.001, or 0 for none")
     return nano

@@ -1,4 +1,4 @@
-"""The objects of the cluster: what the replicated store holds, one class a table.
+"""Defines the records in the replicated store, one class per table.
 
 Every object has an id, the `version` that last wrote it and the `spec_version` that last wrote its spec (both are log
 indexes: unique, rising, given by the store alone), and the two times of the entries that did so. Objects

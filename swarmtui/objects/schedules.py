@@ -1,4 +1,4 @@
-"""The times of a schedule such as `0 3 * * *`. `cronsim` reads it as Debian's cron does, summer time included."""
+"""Computes when a schedule such as `0 3 * * *` is due. `cronsim` follows Debian's cron, including daylight saving time."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ _NICKNAMES = {
     "@yearly": "0 0 1 1 *",
     "@annually": "0 0 1 1 *",
 }
-_HOW = 'write minute, hour, day, month and weekday, as in "0 3 * * *", or @hourly, @daily, @weekly, @monthly'
+_HOW = 'expected minute, hour, day, month and weekday, as in "0 3 * * *", or @hourly, @daily, @weekly, @monthly'
 
 
 def check_schedule(value: object) -> str:
     """The schedule with single spaces; "" is none. Raises ValueError."""
     if not isinstance(value, str) or len(value) > SCHEDULE_LENGTH_MAX:
-        raise ValueError(f"a schedule is a text of at most {SCHEDULE_LENGTH_MAX} characters; {_HOW}")
+        raise ValueError(f"a schedule must be a string of at most {SCHEDULE_LENGTH_MAX} characters; {_HOW}")
     schedule = " ".join(value.split())
     if schedule:
         _next_in(UTC, schedule, 0.0)
@@ -36,7 +36,7 @@ def check_schedule(value: object) -> str:
 def check_timezone(value: object) -> str:
     """A name such as Europe/Berlin; "" is this machine's zone. Raises ValueError."""
     if not isinstance(value, str) or len(value) > ZONE_LENGTH_MAX:
-        raise ValueError("a time zone is a name such as UTC or Europe/Berlin")
+        raise ValueError("a time zone must be a name such as UTC or Europe/Berlin")
     if value:
         _named_zone(value)
     return value
@@ -68,7 +68,7 @@ def _importing() -> Iterator[None]:
     try:
         yield
     except (ImportError, OSError) as error:
-        raise ValueError(f"schedules cannot be read now: {error}") from None
+        raise ValueError(f"cannot load the schedule parser: {error}") from None
 
 
 def _next_in(zone: tzinfo, schedule: str, after: float) -> float:
@@ -80,8 +80,8 @@ def _next_in(zone: tzinfo, schedule: str, after: float) -> float:
             if moment.timestamp() > after:  # in the hour that autumn repeats it offers the first pass again
                 return moment.timestamp()
     except CronSimError as error:
-        raise ValueError(f"{schedule!r} is no schedule ({str(error).lower()}); {_HOW}") from None
-    raise ValueError(f"{schedule!r} names a day that never comes")
+        raise ValueError(f"invalid schedule {schedule!r} ({str(error).lower()}): {_HOW}") from None
+    raise ValueError(f"invalid schedule {schedule!r}: no date matches it")
 
 
 def _named_zone(name: str) -> tzinfo:
@@ -91,7 +91,7 @@ def _named_zone(name: str) -> tzinfo:
     try:
         return UTC if name == "UTC" else ZoneInfo(name)
     except (KeyError, ValueError, OSError):
-        raise ValueError(f"this machine knows no time zone {name!r}; write one such as UTC or Europe/Berlin") from None
+        raise ValueError(f"unknown time zone {name!r}: expected a name such as UTC or Europe/Berlin") from None
 
 
 def _local_zone() -> tzinfo:

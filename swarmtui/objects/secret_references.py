@@ -36,7 +36,9 @@ NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?")
 def check_value_name(name: str) -> str:
     """Raises ValueError."""
     if len(name) > NAME_LENGTH_MAX or not NAME.fullmatch(name):
-        raise ValueError(f"a name has 1 to {NAME_LENGTH_MAX} letters and digits, with - _ . between them, not {name!r}")
+        raise ValueError(
+            f"invalid name {name!r}: expected 1 to {NAME_LENGTH_MAX} letters, digits, dots, - and _, starting and ending with a letter or digit"
+        )
     return name
 
 
@@ -47,7 +49,7 @@ def parse_mode(value: Any) -> int:
         mode = int(text, 8 if text.startswith("0") else 10)
         if mode <= MODE_MAX:
             return mode
-    raise ValueError(f"must be permissions such as 0440, not {text!r}")
+    raise ValueError(f"must be a file mode such as 0440, not {text!r}")
 
 
 def references(spec: ContainerSpec) -> Iterator[tuple[str, FileReference]]:
@@ -127,18 +129,18 @@ def task_files(spec: ContainerSpec) -> list[TaskFile]:
 def reference_faults(spec: ContainerSpec) -> Iterator[str]:
     """Why no task could be given these files."""
     if len(spec.secrets) + len(spec.configs) > REFERENCES_MAX:
-        yield f"a service has at most {REFERENCES_MAX} secrets and configs"
+        yield f"a service can have at most {REFERENCES_MAX} secrets and configs"
         return
     seen: dict[str, str] = {}
     for kind, reference in references(spec):
         what, target = f"{kind} {reference.name}", target_of(kind, reference)
         if not NAME.fullmatch(name := reference.key or reference.name):
-            yield f"{name!r} cannot be the name of a {kind}"
+            yield f"invalid {kind} name {name!r}"
         if "\0" in target or _holds(target, SECRETS_DIRECTORY):
             yield f"the target of {what} must name a file, not {reference.target!r}"
         owners = (reference.uid or 0, reference.gid or 0)
         if not 0 <= (reference.mode or 0) <= MODE_MAX or not all(0 <= owner <= OWNER_MAX for owner in owners):
-            yield f"{what} has a mode up to 0{MODE_MAX:o}, and a uid and gid up to {OWNER_MAX}"
+            yield f"{what} must have a mode of at most 0{MODE_MAX:o}, and a uid and gid of at most {OWNER_MAX}"
         for path, other in seen.items():
             if _holds(path, target) or _holds(target, path):
                 yield f"{other} and {what} have the same target, {min(path, target)}"

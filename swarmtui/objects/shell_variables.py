@@ -1,4 +1,4 @@
-"""PATH and VIRTUAL_ENV as the last `up` had them: they decide which program a task's command is.
+"""Keeps the PATH and VIRTUAL_ENV of the last `up`, which determine the program that a task's command runs.
 
 `up` writes them beside the cluster's data, every task reads them when it is started, and they are never replicated. All else that tasks
 have of a shell is of the `up` that started the cluster.

@@ -1,4 +1,4 @@
-"""Slow motion as plain data: by how much a node stretches its time, and the order in which that changes.
+"""Defines the slow-motion factors of a node's clock, and the order in which they change.
 
 Nodes do not hear of a new pace at the same instant. One that sent slow heartbeats to one with a quick timer would be taken
 for dead, so there are two factors, and no node's heartbeats are ever slower than any node's timers.
@@ -28,7 +28,9 @@ class Stretch:
     def __attrs_post_init__(self) -> None:
         # Below 1 a leader would end a lease before its holder expects it.
         if not 1 <= self.beats <= self.timers <= PACE_MAX:
-            raise ValueError(f"1 <= beats ({self.beats:g}) <= timers ({self.timers:g}) <= {PACE_MAX} does not hold")
+            raise ValueError(
+                f"invalid pace: expected 1 <= beats ({self.beats:g}) <= timers ({self.timers:g}) <= {PACE_MAX}"
+            )
 
     def towards(self, pace: float) -> Stretch:
         """The next step, once every node has this one. Slower: timers first. Faster: heartbeats first."""

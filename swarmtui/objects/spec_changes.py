@@ -1,4 +1,4 @@
-"""Two changes of one spec at the same moment: which go together, and which contradict each other.
+"""Detects conflicts between two concurrent changes to one spec.
 
 Adding a variable and adding a label go together, and so do two variables; two commands do not, nor two counts of replicas.
 """

@@ -1,5 +1,4 @@
-"""One spec that was changed in two places: in its file, and by hand since. What only one of them changed is kept as that one has
-it; where both set the same thing, the file says how it is, and the key is named.
+"""Merges changes to a service's file with manual changes. Where both set the same key, the file wins and the key is reported.
 
 `differences` tells in the file's words what differs between it and what there is.
 """

@@ -1,4 +1,4 @@
-"""What a user asks for: the specs of services, tasks and nodes, named as the Engine API names them.
+"""Defines the specs (desired state) of services, tasks and nodes, using the Engine API's names.
 
 Durations are integers of nanoseconds, CPUs of 1e-9 CPU and memory of bytes, exactly as in the Engine API, so that
 `inspect` and the later Docker API are a renaming and never a conversion.

@@ -1,4 +1,4 @@
-"""A stack: the services of one file under a name of their own. As in Docker it is no object, only a label and a prefix."""
+"""Groups services into stacks. As in Docker, a stack is only a label and a name prefix."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def stack_of(labels: Mapping[str, str]) -> str:
 
 
 def check_stack_name(name: str) -> str:
-    return check_name(name, "a stack's name")
+    return check_name(name, "stack name")
 
 
 def prefix_of(stack: str) -> str:

@@ -1,4 +1,4 @@
-"""States and their order.
+"""Defines the model's enums, including the ordered task states.
 
 Docker's numbers are kept (gaps of 64) because the *order* is the contract: a task's observed state and its desired state
 only ever rise. The store's `advance` operation relies on nothing else, which is why status reports and decisions never

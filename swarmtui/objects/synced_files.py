@@ -1,4 +1,4 @@
-"""The files that `watch` has copied into a service's containers. A restart makes a new container, which gets them before it starts.
+"""Tracks the files that `watch` copied into a service's containers, so that a replacement container gets them before it starts.
 
 `watch` lists them in `synced/SERVICE.json` in the cluster's directory. The list holds for one image, and until `down`.
 """

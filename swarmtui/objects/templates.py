@@ -1,4 +1,4 @@
-"""`{{.Task.Slot}}` in a service's command and environment: which fields there are, checked when a service is written.
+"""Validates and expands templates such as `{{.Task.Slot}}` in a service's command and environment.
 
 The names are Docker's (swarmkit template/context.go) and one of ours, `Task.Port`. Of Go's templates there are `index` for labels,
 `add` for a number that rises with the slot (`{{add 4999 .Task.Slot}}`) and `{{"{{"}}` for two braces that are text. `{{.Volume "data"}}`
@@ -45,15 +45,17 @@ def check_template(text: str) -> None:
         if _VOLUME.fullmatch(template) or _INDEX.fullmatch(template) or _SUM.fullmatch(template) or template == _BRACES:
             continue
         if not template.endswith("}}"):
-            raise ValueError("a template lacks its closing }}; write one such as {{.Task.Slot}}")
+            raise ValueError("template is missing its closing }}, as in {{.Task.Slot}}")
         field = _FIELD.fullmatch(template)
-        if field is None or field[1] not in TEMPLATE_FIELDS or field[1] == "Service.Labels":
+        if field is not None and field[1] == "Service.Labels":
+            raise ValueError('template {{.Service.Labels}} needs a label name; use {{index .Service.Labels "NAME"}}')
+        if field is None or field[1] not in TEMPLATE_FIELDS:
             close = did_you_mean(
                 field[1] if field else template, TEMPLATE_FIELDS, lambda name: "{{." + name + "}}", LOOSELY_SIMILAR
             )
             hint = f"{close} " if close else ""
             fields = ", ".join("." + name for name in TEMPLATE_FIELDS)
-            raise ValueError(f"template {template} is not known; {hint}there are {fields}")
+            raise ValueError(f"unknown template {template}; {hint}valid: {fields}")
 
 
 def volumes_in(text: str) -> list[str]:

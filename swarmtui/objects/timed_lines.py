@@ -1,4 +1,4 @@
-"""An object with its time as one line of JSON: `[1766620931.412,"Event",{…}]`. Journals and recordings are made of these."""
+"""Encodes a timestamped object as one JSON line of a journal or recording: `[1766620931.412,"Event",{…}]`."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def decode_line(line: bytes, classes: Mapping[str, type]) -> tuple[float, Any] |
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
         raise MalformedObject(str(error)) from None
     if not 0 <= moment < TIME_MAX:
-        raise MalformedObject(f"{moment} is no time")
+        raise MalformedObject(f"invalid timestamp {moment}")
     return (moment, from_plain(fields, classes[name])) if name in classes else None
 
 

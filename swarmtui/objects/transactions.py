@@ -1,4 +1,4 @@
-"""Many transactions as bytes: those of one call, which the client bundles, and those of a log entry.
+"""Encodes batches of transactions, for client calls and for log entries.
 
 Both are an array of msgpack with its count in 32 bits, put together of transactions as they are. So who only carries them (a
 follower that forwards, a leader that puts calls into an entry) copies one piece of bytes and looks into none of it, and
@@ -63,13 +63,13 @@ class Bundle:
 def _count(array: Buffer) -> int:
     """How many transactions it says to hold, which is no more than there may be. Raises MalformedObject."""
     if len(array) < _ARRAY_HEAD.size:
-        raise MalformedObject(f"an array of transactions has at least {_ARRAY_HEAD.size} bytes, not {len(array)}")
+        raise MalformedObject(f"a transaction array needs at least {_ARRAY_HEAD.size} bytes, not {len(array)}")
     code, count = _ARRAY_HEAD.unpack_from(array)
     if code != _ARRAY_32:
-        raise MalformedObject(f"an array with a count of 32 bits expected, not one that begins with 0x{code:02x}")
+        raise MalformedObject(f"expected an array with a 32-bit count, got type byte 0x{code:02x}")
     if count > min(TRANSACTIONS_MAX, len(array) - _ARRAY_HEAD.size):
         raise MalformedObject(
-            f"{count} transactions in {len(array)} bytes, at most {TRANSACTIONS_MAX} of a byte or more"
+            f"{count} transactions in {len(array)} bytes: expected at most {TRANSACTIONS_MAX}, each at least one byte long"
         )
     return int(count)
 
@@ -91,7 +91,7 @@ def _parts(array: Buffer) -> list[bytes]:
     try:
         return [bytes(part) for part in _unpack_parts(array)]
     except (msgspec.DecodeError, RecursionError) as error:
-        raise MalformedObject(f"transactions that cannot be told apart: {error}") from None
+        raise MalformedObject(f"cannot split the transaction array: {error}") from None
 
 
 # ---------------------------------------------------------------------------------------- the data of a log entry
@@ -130,10 +130,10 @@ def decode_transactions(data: bytes) -> tuple[float, list[bytes]]:
 def _open(data: bytes) -> tuple[float, memoryview]:
     """The leader's time, and the array. Raises MalformedObject."""
     if len(data) < _ENTRY_HEAD.size:
-        raise MalformedObject(f"an entry of transactions has at least {_ENTRY_HEAD.size} bytes, not {len(data)}")
+        raise MalformedObject(f"a transaction entry needs at least {_ENTRY_HEAD.size} bytes, not {len(data)}")
     version, time = _ENTRY_HEAD.unpack_from(data)
     if version != TRANSACTIONS_FORMAT:
-        raise MalformedObject(f"transactions of format {version}, this version reads {TRANSACTIONS_FORMAT}")
+        raise MalformedObject(f"unsupported transaction format {version}; this version reads {TRANSACTIONS_FORMAT}")
     array = memoryview(data)[_ENTRY_HEAD.size :]
     _count(array)
     return time, array
@@ -142,7 +142,7 @@ def _open(data: bytes) -> tuple[float, memoryview]:
 def _decode_old(data: bytes) -> tuple[float, list[bytes]]:
     """As logs hold it that were written before there was the array: (length u32 | encoded Transaction) ... behind the head."""
     if len(data) < _ENTRY_HEAD.size:
-        raise MalformedObject(f"an entry of transactions has at least {_ENTRY_HEAD.size} bytes, not {len(data)}")
+        raise MalformedObject(f"a transaction entry needs at least {_ENTRY_HEAD.size} bytes, not {len(data)}")
     transactions: list[bytes] = []
     position, end = _ENTRY_HEAD.size, len(data)
     while position < end:
@@ -151,9 +151,11 @@ def _decode_old(data: bytes) -> tuple[float, list[bytes]]:
             raise MalformedObject(f"{end - position} bytes left over at byte {position}")
         position = start + _LENGTH.unpack_from(data, position)[0]
         if position > end:
-            raise MalformedObject(f"the transaction at byte {start} ends {position - end} bytes behind the entry")
+            raise MalformedObject(
+                f"the transaction at byte {start} ends {position - end} bytes past the end of the entry"
+            )
         transactions.append(data[start:position])
     if len(transactions) > TRANSACTIONS_MAX:
-        raise MalformedObject(f"{len(transactions)} transactions together, at most {TRANSACTIONS_MAX}")
+        raise MalformedObject(f"{len(transactions)} transactions in one entry; the limit is {TRANSACTIONS_MAX}")
     time: float = _ENTRY_HEAD.unpack_from(data)[1]
     return time, transactions

@@ -1,4 +1,4 @@
-"""What an update is of, and the way back from it: shared by the managers, who carry it out, and by whoever orders it."""
+"""Computes how a service record changes when it is updated, resumed or rolled back."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def rolled_back(service: Service, wall: float, why: str = "") -> Service:
     again; after a failure (`why`) there is no way back to what failed. Raises ValueError if there is no spec before."""
     before = service.previous_spec
     if before is None:
-        raise ValueError(f"service {service.name} has no previous spec to go back to")
+        raise ValueError(f"service {service.name} has no previous spec to roll back to")
     if service.is_job:  # nothing rolls, and the count of orders to run it never goes back
         template = attrs.evolve(before.task_template, force_update=service.spec.task_template.force_update)
         return attrs.evolve(service, spec=attrs.evolve(before, task_template=template), previous_spec=service.spec)

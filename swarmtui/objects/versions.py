@@ -1,4 +1,4 @@
-"""What a version of a service is called: the same for the same settings, so that a rollback shows the old name again."""
+"""Names the versions of a service. Equal settings get the same name, so a rollback restores the old name."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The words of a command: a list, or one text that is split as a shell would split it. No shell runs.
+"""Parses a command given as a list, or as a string that is split by shell quoting rules. No shell is run.
 
 So what only a shell understands would reach the program as a word: it is refused, with the list that has a shell do it.
 """
@@ -27,11 +27,11 @@ def read_argv(value: Any) -> tuple[str, ...]:
     elif isinstance(value, list):
         words = tuple(as_scalar_text(word) for word in value)
     else:
-        raise ValueError(f"must be a list of words or one text, not {shown(value)}")
+        raise ValueError(f"must be a string or a list of strings, not {shown(value)}")
     if not words or not words[0]:
         raise ValueError('must name a program, such as ["python", "app.py"]')
     if any("\0" in word for word in words):
-        raise ValueError("must not hold a zero byte")
+        raise ValueError("must not contain a NUL character")
     return words
 
 
@@ -48,7 +48,7 @@ def split_words(text: str) -> tuple[str, ...]:
     try:
         return tuple(shlex.split(_QUOTED.sub(lambda part: "" if part[0] == "\\\n" else part[0], text)))
     except ValueError as error:
-        raise ValueError(f"cannot be split into words: {error}; write a list") from None
+        raise ValueError(f"cannot be split into arguments: {error}; use a list") from None
 
 
 def _split(text: str) -> tuple[str, ...]:
@@ -61,7 +61,7 @@ def _split(text: str) -> tuple[str, ...]:
 
 def _needs_shell(word: str, text: str) -> str:
     written = json.dumps(text.replace(TASK_PORT, "$PORT"), ensure_ascii=False)
-    return f'{word!r} is for a shell, and none runs here; write ["sh", "-c", {written}]'
+    return f'{word!r} needs a shell, but commands run without one; use ["sh", "-c", {written}]'
 
 
 def read_words(value: Any) -> tuple[str, ...]:
@@ -69,8 +69,8 @@ def read_words(value: Any) -> tuple[str, ...]:
     if isinstance(value, str):
         return split_words(value)
     if not isinstance(value, list):
-        raise ValueError(f"must be a list of words or one text, not {shown(value)}")
+        raise ValueError(f"must be a string or a list of strings, not {shown(value)}")
     words = tuple(as_scalar_text(word) for word in value)
     if any("\0" in word for word in words):
-        raise ValueError("must not hold a zero byte")
+        raise ValueError("must not contain a NUL character")
     return words

@@ -1,4 +1,4 @@
-"""Env files, read as Docker Compose reads them.
+"""Parses env files as Docker Compose does.
 
     KEY=value   KEY: value   export KEY=value     blanks around the sign, and around an unquoted value, do not count
     KEY=value # why                               a comment begins at ` #`, outside of quotes
@@ -63,13 +63,13 @@ def read_env_file(text: str, shell: Mapping[str, str] | None = None) -> EnvFile:
             if value is not None:
                 room -= len(value)
                 if room < 0:
-                    faults.append(f"{key} and what follows is left out: the values are too long together")
+                    faults.append(f"{key} and later variables are ignored: the values exceed the total size limit")
                     break
                 variables[key] = value
             if missing:
                 line, counted = line + text.count("\n", counted, position), position
                 notes.append(
-                    f"line {line}: {key} refers to a variable that is not set and counts as empty; write $$ for a dollar sign"
+                    f"line {line}: {key} refers to a variable that is not set and defaults to an empty string; use $$ for a dollar sign"
                 )
             position = end
         except _Fault as fault:
@@ -83,7 +83,7 @@ def read_env_file(text: str, shell: Mapping[str, str] | None = None) -> EnvFile:
 
 def _first_of(lines: list[str]) -> tuple[str, ...]:
     more = len(lines) - FAULTS_MAX
-    return (*lines[:FAULTS_MAX], f"and {more} more lines") if more > 0 else tuple(lines)
+    return (*lines[:FAULTS_MAX], f"and {more} more line{'' if more == 1 else 's'}") if more > 0 else tuple(lines)
 
 
 def _next(text: str, position: int) -> int:
@@ -99,8 +99,8 @@ def _statement(text: str, position: int, known: ChainMap[str, str], missing: set
     assert match is not None  # it matches anything
     key = match[1].rstrip()
     if not _NAME.fullmatch(key):
-        name = repr(f"{key[:SHOWN_MAX]} {match[2][0]}") if match[2][:1] in ("=", ":") else "there"
-        raise _Fault(f"{name} is no variable; write KEY=value")
+        name = repr(f"{key[:SHOWN_MAX]} {match[2][0]}") if match[2][:1] in ("=", ":") else "this"
+        raise _Fault(f"{name} is not a valid variable; expected KEY=value")
     if match[2][:1] not in ("=", ":"):
         return key, known.maps[0].get(key), match.end()
     try:
@@ -108,7 +108,7 @@ def _statement(text: str, position: int, known: ChainMap[str, str], missing: set
     except ValueError as error:
         raise _Fault(f"{key}: {error}") from None
     if "\0" in value:
-        raise _Fault(f"{key} holds a zero byte")
+        raise _Fault(f"{key} contains a NUL character")
     return key, value, end
 
 
@@ -121,7 +121,7 @@ def _value(text: str, position: int, known: Mapping[str, str], missing: set[str]
         return interpolate(text[position:end].partition(" #")[0].strip(), known, missing), end
     match = _QUOTED[quote].match(text, position)
     if match is None:
-        raise ValueError(f"the value lacks its closing {quote}")
+        raise ValueError(f"the value is missing its closing {quote}")
     if quote == "'":
         return match[1].replace("\\'", "'"), match.end()
     return interpolate(_ESCAPE.sub(_unescaped, match[1]), known, missing), match.end()

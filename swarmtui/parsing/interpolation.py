@@ -1,4 +1,4 @@
-"""`${VAR}` in files, replaced as Docker Compose does.
+"""Substitutes `${VAR}` as Docker Compose does.
 
 `$VAR` and `${VAR}`, `${VAR:-default}` (unset or empty) and `${VAR-default}` (unset), `${VAR:?why}` and `${VAR?why}` (refused),
 `${VAR:+other}` and `${VAR+other}`, nested inside one another; `$$` is a dollar sign, and so is a `$` before anything else. A
@@ -57,9 +57,9 @@ def _interpolate_until(
             parts.append("$")
             position += 1
         if taken > VALUE_CHARACTERS_MAX:
-            raise InvalidInterpolation(f"its variables make it longer than {VALUE_CHARACTERS_MAX} characters")
+            raise InvalidInterpolation(f"expands to more than {VALUE_CHARACTERS_MAX} characters")
     if end is not None:
-        raise InvalidInterpolation("a variable lacks its closing }; write $$ for a dollar sign")
+        raise InvalidInterpolation("a variable is missing its closing }; use $$ for a dollar sign")
     return "".join(parts), position
 
 
@@ -67,14 +67,14 @@ def _braced(text: str, position: int, environment: Mapping[str, str], missing: s
     """What follows `${`, through the closing brace."""
     match = _NAME.match(text, position)
     if match is None:
-        raise InvalidInterpolation("there is no variable after ${; write $$ for a dollar sign")
+        raise InvalidInterpolation("missing variable name after ${; use $$ for a dollar sign")
     name, position = match[0], match.end()
     if text.startswith("}", position):
         return _plain(name, environment, missing), position + 1
     empty_counts = text.startswith(":", position)
     operator = text[position + empty_counts : position + empty_counts + 1]
     if operator not in ("-", "?", "+") or not operator:
-        raise InvalidInterpolation("${ is not closed; write ${NAME} or ${NAME:-default}, and $$ for a dollar sign")
+        raise InvalidInterpolation("${ is not closed; use ${NAME} or ${NAME:-default}, and $$ for a dollar sign")
     # The alternative is read even where it is not used: its own missing variables must then not be reported.
     unused: set[str] = set()
     is_set = bool(environment.get(name)) if empty_counts else name in environment

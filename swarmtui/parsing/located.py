@@ -1,4 +1,4 @@
-"""The values of a project's files, each with the place where it was written.
+"""Pairs each parsed value with its file and line.
 
 A file is read into a tree of `Written`, whatever its format is. So files can be merged, extended and included, and an error
 still names the file and the line that the user has to change.

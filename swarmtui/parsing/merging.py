@@ -1,4 +1,4 @@
-"""How a later file changes what an earlier one says, as Compose does it.
+"""Merges a later file into an earlier one by Compose's rules.
 
 Tables are joined key by key and lists one after the other, a plain value gives way. Commands are replaced whole. What Compose
 lets one write as a table or as a list (`environment`, `labels`) is joined as a table. `!reset` takes a value away, `!override`

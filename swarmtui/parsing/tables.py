@@ -1,4 +1,4 @@
-"""Reading a table of a file: every key taken by name and type, every other key refused with the nearest valid one.
+"""Reads typed values from a table, and rejects unknown keys with a suggestion.
 
 `Table` knows its path (`services.web.deploy`), so that each refusal names the key and what would be valid there. What is wrong is
 noted (`Problems`) and reading goes on with the default, so that a file's errors are told all at once.
@@ -99,7 +99,7 @@ class Table:
         for written, item in value.items():
             key = written if written in names else written.lower()
             if key in self._values:
-                self.refuse(key, f"is given twice, as {written} too")
+                self.refuse(key, f"is defined twice, also as {written}")
             elif key in names:
                 self._values[key] = item
             elif key.startswith("x-"):
@@ -109,7 +109,7 @@ class Table:
             elif later and key in later:
                 self.refuse(written, "is not supported here", later[key])
             else:
-                self.refuse(written, "is no known key", nearest(written, names))
+                self.refuse(written, "unknown key", nearest(written, names))
 
     def refuse(self, key: str, message: str, valid: str = "") -> None:
         """This key is wrong; reading goes on."""
@@ -183,7 +183,7 @@ def shown(value: object) -> str:
 
 def as_text(value: Any) -> str:
     if not isinstance(value, str):
-        raise ValueError(f"must be a text in quotes, not {shown(value)}")
+        raise ValueError(f"must be a quoted string, not {shown(value)}")
     return value
 
 
@@ -226,7 +226,7 @@ def as_pairs(value: Any) -> dict[str, str]:
 
 def as_entries(value: list[Any]) -> list[str]:
     if not all(isinstance(item, str) for item in value):
-        raise ValueError('must be a list of texts such as "KEY=value"')
+        raise ValueError('must be a list of strings such as "KEY=value"')
     return value
 
 
@@ -250,12 +250,12 @@ def as_scalar_text(value: Any) -> str:
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, WrittenInteger):
-        raise ValueError("holds a number such as 0x1F or 1_000; write it in quotes as it is to be")
+        raise ValueError("contains a number such as 0x1F or 1_000; quote it to keep it as written")
     if isinstance(value, (str, int, float)):
         return value.written if isinstance(value, WrittenFloat) else str(value)
     if isinstance(value, (date, time)):
-        raise ValueError("holds a date or time; write it in quotes")
-    raise ValueError(f"must hold texts and numbers only, not {shown(value)}")
+        raise ValueError("contains a date or time; put it in quotes")
+    raise ValueError(f"must contain only strings and numbers, not {shown(value)}")
 
 
 _FLAGS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}

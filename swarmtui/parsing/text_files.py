@@ -1,4 +1,4 @@
-"""Text as people and their programs save it: with a byte order mark, in UTF-16, with any line ends.
+"""Decodes text files, handling byte order marks, UTF-16 and all line endings.
 
 What the file marks is read as marked, so that it gives what the clean file gives. A byte that is no UTF-8 is kept as it is (as a
 lone surrogate, the way Python hands file names around); `foreign_byte` finds it for callers that cannot take it.
@@ -37,9 +37,9 @@ def _without_mark(data: bytes) -> str:
 
 
 def foreign_byte(text: str) -> str:
-    """Where and what the first byte is that was no UTF-8: `line 3 has a byte that is no UTF-8 (0xe9)`; "" if there is none."""
+    """Where and what the first byte is that was no UTF-8: `line 3 contains invalid UTF-8 (0xe9)`; "" if there is none."""
     found = _FOREIGN.search(text)
     if found is None:
         return ""
     line = text.count("\n", 0, found.start()) + 1
-    return f"line {line} has a byte that is no UTF-8 (0x{ord(found[0]) & 0xFF:02x}); save the file as UTF-8"
+    return f"line {line} contains invalid UTF-8 (0x{ord(found[0]) & 0xFF:02x}); save the file as UTF-8"

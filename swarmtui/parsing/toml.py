@@ -1,4 +1,4 @@
-"""TOML as text: read with the causes of its errors in words, numbers as they were written, and the lines of its keys.
+"""Parses TOML with readable errors, keeping numbers as written and the line of each key.
 
 `tomllib` gives values without their lines and errors as it meets them; who wrote a wrong one looks for it.
 """
@@ -73,12 +73,12 @@ def _no_toml(why: str, text: str) -> InvalidClusterFile:
     line = text.split("\n")[number - 1 :][:1]
     why = _PLACE.sub("", why).removesuffix(" (at end of document)")
     if "overwrite a value" in why or "twice" in why:
-        why = f"{line[0].partition('=')[0].strip()[:80]!r} is given a second time; keep one"
+        why = f"{line[0].partition('=')[0].strip()[:80]!r} is defined twice; keep one"
     elif any(quote in "".join(line) for quote in "“”„‘’"):
-        why = "has typographic quotes; write plain ones, \" or '"
+        why = "found typographic quotes; use \" or '"
     elif "\N{NO-BREAK SPACE}" in "".join(line):
-        why = "has a no-break space, as text copied from a page; write a plain one"
-    return InvalidClusterFile("", f"is no valid TOML: {why}", line=number)
+        why = "found a no-break space, perhaps copied from a web page; use a regular space"
+    return InvalidClusterFile("", f"invalid TOML: {why}", line=number)
 
 
 def _as_written(value: Any, text: str) -> Any:

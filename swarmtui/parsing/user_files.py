@@ -1,4 +1,4 @@
-"""Files that a user names or has lying about: read without ever waiting for good.
+"""Reads users' files with limits on size and time.
 
 A `.env` may be a pipe that a password manager fills whenever it is read, or one that no program writes to; a name may lead
 to a terminal or another device.
@@ -31,7 +31,7 @@ def read_user_file(path: Path) -> bytes:
         if stat.S_ISFIFO(mode):
             return _read_pipe(descriptor, path)
         if not stat.S_ISREG(mode) and not os.path.samestat(os.fstat(descriptor), os.stat(os.devnull)):
-            raise OSError(errno.EINVAL, "it is a device, and no file", str(path))
+            raise OSError(errno.EINVAL, "it is a device, not a file", str(path))
         data = b""
         while chunk := file.read(BYTES_MAX + 1 - len(data)):
             data += chunk
@@ -56,14 +56,12 @@ def _read_pipe(descriptor: int, path: Path) -> bytes:
             return data
         waited_s = time.monotonic() - began
         if chunk is not None and waited_s > WRITER_LIMIT_S:
-            raise OSError(errno.ETIMEDOUT, "it is a pipe that nobody writes to", str(path))
+            raise OSError(errno.ETIMEDOUT, "it is a pipe with no writer", str(path))
         if waited_s > PIPE_LIMIT_S:
-            raise OSError(
-                errno.ETIMEDOUT, f"it is a pipe whose writer does not end within {PIPE_LIMIT_S:g} s", str(path)
-            )
+            raise OSError(errno.ETIMEDOUT, f"it is a pipe that was not closed within {PIPE_LIMIT_S:g} s", str(path))
         time.sleep(LOOK_S)
 
 
 def _check_length(data: bytes, path: Path) -> None:
     if len(data) > BYTES_MAX:
-        raise OSError(errno.EFBIG, f"it is longer than {BYTES_MAX // 2**20} MiB", str(path))
+        raise OSError(errno.EFBIG, f"it is larger than {BYTES_MAX // 2**20} MiB", str(path))

@@ -1,4 +1,4 @@
-"""YAML as people mean it: `no`, `22:22` and `3.10` stay what was written, and every value knows its line.
+"""Parses YAML, keeping `no`, `22:22` and `3.10` as written and recording the line of each value.
 
 The library parses YAML 1.2 into nodes; what a node stands for is decided here, because a Compose file asks for texts where YAML
 sees numbers and dates. It is imported when the first YAML file is read, and not before.
@@ -35,13 +35,11 @@ def read_yaml(text: str, source: Source) -> Written:
     except MarkedYAMLError as error:
         line = error.problem_mark.line + 1 if error.problem_mark is not None else 0
         why = _why(error, text.split("\n")[max(0, line - 2) : line])
-        raise InvalidClusterFile("", f"is no valid YAML: {why}", line=line, file=source.name) from None
+        raise InvalidClusterFile("", f"invalid YAML: {why}", line=line, file=source.name) from None
     except YAMLError:
-        raise InvalidClusterFile(
-            "", "is no valid YAML: it holds characters that are no text", file=source.name
-        ) from None
+        raise InvalidClusterFile("", "invalid YAML: found unprintable characters", file=source.name) from None
     except (ValueError, OverflowError, AssertionError):  # the library does not check these numbers
-        why = "is no valid YAML: invalid %YAML version or \\U escape"
+        why = "invalid YAML: bad %YAML version or \\U escape"
         raise InvalidClusterFile("", why, file=source.name) from None
     except RecursionError:
         raise InvalidClusterFile("", "is nested too deeply", file=source.name) from None
@@ -52,19 +50,19 @@ def read_yaml(text: str, source: Source) -> Written:
 
 def _why(error: Any, lines: list[str]) -> str:
     """The cause in words, where the library names only the character that it met."""
-    problem = str(error.problem or error.context or "it cannot be read")
+    problem = str(error.problem or error.context or "syntax error")
     if "\N{NO-BREAK SPACE}" in "".join(lines):
-        return "has a no-break space, as text copied from a page; write a plain one"
+        return "found a no-break space, perhaps copied from a web page; use a regular space"
     if "'\\t'" in problem:
-        return "a line begins with a tab; indent with blanks"
+        return "a line begins with a tab; indent with spaces"
     if "mapping values are not allowed" in problem:
-        return "a colon where none can be; look at the indentation, or put the text in quotes"
+        return "unexpected colon; check the indentation, or put the value in quotes"
     if "cannot start any token" in problem:
-        return f"{problem.removeprefix('found character ')}; put the text in quotes".replace(
-            "that cannot start any token", "cannot begin a text"
+        return f"{problem.removeprefix('found character ')}; put the value in quotes".replace(
+            "that cannot start any token", "cannot start a value"
         )
     if "found another document" in problem:
-        return "a second document begins; keep one in a file"
+        return "found a second document; only one per file is supported"
     return problem
 
 
@@ -80,7 +78,7 @@ class _Reader:
         self._count += 1
         if depth > NESTING_MAX or self._count > VALUES_MAX:
             raise self._refusal(
-                line, "is nested too deeply" if depth > NESTING_MAX else f"holds more than {VALUES_MAX} values"
+                line, "is nested too deeply" if depth > NESTING_MAX else f"contains more than {VALUES_MAX} values"
             )
         merge = _MERGES.get(str(node.tag), Merge.JOIN)
         if node.id == "mapping":
@@ -96,12 +94,12 @@ class _Reader:
         for key, item in node.value:
             line = key.start_mark.line + 1
             if key.id != "scalar":
-                raise self._refusal(line, "has a list or a table as a key; write a text")
+                raise self._refusal(line, "a key must be a string, not a list or a table")
             if key.tag == f"{_TAG}merge":
                 for name, value in self._merged(item, line, depth).items():
                     merged.setdefault(name, value)
             elif key.value in own:
-                raise self._refusal(line, f"{key.value[:80]!r} is given a second time; keep one")
+                raise self._refusal(line, f"{key.value[:80]!r} is defined twice; keep one")
             else:
                 own[key.value] = self.read(item, line, depth + 1)
         return {**merged, **own}

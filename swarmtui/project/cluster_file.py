@@ -1,4 +1,4 @@
-"""`cluster.toml`: the file that a cluster is created from and whose services `up` applies.
+"""Validates a project in `cluster.toml` form and returns its cluster settings and service specs.
 
 `parse_cluster_file` is a function of its arguments alone (variables and named files are handed in). Whatever it does not
 understand it refuses with `InvalidClusterFile`, naming line and key and what would be valid, all errors of the file at once; so a
@@ -150,7 +150,7 @@ def parse_project(
         raise all_of(problems.once_each(), root, len(reader.names) > 1)
     notes = [*reader.notes, *surroundings.notes, *sharing_notes(read.services), *start_first_notes(read.services)]
     if problems.skipped:
-        notes.append(f"skipped, as swarmtui does not use it: {', '.join(sorted(problems.skipped))}")
+        notes.append(f"ignored unsupported keys: {', '.join(sorted(problems.skipped))}")
     return attrs.evolve(
         read,
         others=services.inactive,
@@ -178,7 +178,11 @@ def all_of(found: list[InvalidClusterFile], root: Written, several: bool) -> Inv
     placed = sorted((_placed(error, root, several) for error in every), key=lambda error: (error.file, error.line))
     first, *others = placed[:ERRORS_MAX]
     if len(placed) > ERRORS_MAX:
-        others.append(InvalidClusterFile("", f"and {len(placed) - ERRORS_MAX} more errors"))
+        others.append(
+            InvalidClusterFile(
+                "", f"and {len(placed) - ERRORS_MAX} more error{'s' if len(placed) > ERRORS_MAX + 1 else ''}"
+            )
+        )
     return InvalidClusterFile(
         first.key, first.message, first.valid, line=first.line, file=first.file, others=tuple(others)
     )
@@ -255,14 +259,14 @@ def bare_cluster_file(name: str, managers: int | None, workers: int | None) -> C
 def _profile_name(value: Any) -> str:
     name = as_text(value).strip().lower()
     if name not in PROFILES:
-        raise ValueError(f"{value!r} is no profile; {nearest(name, list(PROFILES))}")
+        raise ValueError(f"unknown timing profile {value!r}; {nearest(name, list(PROFILES))}")
     return name
 
 
 def _cluster_name(value: Any) -> str:
     if not isinstance(value, str):
-        raise ValueError(f"must be a text in quotes, not {shown(value)}")
-    return check_name(value, "a cluster's name")
+        raise ValueError(f"must be a quoted string, not {shown(value)}")
+    return check_name(value, "cluster name")
 
 
 def _raft(table: Table, profile: Profile) -> RaftSettings:

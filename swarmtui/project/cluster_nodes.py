@@ -1,4 +1,4 @@
-"""The nodes of a cluster file: counted (n1, n2 and so on, managers first), named one by one, or counted and refined."""
+"""Reads the nodes of a cluster file, given as counts (n1, n2 and so on, managers first), by name, or both."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def named_tables(top: Table, key: str) -> list[tuple[str, Any]]:
     """The tables `[key.NAME]`."""
     value = top.raw(key, {})
     if not isinstance(value, dict):
-        top.refuse(key, f"must hold tables such as [{key}.NAME], not {shown(value)}")
+        top.refuse(key, f"must contain tables such as [{key}.NAME], not {shown(value)}")
         return []
     return list(value.items())
 
@@ -53,14 +53,14 @@ def read_nodes(
         return tuple(nodes)  # what follows from a wrong value is no error of its own
     count = sum(node.role is NodeRole.MANAGER for node in nodes)
     if not 1 <= count <= MANAGERS_MAX:
-        how = '; write cluster.managers = 3, or role = "manager" in a [nodes.NAME]' if not count else ""
-        raise InvalidClusterFile("nodes", f"{count} managers", f"a cluster has from 1 to {MANAGERS_MAX}{how}")
+        how = '; set cluster.managers = 3, or role = "manager" under [nodes.NAME]' if not count else ""
+        raise InvalidClusterFile("nodes", f"{count} managers", f"a cluster must have 1 to {MANAGERS_MAX}{how}")
     if len(nodes) > NODES_MAX:
-        raise InvalidClusterFile("nodes", f"{len(nodes)} nodes", f"a cluster has at most {NODES_MAX}")
+        raise InvalidClusterFile("nodes", f"{len(nodes)} nodes", f"a cluster can have at most {NODES_MAX}")
     addresses = [node.address for node in nodes if node.address is not None]
     for node in nodes:
         if node.address is not None and addresses.count(node.address) > 1:
-            top.problems.add(f"nodes.{node.name}.address", f"{node.address} is another node's as well")
+            top.problems.add(f"nodes.{node.name}.address", f"{node.address} is already used by another node")
             break
     return tuple(nodes)
 
@@ -77,8 +77,8 @@ def _counted_nodes(
         if name not in generated:
             raise InvalidClusterFile(
                 table.path,
-                f"is not one of n1 to n{len(roles)}, which {managers} managers and {workers} workers make",
-                "leave out managers and workers to name every node in [nodes]",
+                f"is not one of n1 to n{len(roles)} (managers = {managers}, workers = {workers})",
+                "omit managers and workers to name every node in [nodes]",
             )
     nodes = []
     for position, (name, role) in enumerate(generated.items()):
@@ -104,11 +104,11 @@ def _count(option: str, given: int | None, of_file: int) -> int:
 
 def _node(name: str, table: Table, role: NodeRole, labels: Mapping[str, str]) -> NodeDefinition:
     try:
-        check_name(name, "a node's name")
+        check_name(name, "node name")
     except ValueError as error:
         raise InvalidClusterFile(table.path, str(error)) from None
     if name in RESERVED_NAMES:
-        raise InvalidClusterFile(table.path, f"{name!r} is a word of the command line and no node's name")
+        raise InvalidClusterFile(table.path, f"{name!r} is reserved and cannot be a node name")
     own_labels = table.pairs("labels")
     return NodeDefinition(
         name=name,

@@ -1,4 +1,4 @@
-"""The files of a project, read into the one table that a cluster is made from.
+"""Loads a project's files and merges them into one table.
 
     text  --by its format-->  tables with their lines  --variables filled in-->  --extends, later files, include-->  one tree
 
@@ -71,7 +71,7 @@ class ProjectReader:
 
     @property
     def notes(self) -> list[str]:
-        return [f"variable {variable} is not set and counts as empty" for variable in sorted(self.missing)]
+        return [f"variable {variable} is not set and defaults to an empty string" for variable in sorted(self.missing)]
 
     def read(self, files: Sequence[FileText]) -> Written:
         """All of them, the later over the earlier."""
@@ -93,7 +93,7 @@ class ProjectReader:
         source = Source(file.name, directory, environment)
         self.names.append(file.name)
         if len(self.names) > FILES_MAX:
-            raise InvalidClusterFile("", f"names more than {FILES_MAX} files", file=file.name)
+            raise InvalidClusterFile("", f"refers to more than {FILES_MAX} files", file=file.name)
         if is_procfile(file.name):
             return read_procfile(file.text, source)
         if not is_yaml(file.name):
@@ -106,13 +106,13 @@ class ProjectReader:
         if not isinstance(root.value, dict):
             raise InvalidClusterFile(
                 "",
-                f"must hold a table such as services:, not {shown(root.plain())}",
+                f"must be a table with keys such as services, not {shown(root.plain())}",
                 line=root.line,
                 file=root.source.name,
             )
         for key, item in root.table().items():
             if key not in _COMPOSE_KEYS and not key.startswith("x-"):
-                self.refuse(item, key, "is no known key", nearest(key, sorted(_COMPOSE_KEYS)))
+                self.refuse(item, key, "unknown key", nearest(key, sorted(_COMPOSE_KEYS)))
         own = root.get(_OWN_KEY) or written({}, root.source)
         if not isinstance(own.value, dict):
             self.refuse(own, _OWN_KEY, f"must be a table such as {{managers: 3}}, not {shown(own.plain())}")
@@ -139,7 +139,7 @@ class ProjectReader:
         if not isinstance(one.value, str):
             return one
         if foreign := foreign_byte(one.value):
-            self.refuse(one, key, f"has a byte that is no UTF-8 {foreign[foreign.rindex('(') :]}")
+            self.refuse(one, key, f"contains invalid UTF-8 {foreign[foreign.rindex('(') :]}")
             return one
         try:
             return one.with_value(interpolate(one.value, environment, self.missing))
@@ -188,9 +188,11 @@ class ProjectReader:
         if len(seen) >= EXTENDS_MAX:
             raise self.refusal(reference, key, _CHAIN_TOO_LONG)
         if place in seen:
-            raise self.refusal(reference, key, "goes in a circle")
+            raise self.refusal(reference, key, "circular reference")
         if not isinstance(said, dict) or not isinstance(said.get("service"), str) or set(said) - {"service", "file"}:
-            raise self.refusal(reference, key, "must be {service: NAME}, with file: FILE for one of another file")
+            raise self.refusal(
+                reference, key, "must be {service: NAME}, plus file: FILE if the service is in another file"
+            )
         if said.get("file"):
             path = _joined_path(reference.source.directory, str(said["file"]))
             other = self._document(
@@ -199,9 +201,7 @@ class ProjectReader:
             known = (other.get("services") or other).table()
         base = known.get(said["service"])
         if base is None or not isinstance(base.value, dict):
-            raise self.refusal(
-                reference, key, f"there is no service {said['service']!r}", nearest(said["service"], known)
-            )
+            raise self.refusal(reference, key, f"no such service: {said['service']}", nearest(said["service"], known))
         base = self._with_base(said["service"], base, known, (*seen, place))
         own = service.without("extends")
         return own.with_value(merged(base, own).value)
@@ -225,7 +225,7 @@ class ProjectReader:
             )
         paths = [_joined_path(reference.source.directory, path) for path in _texts(said["path"])]
         if not paths or paths[0] in including:
-            raise self.refusal(reference, "include", "goes in a circle")
+            raise self.refusal(reference, "include", "circular reference")
         directory = posixpath.dirname(paths[0])
         if said.get("project_directory"):
             directory = _joined_path(reference.source.directory, str(said["project_directory"]))
@@ -237,7 +237,7 @@ class ProjectReader:
         for name, service in (other.get("services") or other.with_value({})).table().items():
             if name in services.table():
                 self.refuse(
-                    service, f"services.{name}", f"is in {services.table()[name].source.name} as well; keep one"
+                    service, f"services.{name}", f"is also defined in {services.table()[name].source.name}; keep one"
                 )
             services = services.with_value({name: service, **services.table()})
         for key in ("networks", "volumes", "secrets", "configs"):

@@ -1,4 +1,4 @@
-"""A Procfile: a line for each process, `web: python app.py`, which a shell runs.
+"""Parses a Procfile: one shell command per line, such as `web: python app.py`.
 
 Each gets `PORT` as foreman gives it: 5000 for the first line, 5100 for the second, and so on, or from `PORT` on, if that is set;
 the second task of a line gets the next number.
@@ -45,7 +45,7 @@ def read_procfile(text: str, source: Source) -> Written:
         if found is None:
             refuse(number, _why_no_process(line.strip()))
         elif found[1] in services:
-            refuse(number, f"{found[1]!r} is given a second time; keep one")
+            refuse(number, f"{found[1]!r} is defined twice; keep one")
         else:
             port = _first_port(source) + PORT_STEP * len(services)
             line = as_plain_text(found[2]).replace("$", "$$")  # a shell is to see it as it was written
@@ -63,8 +63,8 @@ def read_procfile(text: str, source: Source) -> Written:
 def _why_no_process(line: str) -> str:
     name, colon, command = line.partition(":")
     if colon and command.strip() and not re.search(r"\s", name.strip()):
-        return f"{name.strip()[:40]!r} cannot be a process' name: letters, digits, dots, - and _"
-    return f"{line[:40]!r} is no process; write NAME: COMMAND"
+        return f"invalid process name {name.strip()[:40]!r}: expected letters, digits, dots, - and _"
+    return f"invalid entry {line[:40]!r}: expected NAME: COMMAND"
 
 
 def _first_port(source: Source) -> int:

@@ -1,4 +1,4 @@
-"""Some of a project's services: those that were named, and what they depend on."""
+"""Selects the named services of a project and their dependencies."""
 
 from __future__ import annotations
 

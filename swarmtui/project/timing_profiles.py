@@ -1,4 +1,4 @@
-"""The three profiles: how fast a cluster judges, and what it is for.
+"""Defines the three timing profiles, which set a cluster's heartbeats and timeouts.
 
 `fast` finds a death at once and is the default; `classroom` is slow enough to watch an election; `docker` is what Docker
 swarm mode does. Single values of a cluster file override them.

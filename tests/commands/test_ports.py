@@ -33,7 +33,7 @@ async def test_a_port_in_dockers_long_form(order, cluster, words, port):
         ("published=8080,tarket=80", ': expected "published=8080'),
         ("published=8080,target=80,mode=host", "mode=ingress"),
         ("published=8080,target=80,protocol=udp", "only tcp can be published"),
-        ("published=99999,target=80", "is no port"),
+        ("published=99999,target=80", "invalid port"),
     ],
 )
 def test_a_bad_port_in_dockers_long_form(words, sentence):

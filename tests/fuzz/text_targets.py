@@ -28,7 +28,7 @@ def text_file(data: bytes) -> None:
         text.encode()
         assert foreign_byte(text) == ""
     except UnicodeEncodeError:
-        assert re.match(r"line \d+ has a byte that is no UTF-8 \(0x[89a-f][0-9a-f]\)", foreign_byte(text))
+        assert re.match(r"line \d+ contains invalid UTF-8 \(0x[89a-f][0-9a-f]\)", foreign_byte(text))
     assert decode_text(codecs.BOM_UTF8 + text.encode(errors="surrogateescape")) == text
 
 

@@ -98,7 +98,7 @@ def test_a_key_whose_fields_are_of_another_type_is_refused(fields: Any) -> None:
         ({"operations": {}}, "list expected, not dict"),
         ({"operations": "Put"}, r"not a Transaction.*operations"),
         ({"operations": [{"key": "a", "value": b""}]}, r"'is' is missing \(at \$.operations\[0\]\)"),
-        ({"operations": [{"is": "Truncate"}]}, "'Truncate' is none of Advance, Create, Put"),
+        ({"operations": [{"is": "Truncate"}]}, "'Truncate' is not one of Advance, Create, Put"),
         (
             {"operations": [{"is": "Put", "key": 5, "value": b""}]},
             r"str expected, not int \(at \$.operations\[0\].key\)",
@@ -230,7 +230,7 @@ def test_deep_nesting_is_refused_and_does_not_end_the_process() -> None:
 
 @pytest.mark.parametrize("put", [Put("\udcff", b""), Put("a", b"", expected=2**64)])
 def test_what_bytes_cannot_hold_is_refused_where_it_is_written(put: Put) -> None:
-    with pytest.raises(MalformedObject, match="Transaction cannot be written"):
+    with pytest.raises(MalformedObject, match="cannot encode Transaction"):
         codec.encode(Transaction((put,)))
 
 

@@ -58,7 +58,7 @@ def test_the_line_says_how_often_and_why() -> None:
     assert loop is not None
     assert loop.text(40) == "crashing: 9 restarts in 40 s: KeyError: 'database'"
     assert CrashLoop(3, 0, "").text(5) == "crashing: 3 restarts in 5 s"
-    assert CrashLoop(3, 0, "", failed=False).text(300) == "ends again and again: 3 restarts in 5 min"
+    assert CrashLoop(3, 0, "", failed=False).text(300) == "exiting repeatedly: 3 restarts in 5 min"
     silent = crash_loop([attrs.evolve(end, why="task: non-zero exit (3)") for end in ends(1, 2, 3)], 4)
     assert silent is not None
     assert silent.why == "exit 3"

@@ -58,16 +58,16 @@ def test_the_times_of_a_health_check() -> None:
 @pytest.mark.parametrize(
     ("body", "said"),
     [
-        ("{}", "says nothing to test"),
+        ("{}", "has no test"),
         ('{ tcp = true, http = "/" }', "has http and tcp; keep one"),
         ('{ test = ["curl", "x"] }', "must begin with CMD, CMD-SHELL or NONE, not 'curl'"),
-        ('{ test = ["CMD"] }', "names no program"),
-        ('{ http = "https://localhost/" }', "cannot be asked"),
-        ('{ http = "http://example.com/" }', "cannot be asked"),
-        ('{ http = "health" }', "cannot be asked"),
+        ('{ test = ["CMD"] }', "has no command"),
+        ('{ http = "https://localhost/" }', "unsupported URL"),
+        ('{ http = "http://example.com/" }', "unsupported URL"),
+        ('{ http = "health" }', "unsupported URL"),
         ("{ tcp = 70000 }", "from 1 to 65535"),
-        ("{ tcp = false }", "leave it out for no health check"),
-        ('{ tcp = true, interval = "often" }', "services.web.healthcheck.interval: 'often' is no duration"),
+        ("{ tcp = false }", "omit it for no health check"),
+        ('{ tcp = true, interval = "often" }', "services.web.healthcheck.interval: invalid duration 'often'"),
         ("{ tpc = true }", "did you mean tcp?"),
     ],
 )
@@ -76,7 +76,7 @@ def test_a_wrong_health_check_is_refused_with_what_would_be_right(body: str, sai
 
 
 def test_a_check_of_the_tasks_port_needs_one() -> None:
-    assert "the service has none; publish one with ports, or name it" in refusal(
+    assert "the service has none; publish one with ports, or specify it" in refusal(
         f"{DB}healthcheck = {{ tcp = true }}\n"
     )
     services(f"{DB}healthcheck = {{ tcp = 5432 }}\n")
@@ -107,6 +107,6 @@ def test_unknown_services_and_circles_are_told_all_at_once() -> None:
         '[services.cash]\ncommand = "redis"\ndepends_on.nobody = { required = false }\n'
     )
     assert said.splitlines() == [
-        "line 3: services.db.depends_on: each would wait for the next for ever: db -> web -> db",
-        "line 6: services.web.depends_on: there is no service 'cache'; did you mean cash? valid: db, web, cash",
+        "line 3: services.db.depends_on: dependency cycle: db -> web -> db",
+        "line 6: services.web.depends_on: no such service: cache; did you mean cash? valid: db, web, cash",
     ]

@@ -61,15 +61,18 @@ def test_a_job_is_read_and_written_again(keys, mode):
 @pytest.mark.parametrize(
     ("keys", "sentence"),
     [
-        ("x-swarmtui: {schedule: '0 25 * * *'}", "schedule: '0 25 * * *' is no schedule (bad hour)"),
-        ("x-swarmtui: {schedule: '0 0 */20 2 1#5'}", "names a day that never comes"),
-        ("x-swarmtui: {schedule: 3}", "a schedule is a text"),
+        ("x-swarmtui: {schedule: '0 25 * * *'}", "schedule: invalid schedule '0 25 * * *' (bad hour)"),
+        ("x-swarmtui: {schedule: '0 0 */20 2 1#5'}", "no date matches it"),
+        ("x-swarmtui: {schedule: 3}", "a schedule must be a string"),
         ("x-swarmtui: {schedule: $UNSET}", "schedule: is empty"),
-        ("x-swarmtui: {schedule: '@daily', timezone: Mars/Olympus}", "knows no time zone 'Mars/Olympus'"),
+        ("x-swarmtui: {schedule: '@daily', timezone: Mars/Olympus}", "unknown time zone 'Mars/Olympus'"),
         ("x-swarmtui: {timezone: UTC}", "timezone: needs a schedule"),
-        ("x-swarmtui: {max_concurrent: 2}", "max_concurrent: is for the mode replicated-job"),
-        ("deploy: {mode: global-job, replicas: 2}", "one task on every node"),
-        ("deploy: {mode: global-job, update_config: {parallelism: 2}}", "a job has no update or rollback config"),
+        ("x-swarmtui: {max_concurrent: 2}", "max_concurrent: requires mode replicated-job"),
+        ("deploy: {mode: global-job, replicas: 2}", "one task on every eligible node"),
+        (
+            "deploy: {mode: global-job, update_config: {parallelism: 2}}",
+            "a job cannot have an update or rollback config",
+        ),
     ],
 )
 def test_what_no_job_can_be_is_refused_with_its_line(keys, sentence):

@@ -88,15 +88,15 @@ def test_an_entry_of_more_than_there_may_be_is_refused_before_it_is_read(monkeyp
     three = [encode(Transaction((Put(key, b"v"),))) for key in "abc"]
     for entry in (encode_transactions(three, 2.0), old_entry(three, 2.0)):
         assert decode_puts(entry) is None
-        with pytest.raises(MalformedObject, match=r"3 transactions .*at most 2"):
+        with pytest.raises(MalformedObject, match=r"3 transactions .*(at most|the limit is) 2"):
             decode_transactions(entry)
     short = encode_transactions([], 2.0)
     with pytest.raises(MalformedObject, match="4294967295 transactions"):
         decode_transactions(short[:-4] + b"\xff" * 4)
-    with pytest.raises(MalformedObject, match="begins with 0x90"):
+    with pytest.raises(MalformedObject, match="got type byte 0x90"):
         decode_transactions(short[:-5] + b"\x90" + bytes(4))
 
 
 def test_a_newer_format_of_transactions_is_refused_with_both_numbers() -> None:
-    with pytest.raises(MalformedObject, match="format 9, this version reads 2"):
+    with pytest.raises(MalformedObject, match="format 9; this version reads 2"):
         decode_transactions(b"\x09" + bytes(13))

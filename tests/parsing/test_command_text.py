@@ -32,7 +32,7 @@ def refusal(text: str) -> str:
 )
 def test_what_only_a_shell_understands_is_refused_with_the_list_that_does_it(command: str, word: str) -> None:
     said = refusal(f'[services.web]\ncommand = "{command}"\n')
-    assert f'{word!r} is for a shell, and none runs here; write ["sh", "-c", "{command}"]' in said
+    assert f'{word!r} needs a shell, but commands run without one; use ["sh", "-c", "{command}"]' in said
 
 
 @pytest.mark.parametrize(
@@ -76,8 +76,8 @@ def test_a_program_that_listens_on_the_published_port_itself() -> None:
 @pytest.mark.parametrize("tasks", ["scale = 2", "deploy = { mode = 'global' }"])
 def test_of_such_a_program_there_is_one(tasks: str) -> None:
     assert refusal(f"[services.web]\ncommand = 'x'\nports = ['8000:8000']\n{tasks}\n") == (
-        "line 3: services.web.ports: its program listens on port 8000 itself, which one task alone can; "
-        'write "8000:auto" and let the program listen on $PORT'
+        "line 3: services.web.ports: its program listens on port 8000 itself, so only one task can run; "
+        'use "8000:auto" and have the program listen on $PORT'
     )
 
 
@@ -87,7 +87,7 @@ def test_tasks_that_would_share_a_port_are_told_of() -> None:
     (note,) = parse_cluster_file(text.format(2), environment={}, name="x").notes
     assert note == (
         "web: all its tasks listen on port 80, which most programs cannot share; "
-        'write "8080:auto" and let the program listen on $PORT'
+        'use "8080:auto" and have the program listen on $PORT'
     )
     assert parse_cluster_file(text.format(1), environment={}, name="x").notes == ()
 
@@ -95,10 +95,10 @@ def test_tasks_that_would_share_a_port_are_told_of() -> None:
 @pytest.mark.parametrize(
     ("first", "second", "said"),
     [
-        ("8000:8000", "8000:auto", "port 8000 is published by a already"),
-        ("8000:80", "8001:80", "the program of a listens on port 80 already"),
-        ("8000:80", "80:auto", "the program of a listens on port 80 already"),
-        ("80:auto", "8000:80", "port 80 is published by a already"),
+        ("8000:8000", "8000:auto", "port 8000 is already published by a"),
+        ("8000:80", "8001:80", "service a already listens on port 80"),
+        ("8000:80", "80:auto", "service a already listens on port 80"),
+        ("80:auto", "8000:80", "port 80 is already published by a"),
     ],
 )
 def test_two_services_that_need_the_same_port_are_refused(first: str, second: str, said: str) -> None:

@@ -54,14 +54,14 @@ def test_a_line_that_cannot_be_read_is_left_out_and_named() -> None:
     read = read_env_file("A=1\nwhat is this\nB='x\ny'\nC=\"open\nD=2\nE=${\n=3\nF=6")
     assert read.variables == {"A": "1", "B": "x\ny", "D": "2", "F": "6"}
     assert [fault.partition(":")[0] for fault in read.faults] == ["line 2", "line 5", "line 7", "line 8"]
-    assert 'lacks its closing "' in read.faults[1]
+    assert 'is missing its closing "' in read.faults[1]
 
 
 def test_a_variable_that_nobody_has_set_is_noted_by_the_key_that_asks_for_it() -> None:
     read = read_env_file("A=1\nPASS=pa$word\nB=$A ${C:-} $$x '$y'\nC='$z'\n")
     assert read.variables["PASS"] == "pa"
     assert len(read.notes) == 2
-    assert read.notes[0].startswith("line 2: PASS refers to a variable that is not set and counts as empty")
+    assert read.notes[0].startswith("line 2: PASS refers to a variable that is not set and defaults to an empty string")
     assert read.notes[1].startswith("line 3: B ")
 
 
@@ -70,8 +70,8 @@ def test_a_variable_that_nobody_has_set_is_noted_by_the_key_that_asks_for_it() -
     [
         *((f"PASS={value}", "line 2: PASS") for value in ("hunter${", "hunter${2!}", "hunter${}", "hunter${hunter!}")),
         *((f"PASS={value}", "line 2: PASS") for value in ("hunter$hunter", "hunter\0", '"hunter', "'hunter")),
-        ("hunter/2", "line 2: there is no variable"),  # of a value over several lines that has no quotes
-        ("no name = hunter2", "line 2: 'no name =' is no variable"),
+        ("hunter/2", "line 2: this is not a valid variable"),  # of a value over several lines that has no quotes
+        ("no name = hunter2", "line 2: 'no name =' is not a valid variable"),
     ],
 )
 def test_what_is_said_of_a_value_does_not_show_it(line: str, said: str) -> None:
@@ -99,7 +99,7 @@ def test_variables_that_double_one_another_are_refused() -> None:
     read = read_env_file("A=xx\n" + "A=$A$A\n" * 60 + "B=1\n")
     assert len(read.variables["A"]) <= VALUE_CHARACTERS_MAX
     assert read.variables["B"] == "1"
-    assert "longer than" in read.faults[0]
+    assert "expands to more than" in read.faults[0]
 
 
 def test_many_variables_that_repeat_a_long_one_end_the_reading() -> None:
@@ -107,7 +107,7 @@ def test_many_variables_that_repeat_a_long_one_end_the_reading() -> None:
     read = read_env_file(f"A={'x' * 100_000}\n" + "".join(f"B{number}=$A\n" for number in range(count)))
     assert sum(map(len, read.variables.values())) <= CHARACTERS_MAX
     assert len(read.faults) == 1
-    assert "together" in read.faults[0]
+    assert "total size limit" in read.faults[0]
 
 
 @given(st.text(alphabet="AB='\"\\$#{}: \n\t\0é", max_size=60))

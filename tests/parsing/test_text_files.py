@@ -36,7 +36,7 @@ def test_every_way_to_save_it_reads_alike(data: bytes) -> None:
 def test_a_byte_that_is_no_utf_8_is_kept_and_found() -> None:
     text = decode_text(b"a\nb\nna\xefve\n")
     assert text.encode(errors="surrogateescape") == b"a\nb\nna\xefve\n"
-    assert foreign_byte(text) == "line 3 has a byte that is no UTF-8 (0xef); save the file as UTF-8"
+    assert foreign_byte(text) == "line 3 contains invalid UTF-8 (0xef); save the file as UTF-8"
 
 
 @given(st.binary(max_size=200))

@@ -34,7 +34,7 @@ def test_a_pipe_is_read_until_its_writer_closes_it(pipe: Path) -> None:
 
 def test_a_pipe_without_a_writer_is_refused(pipe: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(user_files, "WRITER_LIMIT_S", 0.05)
-    with pytest.raises(OSError, match="nobody writes to"):
+    with pytest.raises(OSError, match="with no writer"):
         read_user_file(pipe)
 
 
@@ -43,7 +43,7 @@ def test_a_writer_that_never_ends_is_not_waited_for(pipe: Path, monkeypatch: pyt
     held = os.open(pipe, os.O_RDWR)
     try:
         os.write(held, b"A=1\n")
-        with pytest.raises(OSError, match="does not end"):
+        with pytest.raises(OSError, match="was not closed"):
             read_user_file(pipe)
     finally:
         os.close(held)
@@ -56,5 +56,5 @@ def test_devices_directories_and_endless_files_are_refused(tmp_path: Path, monke
         read_user_file(tmp_path)
     monkeypatch.setattr(user_files, "BYTES_MAX", 2**20)
     (tmp_path / "long").write_bytes(bytes(2**20 + 1))
-    with pytest.raises(OSError, match="longer than 1 MiB"):
+    with pytest.raises(OSError, match="larger than 1 MiB"):
         read_user_file(tmp_path / "long")

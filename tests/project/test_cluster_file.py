@@ -162,61 +162,70 @@ def test_variables_are_replaced_everywhere_and_missing_ones_noted():
     assert file.name == "dev"
     assert len(file.nodes) == 5
     assert file.services["web"].task_template.container_spec.args == ("run", "$HOME")
-    assert file.notes == ("variable HOST is not set and counts as empty",)
+    assert file.notes == ("variable HOST is not set and defaults to an empty string",)
 
 
 @pytest.mark.parametrize(
     ("text", "sentence"),
     [
-        ("[cluster", "is no valid TOML: "),
-        ("x = 1", "x: is no known key; valid: cluster, configs, nodes, raft, secrets, services"),
-        ("[clutser]", "clutser: is no known key; did you mean cluster? valid:"),
+        ("[cluster", "invalid TOML: "),
+        ("x = 1", "x: unknown key; valid: cluster, configs, nodes, raft, secrets, services"),
+        ("[clutser]", "clutser: unknown key; did you mean cluster? valid:"),
         ("cluster = 3", "cluster: must be a table, not 3"),
-        ("[cluster]\nprofil = 'fast'", "cluster.profil: is no known key; did you mean profile?"),
-        ("[cluster]\nprofile = 'slow'", "cluster.profile: 'slow' is no profile"),
-        ("[cluster]\nprofile = 3", "cluster.profile: must be a text in quotes, not 3"),
-        ("[cluster]\nname = 'a b'", "cluster.name: 'a b' cannot be a cluster's name"),
+        ("[cluster]\nprofil = 'fast'", "cluster.profil: unknown key; did you mean profile?"),
+        ("[cluster]\nprofile = 'slow'", "cluster.profile: unknown timing profile 'slow'"),
+        ("[cluster]\nprofile = 3", "cluster.profile: must be a quoted string, not 3"),
+        ("[cluster]\nname = 'a b'", "cluster.name: invalid cluster name 'a b'"),
         ("[cluster]\nmanagers = 0", "cluster.managers: must be a whole number from 1 to 15, not 0"),
         ("[cluster]\nmanagers = 1.5", "cluster.managers: must be a whole number from 1 to 15, not 1.5"),
         ("[cluster]\nmanagers = true", "cluster.managers: must be a whole number from 1 to 15, not True"),
-        ("[cluster]\nworkers = 100", "nodes: 103 nodes; a cluster has at most 100"),
-        ("[cluster]\nnode_timeout = 3", 'cluster.node_timeout: 3 is no duration; write a duration such as "500ms"'),
+        ("[cluster]\nworkers = 100", "nodes: 103 nodes; a cluster can have at most 100"),
+        (
+            "[cluster]\nnode_timeout = 3",
+            'cluster.node_timeout: invalid duration 3: expected a duration such as "500ms"',
+        ),
         ("[cluster]\nnode_timeout = '1s'", "cluster.node_timeout: must be at least twice cluster.agent_heartbeat"),
-        ("[cluster]\nrestart_delay = 'soon'", "cluster.restart_delay: 'soon' is no duration"),
+        ("[cluster]\nrestart_delay = 'soon'", "cluster.restart_delay: invalid duration 'soon'"),
         ("[cluster]\ntask_history_limit = -2", "cluster.task_history_limit: must be a whole number of at least -1"),
         (
             "[cluster]\ntask_ports = '80-90'",
-            "cluster.task_ports: '80-90': a range of ports goes upward from at least 1024",
+            "cluster.task_ports: invalid port range '80-90': expected an ascending range between 1024",
         ),
-        ("[cluster]\ntask_ports = '20000'", "cluster.task_ports: '20000' is no range of ports"),
+        ("[cluster]\ntask_ports = '20000'", "cluster.task_ports: invalid port range '20000'"),
         ("[raft]\nheartbeat = '1s'", "raft.election_timeout: must be at least twice raft.heartbeat, which is 1s"),
         ("[raft]\nheartbeat = '0s'", "raft.heartbeat: '0s' must be from 1ms to 1h"),
         ("[raft]\nsnapshot_every = 0", "raft.snapshot_every: must be a whole number of at least 1, not 0"),
         ("[raft]\nhurry = 'maybe'", "raft.hurry: must be true or false, not 'maybe'"),
-        ("[raft]\ndisk_reserve = '1x'", "raft.disk_reserve: '1x' is no size"),
+        ("[raft]\ndisk_reserve = '1x'", "raft.disk_reserve: invalid size '1x'"),
         ("[nodes.n1]\nrole = 'boss'", "nodes.n1.role: must be one of manager, worker, not 'boss'"),
-        ("[nodes.n1]", "nodes: 0 managers; a cluster has from 1 to 15; write cluster.managers = 3, or role"),
-        ("nodes = 3", "nodes: must hold tables such as [nodes.NAME], not 3"),
+        ("[nodes.n1]", "nodes: 0 managers; a cluster must have 1 to 15; set cluster.managers = 3, or role"),
+        ("nodes = 3", "nodes: must contain tables such as [nodes.NAME], not 3"),
         (
             "[cluster]\nmanagers = 1\n[nodes.n2]",
-            "nodes.n2: is not one of n1 to n1, which 1 managers and 0 workers make",
+            "nodes.n2: is not one of n1 to n1 (managers = 1, workers = 0)",
         ),
         ("[cluster]\nmanagers = 1\n[nodes.n1]\nrole = 'worker'", "nodes.n1.role: worker contradicts the counts"),
-        ("[nodes.leader]\nrole = 'manager'", "nodes.leader: 'leader' is a word of the command line"),
-        ("[nodes.'a b']\nrole = 'manager'", "nodes.a b: 'a b' cannot be a node's name"),
-        ("[nodes.n1]\naddress = '10.0.0.1:1'", "nodes.n1.address: '10.0.0.1:1' is no loopback address"),
-        ("[nodes.n1]\naddress = '127.0.0.1:99999'", "nodes.n1.address: '127.0.0.1:99999' is no loopback address"),
+        ("[nodes.leader]\nrole = 'manager'", "nodes.leader: 'leader' is reserved"),
+        ("[nodes.'a b']\nrole = 'manager'", "nodes.a b: invalid node name 'a b'"),
+        (
+            "[nodes.n1]\naddress = '10.0.0.1:1'",
+            "nodes.n1.address: invalid address '10.0.0.1:1': expected a loopback address",
+        ),
+        (
+            "[nodes.n1]\naddress = '127.0.0.1:99999'",
+            "nodes.n1.address: invalid address '127.0.0.1:99999': expected a loopback address",
+        ),
         (
             "[nodes.a]\nrole='manager'\naddress='127.0.0.1:7000'\n[nodes.b]\naddress='localhost:7000'",
-            "nodes.a.address: 127.0.0.1:7000 is another node's as well",
+            "nodes.a.address: 127.0.0.1:7000 is already used by another node",
         ),
         ("[nodes.n1]\navailability = 'gone'", "nodes.n1.availability: must be one of active, pause, drain"),
         ("[nodes.n1]\nlabels = 3", 'nodes.n1.labels: must be a table or a list of "KEY=value"'),
-        ("[cluster]\nname = '${'", "cluster.name: there is no variable after ${"),
+        ("[cluster]\nname = '${'", "cluster.name: missing variable name after ${"),
         ("[services]\nweb = 3", "services.web: must be a table, not 3"),
         (
             "[services.a]\ncommand='x'\nports=[80]\n[services.b]\ncommand='x'\nports=['80:auto']",
-            "services.b.ports: port 80 is published by a already",
+            "services.b.ports: port 80 is already published by a",
         ),
     ],
 )
@@ -243,33 +252,33 @@ def test_all_errors_of_a_file_are_told_at_once_in_its_order_and_with_their_lines
             """
         )
     told = str(refused.value).split("\n")
-    assert [line.partition(";")[0] for line in told] == [
-        "line 2: cluster.managres: is no known key",
-        "line 3: cluster.node_timeout: 'soon' is no duration",
+    assert [line.partition(";")[0].partition(": expected")[0] for line in told] == [
+        "line 2: cluster.managres: unknown key",
+        "line 3: cluster.node_timeout: invalid duration 'soon'",
         "line 7: services.web.scale: must be a whole number from 0 to 10000, not -1",
-        "line 8: services.web.ports[0]: 'http' is no port",
-        "line 8: services.web.ports[2]: '99999' is no port",
-        "line 10: services.web.deploy.mode: must be replicated or global, not 'sometimes'",
+        "line 8: services.web.ports[0]: invalid port 'http'",
+        "line 8: services.web.ports[2]: invalid port '99999'",
+        "line 10: services.web.deploy.mode: must be replicated, global, replicated-job or global-job, not 'sometimes'",
         "line 12: services.api.command: is missing",
-        "line 13: services.api.environment: A must hold texts and numbers only, not a list",
+        "line 13: services.api.environment: A must contain only strings and numbers, not a list",
     ]
 
 
 @pytest.mark.parametrize(
     ("text", "sentence"),
     [
-        ("a = 1\n\na = 2", "line 3: is no valid TOML: 'a' is given a second time; keep one"),
-        ("a =\xa01", "line 1: is no valid TOML: has a no-break space"),
-        ("[cluster]\n[cluster]", "line 2: is no valid TOML: '[cluster]' is given a second time"),
-        ("[cluster]\nname = “dev”", "line 2: is no valid TOML: has typographic quotes; write plain ones"),
-        ("[cluster]\nname = 'x'\nName = 'y'", "cluster.name: is given twice, as Name too"),
-        ("[cluster]\nname = '\udce9'", "line 2: cluster.name: has a byte that is no UTF-8 (0xe9)"),
+        ("a = 1\n\na = 2", "line 3: invalid TOML: 'a' is defined twice; keep one"),
+        ("a =\xa01", "line 1: invalid TOML: found a no-break space"),
+        ("[cluster]\n[cluster]", "line 2: invalid TOML: '[cluster]' is defined twice"),
+        ("[cluster]\nname = “dev”", "line 2: invalid TOML: found typographic quotes; use"),
+        ("[cluster]\nname = 'x'\nName = 'y'", "cluster.name: is defined twice, also as Name"),
+        ("[cluster]\nname = '\udce9'", "line 2: cluster.name: contains invalid UTF-8 (0xe9)"),
         ("x" + ".x" * 20_000 + " = 1", "is nested too deeply"),
         ("x = " + "[" * 20_000, "is nested too deeply"),
-        ("[services.a]\ncommand='x'\nenvironment = { UMASK = 0o022 }", "write it in quotes"),
+        ("[services.a]\ncommand='x'\nenvironment = { UMASK = 0o022 }", "quote it to keep it as written"),
         (
             "[services.a]\ncommand='x'\nenvironment = { DAY = 2024-01-02 }",
-            "a date or time; write it in quotes",
+            "a date or time; put it in quotes",
         ),
     ],
 )

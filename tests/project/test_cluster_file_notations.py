@@ -40,7 +40,7 @@ def test_durations(text, nanoseconds):
 
 @pytest.mark.parametrize("text", ["", "5", 5, True, "-1s", "s", "1s2", "5M", "1 week", "1:30", "9999999999h"])
 def test_what_is_no_duration(text):
-    with pytest.raises(ValueError, match="write a duration such as"):
+    with pytest.raises(ValueError, match="expected a duration such as"):
         parse_duration_ns(text)
 
 
@@ -67,7 +67,7 @@ def test_sizes(text, size):
 
 @pytest.mark.parametrize("text", ["", "x", "-1", "1 M B", True, "1e9", "9" * 30])
 def test_what_is_no_size(text):
-    with pytest.raises(ValueError, match="write a size such as"):
+    with pytest.raises(ValueError, match="expected a size such as"):
         parse_size_bytes(text)
 
 
@@ -135,7 +135,7 @@ def test_templates_that_are_known_pass_and_are_filled():
     check_template("no template } here {")
     text = fill_template('{{.Task.Slot}}-{{index .Service.Labels "a"}}', lambda name: name, lambda key: f"<{key}>")
     assert text == "Task.Slot-<a>"
-    with pytest.raises(ValueError, match="not known"):
+    with pytest.raises(ValueError, match="needs a label name"):
         check_template("{{.Service.Labels}}")
 
 
@@ -158,5 +158,5 @@ def test_stop_signals(text: str) -> None:
 
 @pytest.mark.parametrize("text", ["SIGNOTHING", "", "999"])
 def test_unknown_stop_signals(text: str) -> None:
-    with pytest.raises(ValueError, match="is no signal"):
+    with pytest.raises(ValueError, match="unknown signal"):
         check_signal(text)

@@ -112,7 +112,7 @@ def test_keys_that_say_nothing_to_a_process_are_skipped_and_named_once():
     body = "command = 'x'\nvolumes = ['./a:/b']\nprivileged = true\nx-mine = 3\ndeploy = { resources = { reservations = { pids = 5 } } }"
     text = f"[services.a]\n{body}\n[services.b]\n{body}\n[volumes.a]\n"
     file = parse_cluster_file(text, environment={}, name="x")
-    assert file.notes == ("skipped, as swarmtui does not use it: pids, privileged, volumes",)
+    assert file.notes == ("ignored unsupported keys: pids, privileged, volumes",)
 
 
 def test_limits_by_their_long_and_their_short_keys():
@@ -177,45 +177,45 @@ def test_the_default_image_shows_a_change_and_nothing_else():
         ("", "services.web.command: is missing"),
         (
             "command = 'x'\nreplicas = 2",
-            "services.web.replicas: is not supported here; write deploy.replicas, or scale",
+            "services.web.replicas: is not supported here; use deploy.replicas, or scale",
         ),
-        ("command = 'x'\nplacement = {}", "services.web.placement: is not supported here; write deploy.placement"),
-        ("comand = 'x'", "services.web.comand: is no known key; did you mean command?"),
+        ("command = 'x'\nplacement = {}", "services.web.placement: is not supported here; use deploy.placement"),
+        ("comand = 'x'", "services.web.comand: unknown key; did you mean command?"),
         ("command = ''", "services.web.command: must name a program"),
-        ("command = 3", "services.web.command: must be a list of words or one text"),
-        ('command = "a \'b"', "cannot be split into words: No closing quotation; write a list"),
-        ("command = [['x']]", "services.web.command: must hold texts and numbers only"),
+        ("command = 3", "services.web.command: must be a string or a list of strings"),
+        ('command = "a \'b"', "cannot be split into arguments: No closing quotation; use a list"),
+        ("command = [['x']]", "services.web.command: must contain only strings and numbers"),
         ("command = 'x {{.Task.Slto}}'", "did you mean {{.Task.Slot}}?"),
-        ("command = ['x', '{{upper .Task.Slot}}']", "services.web.command: template {{upper .Task.Slot}} is not known"),
-        ("command = 'x {{.Task.Slot'", "a template lacks its closing }}; write one such as {{.Task.Slot}}"),
-        ("command = 'x'\nenvironment = { A = '{{.X}}' }", "services.web.environment: template {{.X}} is not known"),
+        ("command = ['x', '{{upper .Task.Slot}}']", "services.web.command: unknown template {{upper .Task.Slot}}"),
+        ("command = 'x {{.Task.Slot'", "template is missing its closing }}, as in {{.Task.Slot}}"),
+        ("command = 'x'\nenvironment = { A = '{{.X}}' }", "services.web.environment: unknown template {{.X}}"),
         ("command = 'x'\nenvironment = 3", "services.web.environment: must be a table or a list"),
         (
             "command = 'x'\nenvironment = ['=1']",
-            "services.web.environment: has an entry without a name; write KEY=value",
+            "services.web.environment: has an entry without a name; expected KEY=value",
         ),
-        ("command = 'x'\nenvironment = [1]", "services.web.environment: must be a list of texts such as"),
+        ("command = 'x'\nenvironment = [1]", "services.web.environment: must be a list of strings such as"),
         ("command = 'x'\nenv_file = 'no.env'", "services.web.env_file: 'no.env' cannot be read: No such file"),
-        ("command = 'x'\nenv_file = 'bad.env'", "'bad.env': line 1: there is no variable; write KEY=value"),
-        ("command = 'x'\nenv_file = 3", "services.web.env_file: must be a file's name"),
-        ("command = 'x'\nports = 'http'", "services.web.ports: 'http' is no port"),
+        ("command = 'x'\nenv_file = 'bad.env'", "'bad.env': line 1: this is not a valid variable; expected KEY=value"),
+        ("command = 'x'\nenv_file = 3", "services.web.env_file: must be a file name"),
+        ("command = 'x'\nports = 'http'", "services.web.ports: invalid port 'http'"),
         ("command = 'x'\nports = ['0']", "ports from 1 to 65535"),
         ("command = 'x'\nports = ['53:53/udp']", "only tcp can be published"),
         ("command = 'x'\nports = ['0.0.0.0:80:81']", "published ports listen on 127.0.0.1 only"),
         ("command = 'x'\nports = ['80:auto', '80:81']", "services.web.ports: port 80 is published twice"),
-        ("command = 'x'\nports = [true]", "True is no port"),
+        ("command = 'x'\nports = [true]", "invalid port True"),
         ("command = 'x'\nports = [{ target = 80 }]", "services.web.ports[0].published: is missing"),
         ("command = 'x'\nports = [{ published = 80, protocol = 'udp' }]", "only tcp can be published"),
         ("command = 'x'\nstop_signal = 'SIGTERMM'", "did you mean SIGTERM?"),
-        ("command = 'x'\nstop_grace_period = -1", "is no duration"),
+        ("command = 'x'\nstop_grace_period = -1", "invalid duration"),
         ("command = 'x'\nscale = -1", "services.web.scale: must be a whole number from 0 to 10000, not -1"),
         (
             "command = 'x'\nscale = 2\ndeploy = { replicas = 3 }",
-            "services.web.scale: says 2 and deploy.replicas says 3",
+            "services.web.scale: is 2 but deploy.replicas is 3",
         ),
         (
             "command = 'x'\ndeploy = { mode = 'job' }",
-            "services.web.deploy.mode: must be replicated or global, not 'job'",
+            "services.web.deploy.mode: must be replicated, global, replicated-job or global-job, not 'job'",
         ),
         (
             "command = 'x'\ndeploy = { mode = 'global', replicas = 2 }",
@@ -228,18 +228,18 @@ def test_the_default_image_shows_a_change_and_nothing_else():
         ("command = 'x'\ndeploy = { placement = { constraints = 'a' } }", "must be a list such as"),
         (
             "command = 'x'\ndeploy = { placement = { constraints = ['node.id'] } }",
-            "is no constraint; write one such as",
+            "expected == or !=, as in",
         ),
-        ("command = 'x'\ndeploy = { placement = { constraints = ['node.nam == a'] } }", "no node has 'node.nam'"),
+        ("command = 'x'\ndeploy = { placement = { constraints = ['node.nam == a'] } }", "unknown key 'node.nam'"),
         (
             "command = 'x'\ndeploy = { placement = { constraints = ['node.role == boss'] } }",
-            "node.role is manager or worker",
+            "node.role must be manager or worker",
         ),
         ("command = 'x'\ndeploy = { placement = { preferences = ['a'] } }", "must be a list such as"),
-        ("command = 'x'\ndeploy = { placement = { preferences = [{ spread = 'a' }] } }", "is nothing to spread over"),
+        ("command = 'x'\ndeploy = { placement = { preferences = [{ spread = 'a' }] } }", "cannot spread over"),
         ("command = 'x'\ndeploy = { resources = { limits = { memory = '1MB' } } }", "at least 4MB, or 0 for none"),
         ("command = 'x'\ndeploy = { resources = { limits = { cpus = '0.0001' } } }", "at least 0.001, or 0 for none"),
-        ("command = 'x'\ndeploy = { resources = { limits = { cpus = 'two' } } }", "is no number of CPUs"),
+        ("command = 'x'\ndeploy = { resources = { limits = { cpus = 'two' } } }", "invalid CPU count"),
         (
             "command = 'x'\npids_limit = 3\ndeploy.resources.limits.pids = 4",
             "differs from deploy.resources.limits.pids",
@@ -265,7 +265,7 @@ def test_wrong_services_are_refused_by_key(body, sentence):
 
 
 def test_a_service_s_name_must_be_one():
-    with pytest.raises(InvalidClusterFile, match="cannot be a service's name"):
+    with pytest.raises(InvalidClusterFile, match="invalid service name"):
         parse_cluster_file("[services.'a b']\ncommand='x'", environment={}, name="x")
 
 

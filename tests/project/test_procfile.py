@@ -59,8 +59,8 @@ def test_all_wrong_lines_are_told() -> None:
     with pytest.raises(InvalidClusterFile) as refused:
         procfile("web python app.py\napi: x\napi: y\nworker/high: x\nweb:\n")
     assert str(refused.value).splitlines() == [
-        "line 1: 'web python app.py' is no process; write NAME: COMMAND",
-        "line 3: 'api' is given a second time; keep one",
-        "line 4: 'worker/high' cannot be a process' name: letters, digits, dots, - and _",
-        "line 5: 'web:' is no process; write NAME: COMMAND",
+        "line 1: invalid entry 'web python app.py': expected NAME: COMMAND",
+        "line 3: 'api' is defined twice; keep one",
+        "line 4: invalid process name 'worker/high': expected letters, digits, dots, - and _",
+        "line 5: invalid entry 'web:': expected NAME: COMMAND",
     ]

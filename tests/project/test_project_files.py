@@ -105,7 +105,7 @@ def test_ports_as_compose_writes_them() -> None:
     ports = [(port.published_port, port.target_port) for port in file.services["web"].endpoint_spec.ports]
     own = [(3000, 3000), (3001, 3001), (3002, 3002)]
     assert sorted(ports) == sorted([*own, (8000, 80), (9000, 90), (9001, 91), (8001, 81), (8002, 82)])
-    assert file.notes == ("skipped, as swarmtui does not use it: host_ip, ports over udp",)
+    assert file.notes == ("ignored unsupported keys: host_ip, ports (UDP)",)
     assert "published ports listen on 127.0.0.1 only" in refusal(text.replace("0.0.0.0", "10.0.0.1"))
 
 
@@ -138,8 +138,8 @@ def test_all_errors_are_told_with_their_lines() -> None:
         "services:\n  web:\n    comand: x\n  api:\n    command: x\n    ports:\n      - 80:81\n      - http\n"
     )
     assert said.splitlines() == [
-        'line 2: services.web.command: is missing; write the program to run, such as ["python", "app.py"]',
-        "line 3: services.web.comand: is no known key; did you mean command? valid: "
+        'line 2: services.web.command: is missing; specify the program to run, such as ["python", "app.py"]',
+        "line 3: services.web.comand: unknown key; did you mean command? valid: "
         + said.splitlines()[1].rpartition("valid: ")[2],
         "line 8: services.api.ports[1]: " + said.splitlines()[2].partition("ports[1]: ")[2],
     ]
@@ -148,21 +148,21 @@ def test_all_errors_are_told_with_their_lines() -> None:
 @pytest.mark.parametrize(
     ("text", "sentence"),
     [
-        ("services:\n\tweb: x\n", "line 2: is no valid YAML: a line begins with a tab; indent with blanks"),
-        ("a: b: c\n", "line 1: is no valid YAML: a colon where none can be"),
+        ("services:\n\tweb: x\n", "line 2: invalid YAML: a line begins with a tab; indent with spaces"),
+        ("a: b: c\n", "line 1: invalid YAML: unexpected colon"),
         (
             "services:\n  web:\n    command: @x\n",
-            "line 3: is no valid YAML: '@' cannot begin a text; put the text in quotes",
+            "line 3: invalid YAML: '@' cannot start a value; put the value in quotes",
         ),
         (
             "services:\n  web:\n    command:\N{NO-BREAK SPACE}x\n    ports: [1]\n",
-            "has a no-break space, as text copied from a page",
+            "found a no-break space, perhaps copied from a web page",
         ),
         ("", "it has no services"),
         ("services: {a: {profiles: [x]}, b: {profiles: [x]}}", "all its services have profiles; start one of a and b"),
-        ("services: {}\nservices: {}\n", "line 2: 'services' is given a second time; keep one"),
-        ("- a\n", "must hold a table such as services:, not a list"),
-        ("servces: {}\n", "line 1: servces: is no known key; did you mean services?"),
+        ("services: {}\nservices: {}\n", "line 2: 'services' is defined twice; keep one"),
+        ("- a\n", "must be a table with keys such as services, not a list"),
+        ("servces: {}\n", "line 1: servces: unknown key; did you mean services?"),
         ("a: &a [*a]\n", "is nested too deeply"),
         (
             "x-a: &a [1, 1, 1, 1, 1, 1, 1, 1, 1, 1]\n"
@@ -170,11 +170,11 @@ def test_all_errors_are_told_with_their_lines() -> None:
                 f"x-{one}: &{one} [{', '.join(['*' + before] * 10)}]\n"
                 for before, one in zip("abcde", "bcdef", strict=True)
             ),
-            "holds more than 100000 values",
+            "contains more than 100000 values",
         ),
         (
             "services: {web: {command: caf\udce9}}\n",
-            "line 1 has a byte that is no UTF-8 (0xe9); save the file as UTF-8",
+            "line 1 contains invalid UTF-8 (0xe9); save the file as UTF-8",
         ),
         ("#" * 300_000, "the file is larger than 262144 bytes"),
     ],

@@ -99,10 +99,13 @@ def test_a_service_extends_another_one() -> None:
 @pytest.mark.parametrize(
     ("extends", "said"),
     [
-        ("wbe", "1.yaml: line 4: services.web.extends: there is no service 'wbe'; did you mean web?"),
-        ("web", "services.web.extends: goes in a circle"),
+        ("wbe", "1.yaml: line 4: services.web.extends: no such service: wbe; did you mean web?"),
+        ("web", "services.web.extends: circular reference"),
         ("{service: x, file: no.yaml}", "services.web.extends: 'no.yaml' cannot be read: No such file or directory"),
-        ("{sevrice: x}", "services.web.extends: must be {service: NAME}, with file: FILE for one of another file"),
+        (
+            "{sevrice: x}",
+            "services.web.extends: must be {service: NAME}, plus file: FILE if the service is in another file",
+        ),
     ],
 )
 def test_what_cannot_be_extended(extends: str, said: str) -> None:
@@ -137,9 +140,9 @@ def test_an_included_project_has_its_own_place_and_variables() -> None:
     ("include", "said"),
     [
         ("no.yaml", "line 1: include: 'no.yaml' cannot be read: No such file or directory"),
-        ("1.yaml", "line 1: include: goes in a circle"),
-        ("round.yaml", "round.yaml: line 1: include: goes in a circle"),
-        ("twin.yaml", "twin.yaml: line 1: services.web: is in 1.yaml as well; keep one"),
+        ("1.yaml", "line 1: include: circular reference"),
+        ("round.yaml", "round.yaml: line 1: include: circular reference"),
+        ("twin.yaml", "twin.yaml: line 1: services.web: is also defined in 1.yaml; keep one"),
         ("{paht: x.yaml}", "must be a file, or {path: FILE"),
     ],
 )
@@ -170,5 +173,5 @@ def test_services_of_a_profile_come_with_it(profiles: list[str], services: list[
 def test_what_waits_for_a_service_of_another_profile_says_which() -> None:
     said = refusal(PROFILES, profiles=["test"])
     assert said.splitlines()[0] == (
-        "line 5: services.test.depends_on: debug starts only with its profile; --profile debug"
+        "line 5: services.test.depends_on: debug belongs to an inactive profile; use --profile debug"
     )

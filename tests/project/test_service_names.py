@@ -26,8 +26,8 @@ def test_names_of_compose_are_read_stored_and_written(name: str) -> None:
 
 @pytest.mark.parametrize("name", ["..", "-web", "a/b", "a" * 60 + "!", "a" * 64])
 def test_other_names_are_refused(name: str) -> None:
-    assert "cannot be a service's name" in refusal(f"services: {{'{name}': {{command: app}}}}")
-    assert "cannot be a cluster's name" in refusal(f"cluster.name = '{name}'", names=("cluster.toml",))
+    assert "invalid service name" in refusal(f"services: {{'{name}': {{command: app}}}}")
+    assert "invalid cluster name" in refusal(f"cluster.name = '{name}'", names=("cluster.toml",))
 
 
 @pytest.mark.parametrize(

@@ -71,7 +71,7 @@ def test_what_a_task_may(call: object) -> None:
         (write(Advance("t1")), "not task"),
         (Propose(Bundle.of([encode(Transaction((Put("a", b""),)))]), forwarded=True), "only managers forward"),
         (Propose(Bundle.of([b"\xc0"])), "not a Transaction"),
-        (Propose(Bundle.of([b"\xc1"])), "cannot be told apart"),
+        (Propose(Bundle.of([b"\xc1"])), "cannot split the transaction array"),
     ],
 )
 def test_what_a_task_may_not(call: object, reason: str) -> None:

@@ -141,7 +141,7 @@ async def _stop(context: Context, name: str) -> None:
 
 
 def parse_node_name(text: str) -> str:
-    return check_name(text, "a node's name")
+    return check_name(text, "node name")
 
 
 def parse_address(text: str) -> str:

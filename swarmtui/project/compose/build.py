@@ -1,4 +1,4 @@
-"""`build` of a Compose service: what `docker build` is to make its image of."""
+"""Parses the `build` of a service into the inputs of `docker build`."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def read_build(written: Written, key: str, image: str, reader: ProjectReader) ->
         elif isinstance(item.value, str):
             values[name] = item.value
         elif item.value is not None:
-            reader.refuse(item, f"{key}.{name}", f"must be a text, not {shown(item.plain())}")
+            reader.refuse(item, f"{key}.{name}", f"must be a string, not {shown(item.plain())}")
     context = str(values.pop("context", "."))
     if "://" not in context:
         context = posixpath.normpath(posixpath.join(written.source.directory, context))

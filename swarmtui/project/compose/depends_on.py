@@ -61,10 +61,10 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
         key = f"services.{name}.depends_on"
         for one in spec.depends_on:
             if one.service not in services and one.required:
-                problems.add(key, f"there is no service {one.service!r}", nearest(one.service, services))
+                problems.add(key, f"no such service: {one.service}", nearest(one.service, services))
         cycle = cycle_from(name, depends_on)
         if cycle and told.isdisjoint(cycle):
-            problems.add(key, f"each would wait for the next for ever: {' -> '.join(cycle)}")
+            problems.add(key, f"dependency cycle: {' -> '.join(cycle)}")
         told.update(cycle)
 
 

@@ -71,20 +71,22 @@ def check_constraint(text: str) -> str:
     """`node.labels.zone != c`. Docker accepts unknown keys and then never finds a node; here they are refused."""
     match = _CONSTRAINT.fullmatch(text.strip())
     if match is None:
-        raise ValueError(f'{text!r} is no constraint; write one such as "node.labels.zone != c", with == or !=')
+        raise ValueError(f'invalid constraint {text!r}: expected == or !=, as in "node.labels.zone != c"')
     key = match[1]
     is_label = any(key.startswith(prefix) and len(key) > len(prefix) for prefix in _LABEL_KEYS)
     if key not in _CONSTRAINT_KEYS and not is_label:
-        raise ValueError(f"{text!r}: no node has {key!r}; {nearest(key, [*_CONSTRAINT_KEYS, 'node.labels.NAME'])}")
+        raise ValueError(
+            f"invalid constraint {text!r}: unknown key {key!r}; {nearest(key, [*_CONSTRAINT_KEYS, 'node.labels.NAME'])}"
+        )
     if key == "node.role" and match[3].lower() not in ("manager", "worker"):
-        raise ValueError(f"{text!r}: node.role is manager or worker")
+        raise ValueError(f"invalid constraint {text!r}: node.role must be manager or worker")
     return f"{key} {match[2]} {match[3]}"
 
 
 def check_spread(text: str) -> str:
     """The label descriptor of a placement preference: `node.labels.zone`."""
     if not any(text.startswith(prefix) and len(text) > len(prefix) for prefix in _LABEL_KEYS):
-        raise ValueError(f'{text!r} is nothing to spread over; write a label of nodes such as "node.labels.zone"')
+        raise ValueError(f'cannot spread over {text!r}: expected a node label such as "node.labels.zone"')
     return text
 
 
@@ -92,7 +94,9 @@ def parse_preference(text: str) -> str:
     """The command line's `spread=node.labels.zone`."""
     strategy, equals, descriptor = text.partition("=")
     if strategy.strip() != "spread" or not equals:
-        raise ValueError(f'{text!r} is no placement preference; write one such as "spread=node.labels.zone"')
+        raise ValueError(
+            f'invalid placement preference {text!r}: expected spread=LABEL, as in "spread=node.labels.zone"'
+        )
     return check_spread(descriptor.strip())
 
 
@@ -100,7 +104,7 @@ def read_update_config(deploy: Table, key: str) -> UpdateConfig:
     table, default = deploy.table(key, UPDATE_KEYS), UpdateConfig()
     action = table.choice("failure_action", FailureAction, default.failure_action)
     if key == "rollback_config" and action is FailureAction.ROLLBACK:
-        table.refuse("failure_action", "must be pause or continue: a rollback is not rolled back")
+        table.refuse("failure_action", "must be pause or continue: a rollback cannot be rolled back")
     return UpdateConfig(
         parallelism=table.integer("parallelism", default.parallelism, high=REPLICAS_MAX),
         delay_ns=table.read("delay", parse_duration_ns, default.delay_ns),

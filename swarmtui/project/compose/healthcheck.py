@@ -34,7 +34,7 @@ HEALTH_KEYS = (
 )
 _TESTS = ("test", "http", "tcp", "output")
 _LOOPBACK = ("localhost", "127.0.0.1", "::1")
-_TEST_VALID = 'write a text for the shell, or a list such as ["CMD", "pg_isready"]'
+_TEST_VALID = 'use a shell command, or a list such as ["CMD", "pg_isready"]'
 
 
 def read_health(table: Table, has_image: bool) -> HealthConfig | None:
@@ -46,7 +46,7 @@ def read_health(table: Table, has_image: bool) -> HealthConfig | None:
         return HealthConfig((Kind.NONE,))
     tests = [key for key in _TESTS if key in health]
     if len(tests) > 1 or not (tests or has_image):
-        said = f"has {' and '.join(tests)}; keep one" if tests else f"says nothing to test; {_TEST_VALID}"
+        said = f"has {' and '.join(tests)}; keep one" if tests else f"has no test; {_TEST_VALID}"
         table.refuse("healthcheck", said)
     none: tuple[str, ...] = ()
     readers = {"test": parse_test, "http": _http, "tcp": _tcp, "output": _output}
@@ -66,16 +66,16 @@ def parse_test(value: Any) -> tuple[str, ...]:
     if isinstance(value, str):
         value = [Kind.SHELL.value, value]
     if not isinstance(value, list):
-        raise ValueError(f"must be a text or a list, not {shown(value)}; {_TEST_VALID}")
+        raise ValueError(f"must be a string or a list, not {shown(value)}; {_TEST_VALID}")
     kind, *words = as_entries(value) or [""]
     if kind == Kind.NONE:
         return (kind,)
     if kind not in (Kind.COMMAND, Kind.SHELL):
         raise ValueError(f"must begin with CMD, CMD-SHELL or NONE, not {kind!r}; {_TEST_VALID}")
     if not any(word.strip() for word in words[:1]):
-        raise ValueError(f"names no program; {_TEST_VALID}")
+        raise ValueError(f"has no command; {_TEST_VALID}")
     if any("\0" in word for word in words):
-        raise ValueError("must not hold a zero byte")
+        raise ValueError("must not contain a NUL character")
     for word in words:
         check_template(word)
     return (kind, " ".join(words)) if kind == Kind.SHELL else (kind, *words)
@@ -88,18 +88,18 @@ def parse_retries(value: str | int) -> int:
 
 def _http(value: Any) -> tuple[str, ...]:
     address = as_text(value)
-    valid = 'write a path such as "/health", or an address of this machine such as "http://localhost:9200/"'
+    valid = 'expected a path such as "/health", or a local HTTP URL such as "http://localhost:9200/"'
     if not address.isprintable() or " " in address:
-        raise ValueError(f"{address!r} is no address; {valid}")
+        raise ValueError(f"invalid URL {address!r}: {valid}")
     if address.startswith("/"):
         return (Kind.HTTP, address)
     try:
         parts = urlsplit(address)
         port = parts.port
     except ValueError:
-        raise ValueError(f"{address!r} is no address; {valid}") from None
+        raise ValueError(f"invalid URL {address!r}: {valid}") from None
     if parts.scheme != "http" or parts.hostname not in _LOOPBACK or port == 0:
-        raise ValueError(f"{address!r} cannot be asked; {valid}")
+        raise ValueError(f"unsupported URL {address!r}: {valid}")
     return (Kind.HTTP, address)
 
 
@@ -107,12 +107,12 @@ def _tcp(value: Any) -> tuple[str, ...]:
     if value is True:
         return (Kind.TCP,)
     if value is False:
-        raise ValueError("must be true, for the task's own port, or a port; leave it out for no health check")
+        raise ValueError("must be true (the task's own port) or a port number; omit it for no health check")
     return (Kind.TCP, str(as_integer(value, 1, PORT_MAX)))
 
 
 def _output(value: Any) -> tuple[str, ...]:
     text = as_text(value)
     if not text.strip() or "\n" in text:
-        raise ValueError("must be a part of one line that the program writes once it is ready")
+        raise ValueError("must be text from a single line that the program prints once it is ready")
     return (Kind.OUTPUT, text)

@@ -1,4 +1,4 @@
-"""The keys of a Compose service: those that are read, and those that say nothing to a process of this machine."""
+"""Lists the service keys that are supported, rejected or ignored."""
 
 from __future__ import annotations
 
@@ -51,8 +51,8 @@ DEPLOY_KEYS = (
 UPDATE_KEYS = ("parallelism", "delay", "failure_action", "monitor", "max_failure_ratio", "order")
 
 NOT_HERE: Mapping[str, str] = {
-    **{key: f"write deploy.{key}" for key in DEPLOY_KEYS if key not in SERVICE_KEYS},
-    "replicas": "write deploy.replicas, or scale",
+    **{key: f"use deploy.{key}" for key in DEPLOY_KEYS if key not in SERVICE_KEYS},
+    "replicas": "use deploy.replicas, or scale",
 }
 """Compose's keys that are refused with a reason of their own."""
 

@@ -1,4 +1,4 @@
-"""A service's mode as users write it, in a file or in options: how many tasks, whether they end, and when they run."""
+"""Parses a service's mode, replica count and schedule, from a file or from options."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from swarmtui.parsing.tables import Table, shown
 MODES: dict[str, type[ServiceMode]] = {mode.WORD: mode for mode in get_args(ServiceMode)}
 
 _ONLY_FOR = {
-    "replicas": "a global service runs one task on every node that fits",
-    "max_concurrent": "is for the mode replicated-job",
-    "schedule": "is for jobs, and the mode of a service cannot change",
+    "replicas": "a global service runs one task on every eligible node",
+    "max_concurrent": "requires mode replicated-job",
+    "schedule": "applies only to jobs, and a service's mode cannot be changed",
     "timezone": "needs a schedule",
 }
 
@@ -23,7 +23,7 @@ _ONLY_FOR = {
 def check_mode(value: object) -> str:
     word = str(value).strip().lower()
     if word not in MODES:
-        raise ValueError(f"must be replicated or global, not {shown(value)}; for a job replicated-job or global-job")
+        raise ValueError(f"must be replicated, global, replicated-job or global-job, not {shown(value)}")
     return word
 
 
@@ -45,7 +45,7 @@ def read_mode(service: Table, deploy: Table) -> ServiceMode:
     scale = service.integer("scale", 1, high=REPLICAS_MAX)
     replicas = deploy.integer("replicas", scale, high=REPLICAS_MAX)
     if "scale" in service and replicas != scale:
-        service.refuse("scale", f"says {scale} and deploy.replicas says {replicas}; keep one")
+        service.refuse("scale", f"is {scale} but deploy.replicas is {replicas}; keep one")
     schedule = service.read("schedule", _schedule, "@daily")  # in the place of one that is refused
     for holder, key, name, value in (
         (service, "scale", "replicas", scale),
@@ -66,4 +66,4 @@ def _schedule(value: object) -> str:
     """An empty one, as a variable that is not set leaves it, must not run at once what was meant for the night."""
     if schedule := check_schedule(value):
         return schedule
-    raise ValueError('is empty; write one such as "0 3 * * *", or leave the key out')
+    raise ValueError('is empty; use a schedule such as "0 3 * * *", or omit the key')

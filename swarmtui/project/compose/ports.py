@@ -64,14 +64,14 @@ def parse_port(text: str | int) -> PortConfig:
     """
     words, _, protocol = str(text).strip().partition("/")
     if (protocol or "tcp") != "tcp":
-        raise ValueError(f"{text!r}: only tcp can be published; write {_PROCESS_PORT_HINT}")
+        raise ValueError(f"{text!r}: only tcp can be published; use {_PROCESS_PORT_HINT}")
     parts = words.split(":")
     if len(parts) == 3 and parts[0] in _LOOPBACK:
         parts = parts[1:]
     elif len(parts) == 3:
-        raise ValueError(f"{text!r}: published ports listen on 127.0.0.1 only; write {_PROCESS_PORT_HINT}")
+        raise ValueError(f"{text!r}: published ports listen on 127.0.0.1 only; use {_PROCESS_PORT_HINT}")
     if isinstance(text, bool) or not 1 <= len(parts) <= 2:
-        raise ValueError(f"{text!r} is no port; write {_PROCESS_PORT_HINT}")
+        raise ValueError(f"invalid port {text!r}: expected {_PROCESS_PORT_HINT}")
     target = parts[1] if len(parts) == 2 else "auto"
     return PortConfig(_port_number(parts[0], text), 0 if target == "auto" else _port_number(target, text))
 
@@ -111,7 +111,7 @@ def _long_container_port(value: object, path: str, problems: Problems) -> PortCo
 def _published_at(port: PortConfig, address: str) -> PortConfig:
     """Who listens there: the host on 127.0.0.1; for any other address, and for what is no TCP, the engine. Raises ValueError."""
     if port.protocol not in _PROTOCOLS:
-        raise ValueError(f"{port.protocol!r} is no protocol; there are {' and '.join(_PROTOCOLS)}")
+        raise ValueError(f"unknown protocol {port.protocol!r}: expected {' or '.join(_PROTOCOLS)}")
     if address in ("", "localhost", "127.0.0.1"):
         mode = PublishMode.INGRESS if port.protocol == "tcp" else PublishMode.HOST
         return attrs.evolve(port, publish_mode=mode)
@@ -141,7 +141,7 @@ def normalize_ports(ports: Written, is_container: bool, reader: ProjectReader) -
         if not is_container:
             text = _ANY_ADDRESS.sub("", text)
             if text.endswith("/udp"):
-                reader.skip("ports over udp")
+                reader.skip("ports (UDP)")
                 continue
         expanded = _expand_range(text)
         if completed != written and not _is_port(expanded[-1].partition("/")[0].rpartition(":")[2]):
@@ -175,8 +175,8 @@ def refuse_shared_ports(services: Mapping[str, ServiceSpec], problems: Problems)
     for name, service in services.items():
         for port in service.endpoint_spec.ports:
             fixed = taken_by_program(port)
-            ours = {fixed: f"the program of {name} listens on port {fixed} already"} if fixed else {}
-            ours[port.published_port] = f"port {port.published_port} is published by {name} already"
+            ours = {fixed: f"service {name} already listens on port {fixed}"} if fixed else {}
+            ours[port.published_port] = f"port {port.published_port} is already published by {name}"
             for number, said in ours.items():
                 owner, why = owners.setdefault((number, port.protocol), (name, said))
                 if owner != name:

@@ -1,4 +1,4 @@
-"""Limits and reservations of a Compose service: under `deploy.resources`, or by the short keys of the service itself."""
+"""Parses a service's limits and reservations, from `deploy.resources` or short keys such as `mem_limit`."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def read_resources(service: Table, deploy: Table) -> ResourceRequirements:
     def limit(key: str, short_key: str, parse: Callable[[Any], int]) -> int:
         amount, short = limits.read(key, parse, 0), service.read(short_key, parse, 0)
         if amount and short and amount != short:
-            service.refuse(short_key, f"differs from deploy.resources.limits.{key}", "write one of them")
+            service.refuse(short_key, f"differs from deploy.resources.limits.{key}", "keep one")
         return amount or short
 
     return ResourceRequirements(

@@ -1,4 +1,4 @@
-"""`secrets` and `configs` of a project's file: where each value comes from, and which a service is given.
+"""Parses `secrets` and `configs`: the source of each value, and the services that receive it.
 
 No value is read here: that waits until it is stored (`commands/deploy/apply_secrets`).
 """
@@ -24,7 +24,7 @@ from swarmtui.parsing.tables import Table, as_integer, as_scalar_text, nearest
 from swarmtui.project.cluster_nodes import named_tables
 
 REFERENCE_KEYS = ("source", "target", "uid", "gid", "mode")
-_NOT_HERE = dict.fromkeys(("driver", "driver_opts", "template_driver"), "write file or environment")
+_NOT_HERE = dict.fromkeys(("driver", "driver_opts", "template_driver"), "use file or environment")
 
 
 @attrs.frozen
@@ -56,7 +56,7 @@ def read_sources(top: Table, environment: Mapping[str, str]) -> tuple[ValueSourc
             if sum(map(bool, (source.file, source.variable, source.external, "content" in table))) != 1:
                 top.problems.add(table.path, f"needs exactly one of {', '.join(origins)}")
             if any((one.kind, one.name.lower()) == (kind, source.name.lower()) for one in sources):
-                top.problems.add(table.path, f"another {kind} is called {source.name} already")
+                top.problems.add(table.path, f"another {kind} is already named {source.name}")
             sources.append(source)
     return tuple(sources)
 
@@ -93,8 +93,8 @@ def read_references(service: Table, kind: str, sources: Sequence[ValueSource]) -
         if reference.name in names:
             found[reference.name, reference.target] = _renamed(reference, names[reference.name])
         else:
-            valid = nearest(reference.name, names) if names else f"declare it under {kind}s at the top"
-            service.refuse(f"{kind}s", f"the file has no {reference.name!r}", valid)
+            valid = nearest(reference.name, names) if names else f"declare it under the top-level {kind}s key"
+            service.refuse(f"{kind}s", f"undefined {kind} {reference.name!r}", valid)
     return tuple(found.values())
 
 

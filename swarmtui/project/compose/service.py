@@ -1,4 +1,4 @@
-"""One service as a Compose file writes it, read into a `ServiceSpec`.
+"""Parses one Compose service into a `ServiceSpec`.
 
 The keys are those of the Compose specification that mean something for a local process. Those that do not are skipped and
 named; a key that Compose does not know is refused.
@@ -54,7 +54,7 @@ NO_ENTRYPOINT = ("",)  # tells the engine to ignore the image's entrypoint
 OWN_VARIABLES = ("PORT", "PYTHONUNBUFFERED")
 OWN_VARIABLE_PREFIX = "SWARMTUI_"
 
-_WHICH_PORT = 'publish one with ports, or name it: tcp = 5432, http = "http://localhost:9200/"'
+_WHICH_PORT = 'publish one with ports, or specify it: tcp = 5432, http = "http://localhost:9200/"'
 ReadFile = Callable[[str], str]
 """Gives the text of a file named beside the cluster file; raises OSError."""
 
@@ -92,7 +92,7 @@ def read_service(name: str, value: object, path: str, surroundings: Surroundings
     )
     ports = read_ports(table, is_container)
     if needs_own_port(task.container_spec.healthcheck) and not has_own_port(ports, task.container_spec):
-        table.refuse("healthcheck", "asks at the task's port, and the service has none", _WHICH_PORT)
+        table.refuse("healthcheck", "checks the task's port, but the service has none", _WHICH_PORT)
     if not task.container_spec.image:
         task = attrs.evolve(task, container_spec=attrs.evolve(task.container_spec, image=image_label(task)))
     spec = ServiceSpec(
@@ -119,7 +119,7 @@ def _process(table: Table, surroundings: Surroundings) -> ContainerSpec:
     args = table.read("entrypoint", read_program, none)
     args += table.read("command", read_argv if args else read_program, none)
     if not args and "command" not in table and "entrypoint" not in table:
-        table.refuse("command", "is missing", 'write the program to run, such as ["python", "app.py"]')
+        table.refuse("command", "is missing", 'specify the program to run, such as ["python", "app.py"]')
     env = merge_env(
         _entries(without_own_variables(read_env_files(table, surroundings))), _environment(table, surroundings)
     )
@@ -133,7 +133,7 @@ def _process(table: Table, surroundings: Surroundings) -> ContainerSpec:
 def _container(table: Table, surroundings: Surroundings) -> ContainerSpec:
     """Its variables are those that it names alone, its command the image's unless it says another one."""
     if not table.text("image", ""):
-        table.refuse("image", "is missing", 'a container is made of one, such as "redis:7"')
+        table.refuse("image", "is missing", 'a container needs an image, such as "redis:7"')
     named = attrs.evolve(surroundings, for_all={})
     spec = ContainerSpec(
         image=table.text("image", ""),
@@ -196,9 +196,9 @@ def _environment(table: Table, surroundings: Surroundings) -> tuple[str, ...]:
     for entry in filled:
         key = entry.partition("=")[0]
         if not key:
-            table.refuse("environment", "has an entry without a name", "write KEY=value")
+            table.refuse("environment", "has an entry without a name", "expected KEY=value")
         elif "\0" in entry:
-            table.refuse("environment", f"{key!r} holds a zero byte")
+            table.refuse("environment", f"{key!r} contains a NUL character")
     return tuple(filled)
 
 
@@ -224,7 +224,7 @@ def read_env_files(table: Table, surroundings: Surroundings) -> dict[str, str]:
 
 def _env_file(name: object, surroundings: Surroundings) -> dict[str, str]:
     if not isinstance(name, str):
-        raise ValueError(f"must be a file's name or a list of them, not {shown(name)}")
+        raise ValueError(f"must be a file name or a list of file names, not {shown(name)}")
     if surroundings.read_file is None:
         raise ValueError(f"{name!r} cannot be read here")
     read = read_env_file(surroundings.read_file(name), surroundings.environment)
@@ -232,7 +232,7 @@ def _env_file(name: object, surroundings: Surroundings) -> dict[str, str]:
         raise ValueError(f"{name!r}: {'; '.join(read.faults)}")
     for key, text in read.variables.items():
         if foreign_byte(text):
-            raise ValueError(f"{name!r}: {key} holds a byte that is no UTF-8; save the file as UTF-8")
+            raise ValueError(f"{name!r}: {key} contains invalid UTF-8; save the file as UTF-8")
     surroundings.notes.update(dict.fromkeys(f"{name}: {note}" for note in read.notes))
     return read.variables
 

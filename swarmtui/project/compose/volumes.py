@@ -13,7 +13,7 @@ from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, shown
 
 VOLUME_KEYS = ("name", "external", "driver", "driver_opts")
 """What a top-level `volumes` entry says of a volume. The long form of a mount takes the same keys."""
-_VOLUME_VALID = 'write one such as "./data:/data", "name:/data" or "/data"'
+_VOLUME_VALID = 'expected a form such as "./data:/data", "name:/data" or "/data"'
 
 
 def read_mounts(table: Table) -> tuple[Mount, ...]:
@@ -29,13 +29,13 @@ def read_mounts(table: Table) -> tuple[Mount, ...]:
         target, _, options = str(item).partition(":")
         mounts.append(Mount(MountType.TMPFS, "", target))
         if options:
-            table.problems.skipped.add("options of tmpfs")
+            table.problems.skipped.add("tmpfs options")
     for mount in mounts:
         if not mount.target.startswith("/"):
-            table.refuse("volumes", f"{mount.target!r} is no path in a container", _VOLUME_VALID)
+            table.refuse("volumes", f"mount target {mount.target!r} is not an absolute path", _VOLUME_VALID)
     targets = [mount.target.rstrip("/") for mount in mounts]
     for target in sorted({target for target in targets if targets.count(target) > 1}):
-        table.refuse("volumes", f"two things are to be found at {target}")
+        table.refuse("volumes", f"duplicate mount point {target}")
     return tuple(mounts)
 
 
@@ -50,7 +50,7 @@ def _as_list(value: Any) -> list[Any]:
 
 def _short_mount(value: Any, path: str) -> Mount:
     if not isinstance(value, str) or not value:
-        raise InvalidClusterFile(path, f"{shown(value)} is no volume", _VOLUME_VALID)
+        raise InvalidClusterFile(path, f"{shown(value)} is not a valid volume", _VOLUME_VALID)
     source, colon, rest = value.partition(":")
     if not colon:
         return Mount(MountType.VOLUME, "", source)
@@ -91,6 +91,6 @@ def _long_mount(value: object, path: str, problems: Problems) -> Mount:
 
 def _volume(name: str, path: str) -> str:
     try:
-        return check_name(name.replace(".", "-"), "a volume's name") and name
+        return check_name(name.replace(".", "-"), "volume name") and name
     except ValueError as error:
         raise InvalidClusterFile(path, str(error)) from None

@@ -1,4 +1,4 @@
-"""`develop.watch`: which changed files restart which service. Compose's rules.
+"""Parses the `develop.watch` rules of a service.
 
     path, action            `restart`, `rebuild`, `sync+restart`: a change below `path` restarts the service
                             `sync`: a container gets the files at `target`; a process sees them anyway

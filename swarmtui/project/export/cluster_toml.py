@@ -1,4 +1,4 @@
-"""A project as the `cluster.toml` that says the same, whatever files it was read from."""
+"""Writes a project as an equivalent `cluster.toml`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A project as the one file that `docker stack deploy` takes: merged, its variables filled in, and cut to `swarm_schema`.
+"""Writes a project as one file for `docker stack deploy`: merged, interpolated and restricted to `stack_schema`.
 
 It is made from what the files say, not from the specs that run here: what means nothing here (networks, logging) does there.
 """
@@ -90,7 +90,7 @@ def _tables(root: Written, project: str, profiles: Collection[str], how: Transla
     if not services and not how.problems.found:
         raise InvalidClusterFile("", "none of its services is a container, and Docker needs an image for each")
     if any(_part(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes")):
-        how.notes.append("the settings of the cluster and its nodes are left out: see docker swarm init")
+        how.notes.append("cluster and node settings are left out: see docker swarm init")
     is_later = any(key in {*one, *one.get("healthcheck", ())} for one in services.values() for key in LATER_KEYS)
     tables = {"version": LATER_VERSION if is_later else VERSION, "services": services}
     for kind, shape in DECLARED.items():
@@ -104,7 +104,7 @@ def _tables(root: Written, project: str, profiles: Collection[str], how: Transla
 
 def _note_refused_name(name: str, how: Translation) -> None:
     if "." in name or not name[-1:].isalnum():
-        how.notes.append(f"{name}: rename it; Docker's swarm takes no name with a dot, or with - or _ at its end")
+        how.notes.append(f"{name}: rename it; Docker Swarm rejects names that contain a dot or end in - or _")
 
 
 def _as_container(service: Written, built_image: str) -> Written | None:
@@ -133,7 +133,7 @@ def _used(kind: str, services: Mapping[str, Any], declared: Collection[str]) -> 
 def _declared(kind: str, name: str, root: Written, how: Translation) -> Written:
     one = _part(root, kind).get(name) or root.with_value({})
     if kind == "networks" and (driver := one.get("driver")) and driver.value == "bridge":
-        how.notes.append(f"networks.{name}: an overlay network takes the place of the bridge, which spans no nodes")
+        how.notes.append(f"networks.{name}: changed from bridge to overlay, because a bridge network cannot span nodes")
         return one.without("driver_opts").with_keys(driver="overlay")
     if kind in ("networks", "volumes") or one.get("external") or one.get("driver"):
         return one
@@ -144,7 +144,7 @@ def _declared(kind: str, name: str, root: Written, how: Translation) -> Written:
         raise how.reader.refusal(one, f"{kind}.{name}", "needs one of file, environment, external")
     create = f"docker {kind.removesuffix('s')} create {shlex.quote(str(one.plain().get('name', name)))}"
     way = f'printf %s "${variable.value}" | {create} -' if variable else f"{create} FILE"
-    how.notes.append(f"{kind}.{name} is external now, for Docker's swarm reads only files; first: {way}")
+    how.notes.append(f"{kind}.{name} is marked external, because Docker Swarm reads only files; create it first: {way}")
     return one.without("environment", "content", "labels").with_keys(external=True)
 
 
@@ -154,7 +154,7 @@ def _cut(one: Written, shape: Shape, key: str, how: Translation) -> Any:
     value = _fitted(one, shape, key, how.reader, left_out)
     if left_out:
         keys = ", ".join(dict.fromkeys(path.removeprefix(f"{key}.") for path in left_out))
-        how.notes.append(f"{key.removeprefix('services.')}: no meaning in Docker's swarm, and left out: {keys}")
+        how.notes.append(f"{key.removeprefix('services.')}: left out keys that Docker Swarm does not support: {keys}")
     return value
 
 

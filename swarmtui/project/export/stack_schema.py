@@ -1,4 +1,4 @@
-"""What `docker stack deploy` takes and obeys: the keys of version 3 of the Compose file, each with the type that it insists on.
+"""Lists the keys and types that `docker stack deploy` accepts (Compose file version 3).
 
 A shape is a table of shapes ("*": under any name), a list of one shape, or a function that reads a plain value.
 """

@@ -1,4 +1,4 @@
-"""One service in the words of Docker's swarm: what it says otherwise is translated, what it has no words for is named."""
+"""Translates one service for Docker Swarm, with a note for each unsupported setting."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class Translation:
     def path(self, text: str, place: Written) -> str:
         """Whole, so that the printed file may be saved anywhere. Raises InvalidClusterFile."""
         if "\0" in text:
-            raise self.reader.refusal(place, "", "a path must not hold a zero byte")
+            raise self.reader.refusal(place, "", "a path must not contain a NUL character")
         return os.path.normpath(os.path.join(self.directory, place.source.directory, os.path.expanduser(text)))
 
 
@@ -67,14 +67,16 @@ def swarm_service(name: str, service: Written, how: Translation) -> Written:
     if networks := service.get("networks"):
         service = service.with_keys(networks=as_table(networks, "networks"))
     if (health := service.get("healthcheck")) and any(check in health.table() for check in _OWN_CHECKS):
-        said.append("healthcheck is left out: Docker only runs a program, as healthcheck.test")
+        said.append("healthcheck is left out: Docker supports only healthcheck.test")
         service = service.without("healthcheck")
     if any("{{." in str(table.raw(word, "")) for word in ("command", "entrypoint", "working_dir")):
-        said.append("Docker fills in templates such as {{.Task.Slot}} in environment, but not in a command")
+        said.append("Docker expands templates such as {{.Task.Slot}} in environment, but not in a command")
     if service.get("build"):
-        said.append(f"Docker's swarm builds nothing: push {table.raw('image')} to where all its nodes can pull it")
+        said.append(
+            f"Docker Swarm does not build images: push {table.raw('image')} to a registry that all nodes can reach"
+        )
     if service.get("depends_on"):
-        said.append("depends_on is left out: Docker's swarm starts all services at once")
+        said.append("depends_on is left out: Docker Swarm starts all services at once")
     how.notes.extend(f"{name}: {text}" for text in said)
     return service.without("build", "depends_on")
 
@@ -83,7 +85,7 @@ def _with_environment(service: Written, table: Table, how: Translation, said: li
     """With what its env files say, which Docker would read by other rules."""
     variables: dict[str, Any] = dict(read_env_files(table, how.surroundings))
     for name in sorted(variables.keys() & how.secret_variables):
-        said.append(f"{name} of its env_file is left out: it holds a secret")
+        said.append(f"{name} from env_file is left out: it contains a secret")
         del variables[name]
     own = as_table(service.get("environment") or service.with_value({}), "environment")
     if own.value is not None and not isinstance(own.value, dict):
@@ -92,7 +94,7 @@ def _with_environment(service: Written, table: Table, how: Translation, said: li
         variables[name] = own.source.environment.get(name) if item.value is None else item.plain()
     for name, value in list(variables.items()):
         if isinstance(value, str) and _OWN_TEMPLATE.search(value):
-            said.append(f"environment {name} is left out: Docker does not know its template")
+            said.append(f"environment {name} is left out: Docker does not support its template")
             del variables[name]
         elif isinstance(value, str):
             variables[name] = as_template(value)
@@ -114,7 +116,7 @@ def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[st
     if (is_awaited or has_schedule) and (restart.get("condition") or restart.with_value("any")).value == "any":
         deploy = deploy.with_keys(restart_policy=restart.with_keys(condition="on-failure"))
     if has_schedule:  # not a job: one that was deployed with 0 tasks runs none when it is scaled
-        said.append("Docker has no schedules: it has 0 replicas, and runs once when it is scaled to 1")
+        said.append("Docker has no schedules: the job is exported with 0 replicas; scale it to 1 to run it once")
         deploy = deploy.with_keys(mode="replicated", replicas=0)
     return service.without("scale", "restart", *_RESOURCES).with_keys(deploy=deploy)
 
@@ -150,7 +152,7 @@ def _port(item: Written, said: list[str]) -> Written | None:
         return item
     if not address or _is_every_address(address):
         return port
-    said.append(f"port {shown} is left out: it is for {address} alone, and Docker would publish it on every address")
+    said.append(f"port {shown} is left out: it is bound to {address}, but Docker would publish it on every address")
     return None
 
 

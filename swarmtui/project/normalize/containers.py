@@ -1,4 +1,4 @@
-"""What a Compose file says of a container, in the words of `cluster.toml`: what it finds inside, who listens for it."""
+"""Rewrites a Compose container's volumes and network aliases into `cluster.toml` form."""
 
 from __future__ import annotations
 

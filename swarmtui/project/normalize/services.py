@@ -1,4 +1,4 @@
-"""The services of a project after its files were merged, in the words of `cluster.toml`.
+"""Rewrites a project's merged services into `cluster.toml` form.
 
 Which of them are wanted (`profiles`), which cannot run yet (containers), and what a Compose file means where cluster.toml means
 something else: nothing is restarted unless it says so, and `8000` is the port that the program itself listens on.
@@ -106,7 +106,10 @@ def _refuse_inactive(
         if other in inactive and (required is None or required.value is not False):
             profile = _profiles_of(services.get(other))[0]
             reader.refuse(
-                wait, f"services.{name}.depends_on", f"{other} starts only with its profile", f"--profile {profile}"
+                wait,
+                f"services.{name}.depends_on",
+                f"{other} belongs to an inactive profile",
+                f"use --profile {profile}",
             )
 
 

@@ -73,7 +73,7 @@ async def test_a_stop_signal_that_this_machine_does_not_know_rejects_the_task(tm
     task = shell("true")
     container = attrs.evolve(task.spec.container_spec, stop_signal="SIGNOTHING")
     async with executor(tmp_path) as runner:
-        with pytest.raises(TaskRejected, match="'SIGNOTHING' is no signal"):
+        with pytest.raises(TaskRejected, match="unknown signal 'SIGNOTHING'"):
             await runner.prepare(attrs.evolve(task, spec=attrs.evolve(task.spec, container_spec=container)), {})
 
 

@@ -91,7 +91,7 @@ def test_templates_are_filled_in_as_docker_does(tmp_path: Path) -> None:
 @pytest.mark.parametrize("text", ["{{.Task.Slto}}", "{{.Secret}}", "{{"])
 def test_an_unknown_template_is_refused(tmp_path: Path, text: str) -> None:
     for task in (task_of("echo", text), task_of(env=(f"A={text}",)), task_of(dir=text)):
-        with pytest.raises(TaskRejected, match=r"template .*(is not known|lacks its closing)"):
+        with pytest.raises(TaskRejected, match=r"unknown template|template is missing its closing"):
             make(task, surroundings(tmp_path))
 
 
@@ -131,7 +131,7 @@ def test_a_bad_line_of_env_is_left_out_and_named(tmp_path: Path) -> None:
     assert (program.env["A"], program.env["B"]) == ("1", "1 and /home/me")
     (note,) = program.notes
     assert note.startswith(f"{tmp_path / '.env'}: line 2")
-    assert note.endswith("is no variable; write KEY=value; the line is ignored")
+    assert note.endswith("is not a valid variable; expected KEY=value; the line is ignored")
 
 
 def test_programs_of_swarmtui_run_under_its_own_interpreter(tmp_path: Path) -> None:
@@ -187,7 +187,7 @@ def test_a_volume_is_there_once_a_service_names_it(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("name", ["../x", "", ".hidden", "a/b"])
 def test_no_volume_lies_elsewhere(tmp_path: Path, name: str) -> None:
-    with pytest.raises(TaskRejected, match="is not known"):
+    with pytest.raises(TaskRejected, match="unknown template"):
         make(task_of("true", f'{{{{.Volume "{name}"}}}}'), surroundings(tmp_path))
 
 

@@ -37,11 +37,11 @@ async def test_a_jobs_settings_outlast_a_scale_and_are_shown_as_docker_does(orde
 @pytest.mark.parametrize(
     ("words", "sentence"),
     [
-        ("--max-concurrent 2", "is for the mode replicated-job"),
-        ("--mode global-job --replicas 2", "one task on every node"),
+        ("--max-concurrent 2", "requires mode replicated-job"),
+        ("--mode global-job --replicas 2", "one task on every eligible node"),
         ("--mode global-job --timezone UTC", "needs a schedule"),
         ("--schedule ''", "is empty"),
-        ("--schedule @daily --update-delay 1s", "no update or rollback config"),
+        ("--schedule @daily --update-delay 1s", "cannot have an update or rollback config"),
     ],
 )
 async def test_options_that_do_not_go_together(order, cluster, words, sentence):

@@ -52,7 +52,7 @@ async def test_policies_are_set_one_by_one(order, cluster):
 @pytest.mark.parametrize("words", ["service rollback -d web", "service update -d --rollback web"])
 async def test_rollback_changes_places_with_the_spec_before(order, cluster, words):
     await order("service create -d --name web --replicas 2 -- x")
-    with pytest.raises(CommandFailed, match="service web has no previous spec to go back to"):
+    with pytest.raises(CommandFailed, match="service web has no previous spec to roll back to"):
         await order(words)
     await order("service update -d --replicas 4 --env-add A=1 web")
     changed = web(cluster).spec

@@ -69,9 +69,9 @@ def test_a_name_and_an_address_belong_to_one_node(born: tuple[Layout, Manifest])
 def test_nothing_listens_but_on_loopback(born: tuple[Layout, Manifest], address: str):
     """Whoever may speak with the host may be a program of one's own: the command line's check is not the last one."""
     layout, manifest = born
-    with pytest.raises(NodeChangeRefused, match="is no loopback address"):
+    with pytest.raises(NodeChangeRefused, match="expected a loopback address"):
         make_node(layout, manifest, entry("n9", address=address))
-    with pytest.raises(NodeChangeRefused, match="is no loopback address"):
+    with pytest.raises(NodeChangeRefused, match="expected a loopback address"):
         move_node(layout, manifest, manifest.nodes[0], address)
     assert not layout.node("n9").directory.exists()
 

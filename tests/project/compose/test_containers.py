@@ -52,7 +52,7 @@ def test_a_service_with_an_image_is_a_container() -> None:
         Mount(MountType.BIND, "~/x", "/home/x"),
         Mount(MountType.TMPFS, "", "/run"),
     )
-    assert file.notes == ("skipped, as swarmtui does not use it: runtime",)
+    assert file.notes == ("ignored unsupported keys: runtime",)
     again = parse_cluster_file(as_toml(file), environment={}, name="shop", read_file=lambda _: "PORT=1\nSWARMTUI_X=2\n")
     assert again.services == file.services
 
@@ -73,7 +73,7 @@ def test_the_host_listens_for_containers_on_this_machine_and_the_engine_elsewher
 def test_many_containers_share_a_published_port_and_none_an_address_of_its_own() -> None:
     one = "services: {web: {image: x, ports: ['%s'], deploy: {replicas: 3}}}"
     assert project(one % "8000:8000").notes == ()
-    assert "the engine listens on port 8000 for each of its containers" in refusal(one % "0.0.0.0:8000:8000")
+    assert "the container engine publishes port 8000 directly" in refusal(one % "0.0.0.0:8000:8000")
     two = "services: {a: {image: x, ports: ['81:80']}, b: {image: x, ports: ['82:80']}}"
     assert set(project(two).services) == {"a", "b"}
 
@@ -99,7 +99,7 @@ services:
         "web": (".", "", "--tag shop-web"),
         "api": ("api", "dev/Dockerfile", "--tag me/api --target dev --build-arg A=1 --build-arg B"),
     }
-    assert file.notes == ("skipped, as swarmtui does not use it: build.cache_from",)
+    assert file.notes == ("ignored unsupported keys: build.cache_from",)
 
 
 def test_in_a_cluster_file_an_image_is_a_label_unless_it_says_container() -> None:
@@ -119,12 +119,12 @@ def test_paths_are_seen_from_the_file_that_names_them() -> None:
     ("service", "sentence"),
     [
         ("{image: x, ports: ['80:a']}", "services.db.ports: invalid port '80:a'"),
-        ("{image: x, ports: ['80:80/sctp']}", "there are tcp and udp"),
-        ("{image: x, volumes: ['a:b']}", "'b' is no path in a container"),
-        ("{image: x, volumes: ['a:/b', 'c:/b/']}", "two things are to be found at /b"),
-        ("{image: x, volumes: ['a b:/b']}", "cannot be a volume's name"),
-        ("{image: x, volumes: [7]}", "7 is no volume"),
-        ('{image: x, command: "\'"}', "cannot be split into words"),
+        ("{image: x, ports: ['80:80/sctp']}", "expected tcp or udp"),
+        ("{image: x, volumes: ['a:b']}", "mount target 'b' is not an absolute path"),
+        ("{image: x, volumes: ['a:/b', 'c:/b/']}", "duplicate mount point /b"),
+        ("{image: x, volumes: ['a b:/b']}", "invalid volume name"),
+        ("{image: x, volumes: [7]}", "7 is not a valid volume"),
+        ('{image: x, command: "\'"}', "cannot be split into arguments"),
     ],
 )
 def test_what_cannot_be_is_one_sentence(service: str, sentence: str) -> None:
@@ -132,7 +132,7 @@ def test_what_cannot_be_is_one_sentence(service: str, sentence: str) -> None:
 
 
 def test_a_container_needs_an_image() -> None:
-    with pytest.raises(InvalidClusterFile, match="a container is made of one"):
+    with pytest.raises(InvalidClusterFile, match="a container needs an image"):
         parse_cluster_file('[services.a]\nruntime = "container"\n', environment={}, name="x")
 
 
@@ -148,7 +148,7 @@ def test_an_empty_entrypoint_is_none_and_null_is_the_images(written: str, comman
 
 
 def test_options_of_a_tmpfs_are_named_as_skipped() -> None:
-    assert "options of tmpfs" in project('services: {db: {image: db, tmpfs: "/t:size=1m"}}').notes[-1]
+    assert "tmpfs options" in project('services: {db: {image: db, tmpfs: "/t:size=1m"}}').notes[-1]
 
 
 @pytest.mark.parametrize(
@@ -183,7 +183,7 @@ def test_a_health_check_without_a_test_tunes_that_of_the_image() -> None:
     own = task("services: {db: {image: x, healthcheck: {retries: 9}}}").container_spec.healthcheck
     assert laid_over(own, HealthConfig(("CMD", "ping"), 5, retries=2)) == HealthConfig(("CMD", "ping"), 5, retries=9)
     assert laid_over(own, None) is None
-    assert "says nothing to test" in refusal("services: {db: {command: x, healthcheck: {retries: 9}}}")
+    assert "has no test" in refusal("services: {db: {command: x, healthcheck: {retries: 9}}}")
 
 
 def test_a_build_gets_its_arguments_as_written_and_a_tag_that_docker_takes() -> None:
@@ -191,4 +191,4 @@ def test_a_build_gets_its_arguments_as_written_and_a_tag_that_docker_takes() -> 
     build = project(text, TOKEN="secret", OTHER="1").builds["_Base"]
     assert " ".join(build.options) == "--tag shop--base --build-arg PYTHON=3.10 --build-arg DEV=true --build-arg TOKEN"
     assert build.variables == {"TOKEN": "secret"}
-    assert "build.args: must hold texts" in refusal("services: {a: {build: {args: {A: [1]}}}}")
+    assert "build.args: must contain only strings" in refusal("services: {a: {build: {args: {A: [1]}}}}")

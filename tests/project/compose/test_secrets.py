@@ -63,17 +63,17 @@ def test_a_stack_renames_its_own_and_tasks_find_them_as_before() -> None:
 @pytest.mark.parametrize(
     ("written", "said"),
     [
-        (text("secrets: [aa]"), "the file has no 'aa'; did you mean a?"),
-        (text("configs: [a]"), "declare it under configs"),
+        (text("secrets: [aa]"), "undefined secret 'aa'; did you mean a?"),
+        (text("configs: [a]"), "declare it under the top-level configs key"),
         (text("secrets: [{target: a}]"), "source: is missing"),
         (text("secrets: [{source: a, target: ..}]"), "must name a file"),
         (text("secrets: [a, {source: a, target: a/b}]"), "the same target"),
         (text("secrets: [{source: a, mode: 04755}]"), "such as 0440"),
         (text(top="secrets: {a: hunter2}"), "needs exactly one of file, environment, external"),
-        (text(top="secrets: {a: {content: hunter2}}"), "is no known key"),
+        (text(top="secrets: {a: {content: hunter2}}"), "unknown key"),
         (text(top="secrets: {a: {file: a, external: true}}"), "exactly one"),
         (text(top="secrets: {a: {file: a}, A: {file: b}}"), "secrets.A"),
-        (text(top="secrets: {a: {file: a, name: x/y}}"), "a name has"),
+        (text(top="secrets: {a: {file: a, name: x/y}}"), "invalid name"),
     ],
 )
 def test_mistakes_are_named_and_no_value_is(written: str, said: str) -> None:

@@ -36,7 +36,7 @@ def of_web(keys: str, more: str = "") -> SwarmFile:
             "port 5432 is left",
         ),
         ("ports: [{target: 80, host_ip: '::1'}]", {}, "port 80 is left out"),
-        ("container_name: a, x-swarmtui: {command: serve}", {}, "left out: container_name, x-swarmtui.command"),
+        ("container_name: a, x-swarmtui: {command: serve}", {}, "does not support: container_name, x-swarmtui.command"),
         (
             "x-swarmtui: {schedule: '@daily'}",
             {"deploy": {"mode": "replicated", "replicas": 0, "restart_policy": {"condition": "on-failure"}}},
