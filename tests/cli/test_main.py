@@ -417,7 +417,7 @@ def test_mistakes_and_versions_as_a_process():
     process = run_process("statu")
     assert process.returncode == 2
     assert process.stdout == b""
-    assert process.stderr == b"swarmtui: there is no command 'statu'; did you mean 'status'? See 'swarmtui --help'\n"
+    assert process.stderr == b"swarmtui: unknown command 'statu'; did you mean 'status'? See 'swarmtui --help'\n"
     assert run_process("--version").stdout.startswith(b"swarmtui ")
 
 
@@ -443,7 +443,7 @@ def test_output_that_cannot_be_written_is_one_line(words: str):
     script = f"{sys.executable} -m swarmtui {words} >/dev/full"
     process = subprocess.run(["bash", "-c", script], capture_output=True, check=False)
     assert process.returncode == 1
-    assert process.stderr == b"swarmtui: the output cannot be written: No space left on device\n"
+    assert process.stderr == b"swarmtui: cannot write output: No space left on device\n"
 
 
 def test_a_stream_that_cannot_say_it_replaces_letters():

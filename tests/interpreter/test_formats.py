@@ -88,7 +88,7 @@ def test_more_is_refused(form):
 
 
 def test_a_field_that_does_not_exist_names_those_that_do():
-    with pytest.raises(WrongUsage, match=r"no field \.Name; there are ID, Hostname"):
+    with pytest.raises(WrongUsage, match=r"unknown field \.Name; available: ID, Hostname"):
         lines("{{.Name}}")
     assert listing_lines(Listing(LISTING.columns, []), parse_format("{{.Name}}"), quiet=False, width=None) == []
 
@@ -102,9 +102,9 @@ def test_nested_fields_and_values_of_every_kind():
         ("{{.N}}{{.L}}", "3[1,2]"),
     ):
         assert listing_lines(listing, parse_format(template), quiet=False, width=None) == [text]
-    with pytest.raises(WrongUsage, match=r"no field \.N\.x; there are none, it is a plain value"):
+    with pytest.raises(WrongUsage, match=r"unknown field \.N\.x; available: none, it is a plain value"):
         listing_lines(listing, parse_format("{{.N.x}}"), quiet=False, width=None)
-    with pytest.raises(WrongUsage, match=r"no field \.L\.x; there are none, it is a list"):
+    with pytest.raises(WrongUsage, match=r"unknown field \.L\.x; available: none, it is a list"):
         listing_lines(listing, parse_format("{{.L.x}}"), quiet=False, width=None)
 
 

@@ -121,7 +121,7 @@ def _consequence(status: ClusterStatus) -> str:
         return "no writes until a leader is elected"
     if quorum.health is Health.UNKNOWN:
         return "quorum unknown; try again"
-    return f"{quorum.may_fail or 'no more'} may fail"
+    return f"{quorum.may_fail} may fail" if quorum.may_fail else "one more failure stops writes"
 
 
 def _row(node: NodeStatus) -> tuple[str, ...]:
