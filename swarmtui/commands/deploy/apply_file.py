@@ -1,4 +1,4 @@
-"""Applying a cluster file to a running cluster: its changed services, and what of it cannot be changed that way.
+"""Applies a project's changed services to a running cluster and reports differences that cannot be applied.
 
 Every service that comes from a file remembers what the file said of it (`Service.file_spec`). Only what the *file* has changed since
 is written; what was changed by hand stays, and is said, and `up --reset` brings it back to the file.
@@ -167,7 +167,7 @@ def differing_services(wanted: Mapping[str, ServiceSpec], services: Iterable[Ser
         if isinstance(file.mode, ReplicatedMode) and isinstance(now.mode, ReplicatedMode):
             counts = f"replicas {now.mode.replicas} (the file says {file.mode.replicas})"
             keys = tuple(counts if key == "replicas" else key for key in keys)
-        back = f"back to the file with: swarmtui up --reset {service.name}"
+        back = f"revert with: swarmtui up --reset {service.name}"
         lines.append(f"{service.name} differs from the file: {', '.join(keys)}; {back}")
     return lines
 
@@ -196,10 +196,12 @@ def changes_of(
         if service is None:
             new.append(Change(labelled(file), file))
         elif (owner := stack_of(service.spec.labels)) != stack_of(file.labels):
-            refused.append(f"{name}: a service of that name belongs to {f'the stack {owner}' if owner else 'no stack'}")
+            refused.append(
+                f"{name}: a service with that name already exists and belongs to {f'the stack {owner}' if owner else 'no stack'}"
+            )
         elif type(service.spec.mode) is not type(file.mode):
             refused.append(
-                f"{name}: the mode of a service cannot change; remove it first with: swarmtui service rm {name}"
+                f"{name}: cannot change the mode of a service; remove it first with: swarmtui service rm {name}"
             )
         elif change := change_of(service, file, reset=name in reset, ended=ended.get(name)):
             (new if service.left_out else update).append(change)
@@ -311,7 +313,7 @@ async def _write(context: Context, group: Sequence[Change]) -> list[str]:
         context.out.show(Line(str(change)))
         if change.taken_back:
             keys = ", ".join(change.taken_back)
-            context.out.show(Note(f"{change.wanted.name}: as the file says, and no longer as it was changed: {keys}"))
+            context.out.show(Note(f"{change.wanted.name}: the file overrides manual changes to: {keys}"))
     return []
 
 
@@ -348,13 +350,13 @@ def _differences(
     lines = []
     by_name = {entry.name: entry for entry in entries}
     lines += [
-        f"the file has a node {definition.name} that the cluster has not: {_join_words(definition)}"
+        f"node {definition.name} is in the file but not in the cluster; run: {_join_words(definition)}"
         for definition in definitions
         if definition.name not in by_name
     ]
     defined_names = {definition.name for definition in definitions}
     lines += [
-        f"the cluster has a node {name} that the file has not: swarmtui swarm leave {_force_word(known)}{name}"
+        f"node {name} is in the cluster but not in the file; run: swarmtui swarm leave {_force_word(known)}{name}"
         for name, known in by_name.items()
         if name not in defined_names
     ]
@@ -366,19 +368,19 @@ def _differences(
         if definition.role is not role:
             verb = "promote" if definition.role is NodeRole.MANAGER else "demote"
             lines.append(
-                f"{definition.name} is to be a {definition.role} in the file: swarmtui node {verb} {definition.name}"
+                f"{definition.name} is a {definition.role} in the file; run: swarmtui node {verb} {definition.name}"
             )
         if definition.address not in (None, entry.address):
             move = f"swarmtui node update --address {definition.address} {definition.name}"
             lines.append(
-                f"{definition.name} has another address in the file: swarmtui stop {definition.name} && {move} && "
+                f"{definition.name} has a different address in the file; run: swarmtui stop {definition.name} && {move} && "
                 f"swarmtui start {definition.name}"
             )
         spec = stored[entry.id].spec if entry.id in stored else None
         availability = {entry.availability, spec.availability if spec else entry.availability}
         if "availability" in definition.written and definition.availability not in availability:
             lines.append(
-                f"{definition.name} is to be {definition.availability} in the file: "
+                f"{definition.name} has availability {definition.availability} in the file; run: "
                 f"swarmtui node update --availability {definition.availability} {definition.name}"
             )
         labels = {**entry.labels, **(spec.labels if spec else {})}
@@ -387,7 +389,7 @@ def _differences(
         if added:
             options = " ".join(f"--label-add {key}={value}" for key, value in added.items())
             lines.append(
-                f"{definition.name} has other labels in the file: swarmtui node update {options} {definition.name}"
+                f"{definition.name} has different labels in the file; run: swarmtui node update {options} {definition.name}"
             )
     return lines
 

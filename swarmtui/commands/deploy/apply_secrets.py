@@ -1,4 +1,4 @@
-"""The secrets and configs of a project's file, stored before its services are written.
+"""Stores a project's secrets and configs before its services are written.
 
 A service whose spec and secret both changed has one rolling update, not two: new values are stored first, then the file's services
 are written with them, and only then do other services that use them follow.
@@ -47,7 +47,7 @@ def value_from(source: ValueSource) -> Iterator[bytearray]:
         try:
             value = _read(Path(source.file), BYTES_MAX[source.kind] + 1)
         except OSError as error:
-            raise CommandFailed(f"{what}: {source.file} cannot be read: {error.strerror or error}") from None
+            raise CommandFailed(f"{what}: cannot read {source.file}: {error.strerror or error}") from None
     elif source.content is None:
         raise CommandFailed(f"{what}: the variable {source.variable} is not set")
     else:
@@ -98,7 +98,7 @@ async def stored_values(
         with noting(stored.refused, f"{spec.name}: "):
             for kind, reference in references_of(spec):
                 if (kind, reference.name) in lacking:
-                    raise CommandFailed(f"not applied without its {kind} {reference.name}")
+                    raise CommandFailed(f"not applied: {kind} {reference.name} is unavailable")
             stored.services[key] = bind(spec)
     yield stored
     for source in changed:
@@ -115,8 +115,8 @@ def local_files(context: Context, service: ServiceSpec, sources: Sequence[ValueS
             with value_from(source) as value:
                 files.append((file, bytes(value)))
         else:
-            what = f"{file.kind} {file.reference.name} is left out, as the cluster gives it to tasks only"
-            context.out.show(Note(f"{what}; for a command in one: swarmtui exec {service.name}"))
+            what = f"{file.kind} {file.reference.name} is omitted because only tasks can read it"
+            context.out.show(Note(f"{what}; run a command in a task with: swarmtui exec {service.name}"))
     return files
 
 
@@ -125,7 +125,7 @@ def withhold_variables(directory: Path, sources: Sequence[ValueSource]) -> None:
     try:
         withhold(directory, secret_variables(sources))
     except OSError as error:
-        raise CommandFailed(f"{directory} cannot be written: {error.strerror or error}") from None
+        raise CommandFailed(f"cannot write to {directory}: {error.strerror or error}") from None
 
 
 @contextmanager

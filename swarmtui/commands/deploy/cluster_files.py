@@ -1,4 +1,4 @@
-"""The files that `up` reads: those of the nearest project upward, if they may be believed, with the variables beside them.
+"""Finds the nearest project's files, checks that they can be trusted, and reads them with their variables.
 
 Its commands run as the user who says `up`. So a file that was only found must be one's own or root's; in the directory where one
 stands it may be any user's, as in a container that shares a project, unless all may write there. A user who means another
@@ -72,10 +72,10 @@ def _named(name: str, start: Path) -> tuple[Path, ...]:
     if path.is_dir():
         found = next((path / file for file in PROJECT_FILES if (path / file).is_file()), None)
         if found is None:
-            raise CommandFailed(f"there is no {CLUSTER_FILE}, Compose file or Procfile in {name}")
+            raise CommandFailed(f"no {CLUSTER_FILE}, Compose file or Procfile in {name}")
         return with_override(found)
     if not path.exists():
-        raise CommandFailed(f"there is no file {name}")
+        raise CommandFailed(f"no such file: {name}")
     return (path,)
 
 
@@ -125,7 +125,7 @@ def trusted_file(path: Path, start: Path) -> Path | None:
 def _foreign_file_error(path: Path, words: str) -> CommandFailed:
     owner = _name_of_user(path.stat().st_uid)
     return CommandFailed(
-        f"{path} belongs to {owner}, and its commands would run as you; if you mean it: swarmtui up {words}"
+        f"{path} belongs to {owner}, and its commands would run as you; to use it anyway: swarmtui up {words}"
     )
 
 
@@ -211,7 +211,7 @@ def _chosen(file: ClusterFile, choice: Choice) -> ClusterFile:
         return file
     for name in choice.services:
         if name not in file.services:
-            raise CommandFailed(f"there is no service {name!r}; {nearest(name, [*file.services, *file.others])}")
+            raise CommandFailed(f"no such service: {name}; {nearest(name, [*file.services, *file.others])}")
     services = chosen(file.services, choice.services, choice.alone)
     left = [name for name in file.services if name not in services]
     return attrs.evolve(file, services=services, others=(*file.others, *left))
@@ -224,7 +224,7 @@ def _named_env(names: Sequence[str], start: Path, shell: Mapping[str, str]) -> d
         try:
             read = read_env_file(decode_text(read_user_file(start / os.path.expanduser(name))), {**variables, **shell})
         except OSError as error:
-            raise CommandFailed(f"--env-file {name} cannot be read: {error.strerror or error}") from None
+            raise CommandFailed(f"cannot read --env-file {name}: {error.strerror or error}") from None
         if read.faults:
             raise CommandFailed(f"--env-file {name}: {read.faults[0]}")
         variables |= read.variables
@@ -235,7 +235,7 @@ def _text_of(path: Path, directory: Path) -> FileText:
     try:
         return FileText(os.path.relpath(path, directory), decode_text(read_user_file(path)))
     except OSError as error:
-        raise CommandFailed(f"{path} cannot be read: {error.strerror}") from None
+        raise CommandFailed(f"cannot read {path}: {error.strerror}") from None
 
 
 def refusal(error: InvalidClusterFile, source: str) -> CommandFailed:
@@ -251,8 +251,8 @@ def _env_beside(directory: Path, shell: Mapping[str, str]) -> tuple[dict[str, st
     except FileNotFoundError:
         return {}, []
     except OSError as error:
-        return {}, [f"{env} cannot be read: {error.strerror}"]
+        return {}, [f"cannot read {env}: {error.strerror}"]
     return read.variables, [
-        *(f"{env}: {fault}; it is left out" for fault in read.faults),
+        *(f"{env}: {fault}; ignored" for fault in read.faults),
         *(f"{env}: {note}" for note in read.notes),
     ]

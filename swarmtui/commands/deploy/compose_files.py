@@ -1,5 +1,5 @@
-"""`COMPOSE_FILE`: which Compose files make a project, where neither -f nor a cluster.toml does. Set in the shell, or in the `.env`
-beside the file that would be taken without it."""
+"""Reads `COMPOSE_FILE` from the shell or from the `.env` next to the default file. It applies when there is no -f
+and no cluster.toml."""
 
 from __future__ import annotations
 

@@ -32,11 +32,11 @@ async def compare_volumes(mounts: Iterable[Mount], around: Surroundings) -> tupl
                     continue
                 if can_recreate(volume, around.manifest.id):
                     warnings.append(
-                        f"volume {name} gets its new driver options at the first start when it is not in use"
+                        f"volume {name} will get its new driver options at the next start when it is not in use"
                     )
                 else:
                     warnings.append(
-                        f"volume {name} exists with other driver options and keeps them; "
+                        f"volume {name} already exists with different driver options, which are kept; "
                         f"to change them, save its data and run: docker volume rm {name}"
                     )
     return errors, warnings

@@ -1,4 +1,4 @@
-"""Which cluster `up` means, read and checked before anything is made.
+"""Decides which cluster and files `up` uses, and validates them before anything is created.
 
 --cluster NAME|DIR     one that exists
 -f FILE                the cluster of this file; of several, which are laid over one another, of the first
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from swarmtui.host.provision.restore import Backup
 
 
-NO_PROJECT = f"no {CLUSTER_FILE}, Compose file or Procfile"
+NO_PROJECT = f"no {CLUSTER_FILE}, Compose file or Procfile in this directory or its parents"
 
 
 @attrs.frozen
@@ -105,7 +105,7 @@ def plan_up(context: Context, options: UpOptions) -> UpPlan:
         return _restored(context, options, options.restore)
     plan = _plan(context, options)
     if options.names and not plan.paths:
-        raise CommandFailed(f"{NO_PROJECT} from here upward that could have a service {options.names[0]}")
+        raise CommandFailed(f"no such service: {options.names[0]}; {NO_PROJECT}")
     _refuse_foreign_name(plan.base)
     return _apart_from_original(context, plan)
 
@@ -114,7 +114,7 @@ def _refuse_foreign_name(base: Path) -> None:
     """Files, messages and environments name the directory, and all of them are UTF-8."""
     readable = os.fsencode(base).decode(errors="replace")
     if readable != str(base):
-        raise CommandFailed(f"the name of the directory {readable} is no UTF-8; rename it, or choose another one")
+        raise CommandFailed(f"the directory name {readable} is not valid UTF-8; rename it or use another directory")
 
 
 def _apart_from_original(context: Context, plan: UpPlan) -> UpPlan:
@@ -131,7 +131,7 @@ def _apart_from_original(context: Context, plan: UpPlan) -> UpPlan:
         name = plan.file.name
     elif name == name_of(original.parent):
         name = name_of(plan.base)
-    introduction = f"{plan.base} holds a copy of the cluster in {original.parent}; it becomes a cluster of its own"
+    introduction = f"{plan.base} holds a copy of the cluster in {original.parent}; it becomes a separate cluster"
     return attrs.evolve(plan, introduction=introduction, backup=backup, copied=attrs.evolve(file, name=name))
 
 
@@ -139,7 +139,7 @@ def _restored(context: Context, options: UpOptions, backup_path: str) -> UpPlan:
     """A new cluster in a directory that has none."""
     start = context.place.start
     if context.place.selector is not None:
-        raise WrongUsage("--cluster names a cluster that exists and --restore makes a new one; choose one")
+        raise WrongUsage("--cluster selects an existing cluster and cannot be combined with --restore")
     names_nodes = bool(options.file) or options.managers is not None or options.workers is not None
     path = None if names_nodes else nearest_file(start)
     backup = context.machine.read_backup((start / backup_path).expanduser())
@@ -147,11 +147,11 @@ def _restored(context: Context, options: UpOptions, backup_path: str) -> UpPlan:
         plan = _plan(context, options)
     else:
         file = context.machine.file_of_backup(backup)
-        plan = UpPlan(start, file, (), f"{NO_PROJECT} from here upward: nodes and settings are those of the backup")
+        plan = UpPlan(start, file, (), f"{NO_PROJECT}: using the backup's nodes and settings")
     if plan.is_there:
         raise CommandFailed(
-            f"there is a cluster in {plan.base} already, and a backup becomes a new one: go to another directory, or delete "
-            "this one's data with: swarmtui down --volumes"
+            f"a cluster already exists in {plan.base}; restore the backup in another directory, or delete "
+            "this cluster's data with: swarmtui down --volumes"
         )
     return attrs.evolve(plan, backup=backup)
 
@@ -168,7 +168,7 @@ def _plan(context: Context, options: UpOptions) -> UpPlan:
     )
     if context.place.selector is not None:
         if options.file:
-            raise WrongUsage("--cluster names a cluster that exists and -f a file to make one from; choose one")
+            raise WrongUsage("--cluster selects an existing cluster and cannot be combined with -f")
         try:
             directory = context.machine.find(context.place.selector, context.place.start)
         except CopiedCluster as copy:
@@ -201,7 +201,7 @@ def _nearest(context: Context, choice: Choice) -> UpPlan:
         if project is not None and (project.name == CLUSTER_FILE or (is_cluster and project.parent != base)):
             break
         if is_cluster:
-            without = f"using the cluster in {base}, which was made without a file" if project is not None else ""
+            without = f"using the cluster in {base}, which was created without a file" if project is not None else ""
             return _beside(UpPlan(base, None, (), without), project, start)
     shell = context.place.environment
     paths = compose_files(project, start, shell) or (with_override(project) if project is not None else ())
@@ -212,9 +212,7 @@ def _nearest(context: Context, choice: Choice) -> UpPlan:
         file = parse_cluster_file(text, environment=shell, name=DEFAULT_NAME)
     except InvalidClusterFile as error:
         raise refusal(error, "packaged ") from None
-    introduction = (
-        f"{NO_PROJECT} from here upward: this is the packaged default cluster {file.name!r}, its data in {base}"
-    )
+    introduction = f"{NO_PROJECT}: using the built-in default cluster {file.name!r}, with data in {base}"
     return UpPlan(base, file, (), introduction, is_packaged=True)
 
 
@@ -223,7 +221,7 @@ def _beside(plan: UpPlan, nearer: Path | None, start: Path) -> UpPlan:
     if nearer is None:
         return plan
     named = shlex.quote(os.path.relpath(nearer, start))
-    return attrs.evolve(plan, introduction=f"{plan.introduction}; for {nearer}: swarmtui up -f {named}")
+    return attrs.evolve(plan, introduction=f"{plan.introduction}; to use {nearer}: swarmtui up -f {named}")
 
 
 def _found(

@@ -1,4 +1,4 @@
-"""`config`: the project as `up` would take it, checked and shown."""
+"""`config`: validate and print the project as `up` would read it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ async def show_config(context: Context, arguments: Arguments) -> None:
     """A cluster.toml on standard output; everything else that there is to say goes beside it."""
     plan = plan_up(context, UpOptions.from_arguments(arguments))
     if plan.file is None or not plan.paths:
-        raise CommandFailed(f"{NO_PROJECT} from here upward; name one with -f")
+        raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
     _refuse_own_output(plan.paths[0])
     for note in (plan.introduction, *plan.file.notes):
         context.out.show(Note(note))
@@ -41,6 +41,6 @@ def _refuse_own_output(path: Path) -> None:
     if is_output:
         other = next((name for name in PROJECT_FILES if name != path.name and (path.parent / name).exists()), "FILE")
         raise CommandFailed(
-            f"{path.name} is what this command writes to, and so is empty; name the project: "
+            f"{path.name} is empty because the output is redirected to it; specify the input file: "
             f"swarmtui config -f {shlex.quote(other)} > {shlex.quote(path.name)}"
         )

@@ -1,4 +1,4 @@
-"""`stack deploy` and `stack config`: one file, for this cluster or for Docker's swarm."""
+"""`stack deploy` and `stack config`: deploy a file to this cluster, or convert it for Docker Swarm."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFi
     choice = attrs.evolve(choice, is_stack=bool(stack))
     file = read_project_files(paths, choice, place.start, place.environment, name_of(directory))
     if not file.services:
-        raise CommandFailed(f"{paths[0].name}: it has no services")
+        raise CommandFailed(f"{paths[0].name}: no services defined")
     for note in file.notes:
         context.out.show(Note(note))
     file = await with_images(context, file, directory, again=False)
@@ -118,5 +118,5 @@ def _chosen(context: Context, arguments: Arguments) -> tuple[tuple[Path, ...], C
         found = nearest_file(start)
         paths = compose_files(found, start, context.place.environment) or (with_override(found) if found else ())
     if not paths:
-        raise CommandFailed("-c names no file" if names else f"{NO_PROJECT} from here upward; name one with -c")
+        raise CommandFailed("-c requires a file name" if names else f"{NO_PROJECT}; specify one with -c")
     return paths, Choice(profiles=arguments.texts("profile"), piped=piped)

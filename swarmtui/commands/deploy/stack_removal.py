@@ -1,4 +1,4 @@
-"""`stack rm`: services first, then what they used."""
+"""`stack rm`: remove a stack's services, then the resources they used."""
 
 from __future__ import annotations
 
@@ -75,4 +75,4 @@ async def _clear_away(context: Context, stack: str, services: Sequence[Service])
         try:
             await remove_stack_network(context.cluster.directory, context.cluster.manifest.id, stack)
         except NotReached as error:
-            context.out.show(Note(f"the network of {stack} stays until the cluster goes down: {error}"))
+            context.out.show(Note(f"cannot remove the network of {stack} until the cluster stops: {error}"))

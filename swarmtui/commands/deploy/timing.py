@@ -1,4 +1,4 @@
-"""`up --timing`: a profile's timings in place of the file's. The cluster remembers it, so later `up`s need not repeat it."""
+"""`up --timing`: override the file's timings with a profile. The cluster remembers the profile for later runs."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def with_timing(file: ClusterFile | None, asked: str, existing: Manifest | None)
     """Raises CommandFailed if the cluster exists with another profile."""
     if existing is not None and asked not in ("", existing.profile):
         raise CommandFailed(
-            f"{existing.name} has the timing {existing.profile}; {ANEW} --timing {asked}; to slow it down as it runs: swarmtui pace 5"
+            f"{existing.name} uses the timing profile {existing.profile}; {ANEW} --timing {asked}; to slow down the running cluster: swarmtui pace 5"
         )
     name = asked if existing is None else existing.raft.timing
     if file is None or name not in PROFILES:

@@ -1,4 +1,4 @@
-"""What a cluster holds that `up` would not bring back from the project's files: `down --volumes` asks before deleting it."""
+"""Finds cluster data that `up` could not recreate from the project's files, so that `down --volumes` can ask first."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ async def describe_unsaved(context: Context, directory: Path) -> str:
     """Returns one sentence, or "" if the files bring everything back."""
     records = await _read_records(context, directory)
     if records is None:
-        return "the cluster's state cannot be read; any keys, secrets and services in it are deleted"
+        return "cannot read the cluster's state; any keys, secrets and services in it will be deleted"
     parts = unsaved(records, _project_file(context, directory))
-    return f"deleted with it, and not in the project's files: {'; '.join(parts)}" if parts else ""
+    return f"data to be deleted that is not in the project's files: {'; '.join(parts)}" if parts else ""
 
 
 def unsaved(records: Sequence[object], file: ClusterFile | None) -> list[str]:

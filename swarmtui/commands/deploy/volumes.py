@@ -1,4 +1,4 @@
-"""Volumes, which go with `down --volumes`: directories under `.swarmtui/volumes/`, and those that an engine keeps for containers."""
+"""Lists and deletes volumes for `down --volumes`: directories under `.swarmtui/volumes/` and container volumes."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ async def agree_to_delete(context: Context, arguments: Arguments, directory: Pat
     Raises CommandFailed if they decline."""
     volumes = [*volumes_of(directory), *more]
     if volumes:
-        context.out.show(Note(f"volumes that are deleted with it: {', '.join(map(str, volumes))}"))
+        context.out.show(Note(f"volumes to be deleted: {', '.join(map(str, volumes))}"))
     if arguments.flag(YES.name) or context.confirm is None or not is_typed():
         return
     if unsaved := await describe_unsaved(context, directory):

@@ -1,4 +1,4 @@
-"""Images that a project's services are built as: made by `docker build` before they are started, with its output on the terminal.
+"""Runs `docker build` for a project's services before they start, and shows its output.
 
 Which image it is stands in each service's labels, so that a service is replaced when it was built anew, by whomever.
 """
@@ -79,7 +79,7 @@ def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> 
             missing.append(f"{name} (no {Path(build.context, build.dockerfile or DOCKERFILES[0])})")
     if missing:
         raise CommandFailed(
-            f"cannot be built: {', '.join(missing)}; correct `build`, or make a process of it with x-swarmtui: {{command: …}}"
+            f"cannot build {', '.join(missing)}; fix `build`, or run the service as a process with x-swarmtui: {{command: …}}"
         )
 
 
@@ -103,11 +103,11 @@ async def make_image(context: Context, name: str, build: Build, directory: Path)
                 directory = scratch  # podman would prefer a Dockerfile of that name beside it
                 stdin = stack.enter_context((scratch / "context.tar").open("rb"))
         except (OSError, ValueError) as error:
-            raise CommandFailed(f"{name} cannot be built: {error}; mend that, or the .dockerignore") from None
+            raise CommandFailed(f"cannot build {name}: {error}; fix this or edit .dockerignore") from None
         command = (*docker_of(shell), "build", *build.options, *source)
         done = await run_docker(shell, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
     if done.returncode:
-        raise CommandFailed(f"{name} cannot be built: {command[0]} build ended with {done.returncode}")
+        raise CommandFailed(f"cannot build {name}: {command[0]} build exited with code {done.returncode}")
 
 
 def _with_dockerfile(build: Build, file: Path) -> Build:

@@ -1,4 +1,5 @@
-"""A build never sees `.swarmtui/`, whose keys and secrets `COPY .` would put into the image. No file of the user's is changed for that.
+"""Keeps `.swarmtui/` out of the build context, so that `COPY .` cannot put keys and secrets into an image. The
+user's files are not changed.
 
 BuildKit reads the ignore file that lies beside a Dockerfile: it gets a copy of both, with one more pattern. Other builders read only the
 context's own, so they get the context as an archive, which they would have made themselves.

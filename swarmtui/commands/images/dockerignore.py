@@ -1,4 +1,5 @@
-"""The patterns of a `.dockerignore`. Unlike Git's they all begin at the top, and `!` brings back a file of an ignored directory."""
+"""Matches `.dockerignore` patterns. Unlike Git's, they are anchored at the root, and `!` can include a file from an
+ignored directory."""
 
 from __future__ import annotations
 
@@ -21,7 +22,7 @@ class DockerIgnore:
             try:
                 self._patterns.append((ignores, re.compile(f"{_translated(pattern)}(/.*)?", re.DOTALL)))
             except re.error:
-                raise ValueError(f"{line!r} is no pattern") from None
+                raise ValueError(f"invalid pattern {line!r}") from None
             if not ignores:
                 self._exceptions.append(pattern)
 

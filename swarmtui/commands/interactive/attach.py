@@ -78,7 +78,7 @@ async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -
     try:
         stream = await trio.open_unix_socket(path)
     except OSError as error:
-        raise NotReached(f"the task cannot be reached: {error.strerror or error}") from None
+        raise NotReached(f"cannot connect to the task: {error.strerror or error}") from None
     async with stream:
         return await relay_terminal(Task(stream), is_terminal=is_terminal, keys=keys)
 

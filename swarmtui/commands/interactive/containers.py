@@ -1,4 +1,4 @@
-"""What commands ask of a container engine themselves: a container's terminal, what it uses, the cluster's volumes.
+"""Calls the container engine directly for terminals, resource usage and the cluster's volumes.
 
 Imported by those alone that meet a container.
 """
@@ -34,7 +34,7 @@ async def engine_at(address: str) -> AsyncIterator[Engine]:
         async with contextlib.aclosing(Engine(address)) as engine:
             yield engine
     except EngineAway as error:
-        raise NotReached(f"the container engine does not answer ({error}); start it") from None
+        raise NotReached(f"the container engine is unreachable ({error}); start it") from None
     except EngineRefused as error:
         raise NotReached(str(error)) from None
 
@@ -149,6 +149,6 @@ async def _keeper(address: str, directory: Path) -> AsyncIterator[Engine]:
             yield engine
     except NotReached as error:
         raise NotReached(
-            f"the containers' volumes cannot be deleted, so the cluster's data stays: {error}. "
+            f"cannot delete the container volumes, so the cluster's data was kept: {error}. "
             f"To leave them behind, delete {directory / VOLUME_ENGINES_NAME}"
         ) from None

@@ -1,4 +1,4 @@
-"""Takes the terminal back from a program: a shell that is killed leaves it with its own process group and modes."""
+"""Restores the terminal's foreground process group and modes, which a killed shell leaves changed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A program with the surroundings of a service's tasks that is none of them: what `run` starts.
+"""Prepares the one-off process of `run` with the same environment as the service's tasks.
 
 It has their variables and directory, a private directory for as long as it runs, and a port of its own: the published one where
 nobody listens there. Where there is a cluster it reaches `kv` as tasks do. It carries no task's mark, so that no node ends it.
@@ -35,7 +35,7 @@ from swarmtui.objects.states import NodeRole
 
 __all__ = ["CannotRun", "Program", "Project", "as_user", "one_off"]
 
-NO_VOLUMES_YET = "its volumes are those of a cluster, and there is none yet; make it with: swarmtui up"
+NO_VOLUMES_YET = "the service's volumes need a cluster; create one with: swarmtui up"
 OF_CLUSTERS = (
     "SWARMTUI_CLUSTER",
     "SWARMTUI_NODE_STATE",

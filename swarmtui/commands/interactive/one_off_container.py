@@ -1,4 +1,4 @@
-"""A container like those of a service that is none of its tasks: what `run` starts.
+"""Runs the one-off container of `run`, configured like the service's tasks.
 
 It has their image, variables and named volumes, and where the cluster runs their network. With the service's own command it stands in for
 a service that was stopped: it takes the published ports that are free, and then its name. It is removed when `run` ends, even by SIGKILL.

@@ -1,4 +1,4 @@
-"""A program that runs in our place for a while: it has our standard streams, and its exit code becomes ours.
+"""Runs a child program with this process's standard streams and returns its exit code.
 
 Between us and the program stands its supervisor (`agent.launcher.program_parent`): it ends all that the program has started when we say
 so, when the time is over that we have given it, and when we are gone, even by SIGKILL. Whatever is stopped, it is not.

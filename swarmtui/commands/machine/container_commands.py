@@ -1,4 +1,4 @@
-"""`run`, `attach` and `stats` where the service is a container. Imported only then: it brings an HTTP client."""
+"""Implements `run`, `attach` and `stats` for containers. Imported on demand, because it loads an HTTP client."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The docker command, or podman where only that is installed, aimed at the engine that runs the tasks."""
+"""Runs the docker command (or podman, if docker is missing) against the engine that runs the tasks."""
 
 from __future__ import annotations
 
@@ -38,9 +38,11 @@ async def run_docker(
     try:
         return await trio.run_process(command, env=dict(shell), check=False, **how)
     except FileNotFoundError:
-        raise CommandFailed("images are built and files copied by the docker command, which is not installed") from None
+        raise CommandFailed(
+            "the docker command is not installed; it is needed to build images and copy files"
+        ) from None
     except OSError as error:
-        raise CommandFailed(f"{command[0]} cannot be run: {error.strerror}") from None
+        raise CommandFailed(f"cannot run {command[0]}: {error.strerror}") from None
 
 
 async def ask_docker(shell: Mapping[str, str], *words: str) -> str:

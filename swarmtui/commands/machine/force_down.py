@@ -1,4 +1,4 @@
-"""`down` in whatever state a cluster is: from outside of its host, which may be starting, stopped (SIGSTOP), mute or dead.
+"""Stops a cluster whose host is still starting, suspended (SIGSTOP), unresponsive or dead.
 
 wake_host        the host that is to be asked to shut down; None if there is none
 signal_shutdown  one that cannot be asked (no descriptors left, a certificate that is lost) is signalled, which means the same
@@ -62,7 +62,7 @@ async def clear(directory: Path, cluster_id: str) -> list[str]:
         nodes = sorted(layout.nodes.iterdir()) if layout.nodes.is_dir() else []
         await remove_all_containers(nodes, cluster_id, found.append)
     except BlockingIOError:
-        raise HostFailed(f"the cluster in {directory.parent} is being started just now; try again") from None
+        raise HostFailed(f"the cluster in {directory.parent} is still starting; try again") from None
     finally:
         os.close(lock)
     return found

@@ -1,4 +1,4 @@
-"""What `up`, `down` and `ls` need of this machine: directories, files, and the host that powers a cluster's nodes.
+"""Gives commands access to this machine's cluster directories, host processes and ports.
 
 No other module of this package calls `host/`. It imports it only when needed, for most commands concern a cluster that runs already.
 """
@@ -33,7 +33,7 @@ __all__ = ["CLUSTER_DIRECTORY", "CLUSTER_FILE", "ThisMachine"]
 
 def permit(directory: Path) -> str:
     """What to do about a cluster's directory that we may not change."""
-    return f"give back the permission with: chmod -R u+w {shlex.quote(str(directory))}"
+    return f"restore write permission with: chmod -R u+w {shlex.quote(str(directory))}"
 
 
 class ThisMachine:
@@ -61,7 +61,7 @@ class ThisMachine:
             return default_cluster_file().read_text(encoding="utf-8")
         except OSError:
             raise CommandFailed(
-                "the packaged default cluster is missing; write a cluster.toml, or use --managers"
+                "the built-in default cluster is missing; write a cluster.toml, or use --managers"
             ) from None
 
     def create(
@@ -136,8 +136,8 @@ class ThisMachine:
             register_cluster(directory)
         except OSError as error:
             return (
-                f"{state_directory()} cannot be written ({error.strerror}): from elsewhere this cluster is found by its "
-                f"directory alone, --cluster {shlex.quote(str(directory.parent))}"
+                f"cannot write to {state_directory()} ({error.strerror}); from other directories, select this "
+                f"cluster with --cluster {shlex.quote(str(directory.parent))}"
             )
         return ""
 
@@ -179,15 +179,17 @@ class ThisMachine:
         from swarmtui.datadir.host_info import is_held
 
         if is_held(directory):
-            raise CommandFailed(f"something runs in {directory.parent} yet, and its data stays; try again in a moment")
+            raise CommandFailed(
+                f"the cluster in {directory.parent} is still in use, so its data was not deleted; try again in a moment"
+            )
         if not holds_cluster(directory):
             return
         try:
             shutil.rmtree(directory)
         except PermissionError as error:
-            raise CommandFailed(f"{directory} cannot be deleted: {error.strerror}; {permit(directory)}") from None
+            raise CommandFailed(f"cannot delete {directory}: {error.strerror}; {permit(directory)}") from None
         except OSError as error:
-            raise CommandFailed(f"{directory} cannot be deleted: {error.strerror}") from None
+            raise CommandFailed(f"cannot delete {directory}: {error.strerror}") from None
 
     def survey(self, directory: Path) -> Sequence[Survey]:
         from swarmtui.datadir.manifest_file import UnreadableCluster
@@ -215,7 +217,7 @@ class ThisMachine:
         if not is_task and running_host(directory) is None and not is_held(directory):
             # Nodes live as long as their host, so whoever answers at their addresses is another cluster's, if only of a copy
             # of this directory: in a container, say, that shares the network.
-            raise TryLater(f"the cluster {self.manifest(directory).name} does not run; start it with swarmtui up")
+            raise TryLater(f"the cluster {self.manifest(directory).name} is not running; start it with: swarmtui up")
         return connect_to(directory, prefers_socket=True)
 
     async def accepts(self, port: int) -> bool:

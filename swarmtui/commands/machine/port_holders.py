@@ -1,4 +1,4 @@
-"""Who listens on a port that a service cannot have: mostly what another checkout or another terminal left running."""
+"""Finds the process or cluster that holds a port that a service needs."""
 
 from __future__ import annotations
 

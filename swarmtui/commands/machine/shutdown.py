@@ -1,4 +1,4 @@
-"""A cluster that runs is told to end, with all of its nodes."""
+"""Shuts down a running cluster and waits for its host to exit."""
 
 from __future__ import annotations
 
@@ -25,5 +25,5 @@ async def shut_down(context: Context, directory: Path, name: str) -> None:
             raise  # it was refused, or nobody expected it
         context.machine.force_shutdown(directory)
     if not await context.machine.wait_gone(directory, GONE_LIMIT_S):
-        raise CommandFailed(f"{name} did not end within {GONE_LIMIT_S:g} s; see {directory / 'host.log'}")
+        raise CommandFailed(f"{name} did not stop within {GONE_LIMIT_S:g} s; see {directory / 'host.log'}")
     context.out.show(Line(f"{name} is down"))

@@ -1,4 +1,4 @@
-"""Tasks that run and do not listen where connections go: nobody is served by them, and only a look tells.
+"""Finds running tasks that are not listening on the port that their connections are sent to.
 
 A program may need a while to listen, or never do so, as one that knows nothing of `$PORT`.
 """
@@ -35,7 +35,7 @@ class Silent:
             if self.is_given
             else f"port {self.port} of {name}"
         )
-        return f"nothing listens on {where}; see: swarmtui logs {self.task.service_name}"
+        return f"nothing is listening on {where}; see: swarmtui logs {self.task.service_name}"
 
 
 async def silent_tasks(

@@ -1,4 +1,4 @@
-"""Seeing that a cluster has its host: used by `up`, safe to do twice at once."""
+"""Starts a cluster's host unless it is running. Concurrent calls are safe."""
 
 from __future__ import annotations
 
@@ -50,12 +50,12 @@ async def ensure_host(
                 started = _spawn(layout, command)
             elif (status := started.poll()) is not None:
                 if status != LOCKED_STATUS:
-                    raise HostFailed(_last_words(layout) or f"the host ended with status {status}")
+                    raise HostFailed(_last_words(layout) or f"the host exited with code {status}")
                 started = None  # another one is being started, or has not quite ended
             await trio.sleep(LOOK_S)
     if is_held(directory):
         raise HostFailed(explain_unseen(directory))
-    raise HostFailed(f"the host does not answer after {limit_s:g} s; see {layout.host_log}")
+    raise HostFailed(f"the host did not respond within {limit_s:g} s; see {layout.host_log}")
 
 
 async def _wait_for_leaving(directory: Path) -> None:
@@ -68,17 +68,17 @@ async def _wait_for_leaving(directory: Path) -> None:
             await trio.sleep(LOOK_S)
         return
     raise HostFailed(
-        f"{directory.parent} was renamed while its cluster ran, and that is still ending; try again in a moment"
+        f"{directory.parent} was renamed while running, and its cluster is still stopping; try again in a moment"
     )
 
 
 def explain_unseen(directory: Path) -> str:
     """The directory is locked, and no host is to be found."""
     if read_info(Layout(directory)) is None:
-        return f"a host holds {directory} and does not listen yet; see {Layout(directory).host_log}"
+        return f"a host has locked {directory} but is not listening yet; see {Layout(directory).host_log}"
     return (
-        f"the cluster in {directory} is run by a process that cannot be seen from here: another container, or another "
-        "machine, that shares this directory; use it there, or end it there first"
+        f"the cluster in {directory} is running in another container or on another "
+        "machine that shares this directory; use it there, or stop it there first"
     )
 
 
@@ -112,6 +112,6 @@ def _spawn(layout: Layout, command: Callable[[Path], Sequence[str]]) -> subproce
             command(layout.directory), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/", start_new_session=True
         )
     except OSError as error:
-        raise HostFailed(f"the host cannot be started: {error.strerror}") from None
+        raise HostFailed(f"cannot start the host: {error.strerror}") from None
     finally:
         os.close(log)

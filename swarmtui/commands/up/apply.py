@@ -1,4 +1,4 @@
-"""The second half of `up`, once the host runs: wait for a leader, apply the file, wait until all is healthy."""
+"""The last step of `up`: wait for a leader, apply the project, and wait until it is healthy."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ async def apply_and_wait(
     if not applied and (way := await way_back(context.cluster)):
         missing.append(way)
     raise CommandFailed(
-        f"not healthy after {limit_s:g} s: {'; '.join(missing)}. It goes on; look with: swarmtui status"
+        f"not healthy after {limit_s:g} s: {'; '.join(missing)}. The cluster is still running; check it with: swarmtui status"
     )
 
 
@@ -117,8 +117,8 @@ async def _wait_for_leader(context: Context, missing: list[str]) -> None:
             return
         if status is not None:
             quorum = status.quorum
-            leader = "no leader" if quorum.known else "not known who leads"
-            missing[:] = [f"{leader}, {quorum.reachable} of {quorum.voters} managers answer, {quorum.needed} needed"]
+            leader = "no leader" if quorum.known else "leader unknown"
+            missing[:] = [f"{leader}, {quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"]
             await _give_up_on_lost(context, status, needed=quorum.needed)
 
 
@@ -150,4 +150,4 @@ async def _restart_for(context: Context, programs: Mapping[str, str]) -> None:
         )
         if service.name in programs and runs and not service.is_job:
             await change_spec(context, service.name, with_tasks_anew)
-            context.out.show(Line(f"restarted {service.name}: PATH leads to {programs[service.name]} now"))
+            context.out.show(Line(f"restarted {service.name}: its command now resolves to {programs[service.name]}"))

@@ -28,8 +28,8 @@ from swarmtui.commands.up.create import Deployment, create_deployment
 from swarmtui.commands.up.prepare import prepare_project
 from swarmtui.commands.up.versions import take_over
 
-STILL_RUNNING = "the cluster goes on, look with: swarmtui status"  # after Ctrl-C
-MAY_START = "the cluster may be starting, look with: swarmtui status"
+STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  # after Ctrl-C
+MAY_START = "the cluster may be starting; check it with: swarmtui status"
 
 
 async def bring_up(context: Context, options: UpOptions) -> None:
@@ -90,7 +90,7 @@ async def _start(context: Context, deployment: Deployment) -> None:
         said = f"{plan.directory} is not writable: {permit(plan.directory)}"
         if not was_running:
             raise CommandFailed(said)
-        context.out.show(Note(f"{said}; until then its managers can go on for a while only"))
+        context.out.show(Note(f"{said}; otherwise its managers will eventually fail"))
     context.interrupted = STILL_RUNNING if was_running else MAY_START
     await together(partial(context.machine.ensure_host, plan.directory), _import_the_rest)
     context.interrupted = STILL_RUNNING

@@ -60,11 +60,11 @@ def _manifest(context: Context, plan: UpPlan) -> Manifest:
         plan.base.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise CommandFailed(
-            f"{plan.base} cannot be made: {error.strerror}; for a cluster in this directory: swarmtui up --managers 3"
+            f"cannot create {plan.base}: {error.strerror}; create a cluster in this directory with: swarmtui up --managers 3"
         ) from None
     backup = plan.backup.with_held(plan.services) if plan.backup is not None else None
     made = context.machine.create(file, plan.base, plan.paths, backup)
-    context.interrupted = "the cluster is created and does not run; start it with: swarmtui up"
+    context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"
     if made is not None:
         context.out.show(Line(f"created cluster {_with_nodes(made)}{_origin(plan)}"))
         withhold_variables(plan.directory, (plan.file or file).sources)  # restored services start at once
@@ -80,7 +80,7 @@ def _say_lost_secrets(context: Context, plan: UpPlan) -> None:
     again = {one.name for one in plan.file.sources if not one.external} if plan.file is not None else set()
     for name in plan.backup.lost_secrets if plan.backup is not None else ():
         if name not in again:
-            what = f"secret {name} has no value, as the backup was saved without --with-secrets"
+            what = f"secret {name} has no value because the backup was saved without --with-secrets"
             context.out.show(Note(f"{what}; set it again with: swarmtui secret update {name} FILE"))
 
 
@@ -94,5 +94,5 @@ def _origin(plan: UpPlan) -> str:
     if plan.backup is None:
         return ""
     head = plan.backup.head
-    doubt = ", which no quorum vouched for" if head.stale else ""
+    doubt = " (not confirmed by a quorum)" if head.stale else ""
     return f", from the state of {head.manifest.name} at index {head.index}{doubt}"

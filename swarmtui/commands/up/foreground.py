@@ -1,5 +1,5 @@
-"""`up --foreground`: all output, until Ctrl-C or the end of the terminal, which are `down`. With `--exit-code-from` the end of a
-service is that too."""
+"""`up --foreground`: show all output, and stop the cluster on Ctrl-C, on hangup, or when the service of
+`--exit-code-from` exits."""
 
 from __future__ import annotations
 
@@ -96,7 +96,7 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
                     signals.cancel_scope.cancel()
             await context.machine.ensure_host(directory)  # it may have been starting just now, and would be left behind
             seen.out.show(Note(f"stopping {name} …"))
-            context.interrupted = f"{name} goes on stopping"
+            context.interrupted = f"{name} is still stopping"
             await shut_down(seen, directory, name)
             nursery.cancel_scope.cancel()
     if code:

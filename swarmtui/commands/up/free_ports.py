@@ -1,4 +1,4 @@
-"""The packaged cluster moves on to the next free port where its own is taken, so that a class can share one machine.
+"""Gives the default cluster the next free port if its usual one is taken, so that several users can share a machine.
 
 Whether a port could be had is known only once the host has tried: others may find the same one free at the same moment.
 """

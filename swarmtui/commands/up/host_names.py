@@ -1,5 +1,5 @@
-"""Services that others call by name, as `redis://redis:6379`: in Compose such names lead to containers, here to this machine if
-`/etc/hosts` says so. No name is asked of anybody: only that file is read."""
+"""Suggests an `/etc/hosts` line for services that processes address by name, as in `redis://redis:6379`. It reads
+only that file and makes no DNS queries."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def hosts_line(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
         return ""
     verb = "is" if len(missing) == 1 else "are"
     line = f"127.0.0.1 {' '.join(missing)}"
-    return f"{', '.join(missing)} {verb} called by name; so that this leads here: echo '{line}' | sudo tee -a {HOSTS}"
+    return f"{', '.join(missing)} {verb} addressed by name; to resolve to this machine, run: echo '{line}' | sudo tee -a {HOSTS}"
 
 
 def _called(services: Mapping[str, ServiceSpec]) -> set[str]:

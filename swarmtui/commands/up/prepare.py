@@ -57,12 +57,12 @@ def is_running(context: Context, plan: UpPlan) -> bool:
 def _check_service_names(plan: UpPlan, options: UpOptions) -> None:
     for name in options.reset:
         if name not in plan.services:
-            raise CommandFailed(f"the file has no service {name!r} to go back to; {nearest(name, plan.services)}")
+            raise CommandFailed(f"--reset: no such service in the file: {name}; {nearest(name, plan.services)}")
     name = options.exit_code_from
     if plan.file is not None and name in plan.file.others:
-        raise WrongUsage(f"--exit-code-from: {name} is not among the services to start; name it too")
+        raise WrongUsage(f"--exit-code-from: {name} is not among the services to start; add it to the command")
     if name and name not in plan.services:
-        raise WrongUsage(f"--exit-code-from: the project has no service {name!r}; {nearest(name, plan.services)}")
+        raise WrongUsage(f"--exit-code-from: no such service: {name}; {nearest(name, plan.services)}")
 
 
 async def _refuse_ports_of_others(context: Context, services: Mapping[str, ServiceSpec], directory: Path) -> None:
@@ -74,5 +74,5 @@ async def _refuse_ports_of_others(context: Context, services: Mapping[str, Servi
             if other is not None and not is_same(other, directory):
                 raise CommandFailed(
                     f"port {port} of {name} is taken by the cluster in {other.parent}, and {needed_by[name]} would connect to "
-                    f"that one; publish another port, or stop it with: swarmtui down --cluster {shlex.quote(str(other.parent))}"
+                    f"that cluster; publish another port, or stop it with: swarmtui down --cluster {shlex.quote(str(other.parent))}"
                 )

@@ -1,4 +1,4 @@
-"""What a service depends on is up while `run` runs its command.
+"""Keeps a service's dependencies running for the duration of `run`.
 
 A cluster that was started for that alone has the file `for-run`. Each `run` holds a shared lock on it, and the last one to leave takes the
 cluster down. An `up` deletes the file, and so keeps the cluster.
@@ -119,7 +119,7 @@ class _Needs:
             await bring_up(self._context, up)
         except SomeFailed:
             if all(one.required for one in self._direct):
-                raise CommandFailed(f"what {self._name} depends on has not come up; {self._way_out}") from None
+                raise CommandFailed(f"the dependencies of {self._name} failed to start; {self._way_out}") from None
 
     async def wait(self) -> None:
         """`up` is content with a migration that is at work."""
@@ -150,5 +150,5 @@ class _Needs:
             if trouble := trouble_of(service, tasks[service.id], standing, self._context.wall()):
                 return str(trouble)
             if service.name in missing and standing.is_over and not standing.running:
-                return f"{service.name} has ended and will not be healthy"
+                return f"{service.name} has exited and cannot become healthy"
         return ""

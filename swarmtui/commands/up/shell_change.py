@@ -1,4 +1,4 @@
-"""Each `up` brings its PATH: which services mean another program by it."""
+"""Saves the PATH of each `up` and finds the services whose command now resolves to a different program."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`up` by another version than the one that runs the cluster: the newer one takes over, the older one touches nothing.
+"""Upgrades a cluster that runs an older swarmtui, and refuses to change one that runs a newer version.
 
 The data are any version's (`storage` refuses what is newer, naming both); what must not be are two versions in one cluster,
 for every manager applies the log by the rules of its program.
@@ -27,8 +27,8 @@ async def take_over(context: Context, plan: UpPlan, name: str) -> None:
     if context.confirm is not None and not context.confirm(
         f"{runs}, and this is {__version__}. Restart it with its data? Its tasks stop for about 3 s."
     ):
-        context.out.show(Note(f"{runs}, and goes on with it"))
+        context.out.show(Note(f"{runs} and was not upgraded"))
         return
-    context.out.show(Line(f"{runs}, and this is {__version__}: it is started again with its data"))
+    context.out.show(Line(f"{runs}, and this is {__version__}: restarting it with its data"))
     await shut_down(context, plan.directory, name)
     await context.machine.ensure_host(plan.directory)

@@ -28,7 +28,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
 
         await agree_to_delete(context, arguments, copy.directory)
         machine.remove(copy.directory)
-        context.out.show(Line(f"the copy is deleted: {copy.directory}; the cluster in {copy.original.parent} goes on"))
+        context.out.show(Line(f"deleted the copy {copy.directory}; the cluster in {copy.original.parent} is unchanged"))
         return
     manifest = machine.manifest(directory)
     name = manifest.name
@@ -39,13 +39,13 @@ async def run_down(context: Context, arguments: Arguments) -> None:
     if await machine.wake_host(directory):
         await shut_down(context, directory, name)
     elif await machine.end_leftovers(directory):
-        context.out.show(Line(f"{name} is down; its host had ended before"))
+        context.out.show(Line(f"{name} is down; its host had already exited"))
     else:
         context.out.show(Note(f"{name} is not running"))
     if volumes:
         await delete_container_volumes(directory, manifest.id)
         machine.remove(directory)
-        context.out.show(Line(f"{name}'s data is deleted: {directory}"))
+        context.out.show(Line(f"deleted {name}'s data: {directory}"))
 
 
 COMMANDS: tuple[Command, ...] = (

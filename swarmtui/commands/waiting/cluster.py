@@ -1,4 +1,4 @@
-"""`up` waits until the cluster is well, or until it is known what of it cannot be.
+"""Waits for `up` until the cluster is healthy or part of it has definitely failed.
 
     every node ready  ->  every task running, every published port listening  ->  all of it stable  ->  healthy
     a service fails and is not restarted, crashes again and again, or its port is taken  ->  at once, with the reason
@@ -163,7 +163,9 @@ class HealthWait:
         mended = [one for one in troubles if one.kind in (Kind.CRASHING, Kind.NOT_STARTING)]
         crashed = [one for one in mended if one.kind is Kind.CRASHING]
         waiting += [
-            f"{one.service} has crashed lately and is watched" for one in crashed if not self._is_calm(one.service)
+            f"{one.service} crashed recently and is being monitored"
+            for one in crashed
+            if not self._is_calm(one.service)
         ]
         if waiting:
             self._well_since = None
@@ -180,10 +182,10 @@ class HealthWait:
             context.out.show(Note(text))
         for task in (task for one in standings for task in one.own):
             if task.status.state is TaskState.COMPLETE and task.status.error and task.status.timestamp >= self._began:
-                context.out.show(Note(f"{task.name} ended: {task.status.error}"))
+                context.out.show(Note(f"{task.name} exited: {task.status.error}"))
         self._say_beside([one for one in every if not self._is_awaited(one.service)], report)
         for one in crashed:
-            context.out.show(Note(f"{one.service} crashed until a moment ago, and has run since"))
+            context.out.show(Note(f"{one.service} crashed recently but is running now"))
         return Outcome(gone, tuple(one for one in troubles if one not in mended))
 
     def _is_awaited(self, service: Service) -> bool:
@@ -238,7 +240,7 @@ class HealthWait:
         waiting += [str(one) for one in standings if one.is_behind or (waiting and one.convergence.stuck)]
         if waiting:  # nothing is written where the leader's disk is full: no node becomes ready, no task runs
             waiting += [node.disk for node in status.nodes if node.disk]
-        waiting += [f"port {port} does not listen yet" for port in ports_not_yet(report)]
+        waiting += [f"port {port} is not listening yet" for port in ports_not_yet(report)]
         return [*waiting, *self._taken_since]
 
     async def _silent(self, standings: Sequence[_Standing]) -> list[str]:
@@ -247,7 +249,7 @@ class HealthWait:
         silent = await silent_tasks([(one.service, one.own) for one in standings], self._context.machine.accepts)
         self._silent_since = self._silent_since or trio.current_time()
         if trio.current_time() - self._silent_since < LISTEN_PATIENCE_S:
-            return [f"{one.task.name} does not listen on port {one.port} yet" for one in silent]
+            return [f"{one.task.name} is not listening on port {one.port} yet" for one in silent]
         for one in {
             one.task.service_id: one for one in reversed(silent)
         }.values():  # of each service the first says enough
@@ -319,7 +321,7 @@ def why_off(node: NodePower, report: HostReport) -> str:
         retry = f"; try again with: swarmtui start {node.name}" if node.power is Power.EXITED else ""
         return f"{node.name}: {node.text}{retry}"
     if node.power is Power.PAUSED and _lasting_faults(node, report, "pause"):
-        return f"{node.name} is paused; let it go on with: swarmtui resume {node.name}"
+        return f"{node.name} is paused; resume it with: swarmtui resume {node.name}"
     return ""
 
 
@@ -327,7 +329,7 @@ def _why_away(node: NodePower, report: HostReport, now: float) -> str:
     """As `why_off`, for a node that is not ready while others are: it may be cut off from them."""
     cuts = _lasting_faults(node, report, "partition", "cut")
     if cuts and node.power is Power.RUNNING and not 0 <= now - node.since < START_S:
-        return f"{node.name} is cut off ({cuts[-1].text}); end that with: swarmtui heal"
+        return f"{node.name} is cut off ({cuts[-1].text}); reconnect it with: swarmtui heal"
     return why_off(node, report)
 
 
@@ -356,5 +358,5 @@ async def summary(context: Context, outcome: Outcome) -> str:
     ready = sum(_is_ready(node) for node in status.nodes)
     running = counted(status.tasks.get("running", 0), "task")
     names = ", ".join(sorted({trouble.service for trouble in outcome.troubles}))
-    stands = f"{status.name} runs, but all is not well with {names}" if names else f"{status.name} is up"
+    stands = f"{status.name} is running, but there are problems with {names}" if names else f"{status.name} is up"
     return f"{stands}: leader {status.leader}, {ready} of {len(status.nodes)} nodes ready, {running} running"

@@ -1,4 +1,4 @@
-"""Services whose tasks were started before `.env` changed, and so run with other values than it has now.
+"""Finds services whose tasks still run with values from before `.env` changed.
 
 `.env` is read whenever a task is started, and no task is restarted for it. What a task was given is asked of its process:
 a file that was written again with the same values changes nothing.
@@ -44,7 +44,7 @@ def outdated_by_env(
         if names:
             shown = [*sorted(names)[:NAMES_SHOWN_MAX], *(["…"] if len(names) > NAMES_SHOWN_MAX else [])]
             lines.append(
-                f"{service.name} runs with other values than {path.name} has now ({', '.join(shown)}); apply them with: "
+                f"{service.name} is running with outdated values from {path.name} ({', '.join(shown)}); update it with: "
                 f"swarmtui service update --force {service.name}"
             )
     return lines

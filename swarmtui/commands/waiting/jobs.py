@@ -1,4 +1,4 @@
-"""Waiting for a job: to the end of its run, however long its tasks take, as docker does."""
+"""Waits for a job to complete, however long its tasks take, as Docker does."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
         poller.observe(run.active, tables.stale, run.completed, run.failed)
         works = not tables.stale and any(task.status.state >= TaskState.STARTING for task in run.active)
         if not works and poller.has_stalled(STUCK_S if run.stuck else STILL_S):
-            raise CommandFailed(f"{name}: {run}: {why or 'nothing moves any more'}; see: swarmtui service ps {name}")
+            raise CommandFailed(f"{name}: {run}: {why or 'no progress'}; see: swarmtui service ps {name}")
 
 
 def next_run_words(service: Service) -> str:
@@ -64,11 +64,11 @@ def _fail_for(service: Service, run: Run, tables: Tables, wall: float, done: boo
     if done and run.failed:
         raise CommandFailed(f"{name}: {run}: {run.error}; see: swarmtui logs {name}")
     if done and not run.total and not service.wants_none:
-        raise CommandFailed(f"{name}: no node fits, so nothing has run; see: swarmtui node ls")
+        raise CommandFailed(f"{name}: no suitable node, so no task ran; see: swarmtui node ls")
     if not service.spec.task_template.restart_policy.max_attempts and (
         loop := crash_loop(ends_of(service, tables.tasks), wall)
     ):
-        raise CommandFailed(f"{name} is {loop.text(wall)}, and is tried again; {where_to_look(service, tables.tasks)}")
+        raise CommandFailed(f"{name} is {loop.text(wall)} and will be retried; {where_to_look(service, tables.tasks)}")
 
 
 def _why_waiting(run: Run, tables: Tables, wall: float) -> str:

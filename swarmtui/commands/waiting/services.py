@@ -52,7 +52,7 @@ async def _wait_for_one(context: Context, service_id: str, quiet: bool, until_up
         tables = await fetch(context, "service", "task", "node", service_id=only)
         service = next((service for service in tables.services if service.id == service_id), None)
         if service is None:
-            raise CommandFailed(f"service {service_id[:12]} was removed while it converged")
+            raise CommandFailed(f"service {service_id[:12]} was removed before it converged")
         if service.is_job:
             await wait_for_job(context, service, quiet=quiet)
             return
@@ -94,8 +94,8 @@ async def _wait_for_one(context: Context, service_id: str, quiet: bool, until_up
             raise CommandFailed(f"{service.name}: the update is waiting for an available node; see: swarmtui node ls")
         placeable_at = placeable_at if standing.stuck and standing.is_settled else now
         if not reached and (now - placeable_at >= STUCK_S or poller.has_stalled(STILL_S)):
-            why = "; ".join(standing.stuck) or progress.text or "nothing moves any more"
-            count = f"{standing.running} of {standing.wanted} tasks run"
+            why = "; ".join(standing.stuck) or progress.text or "no progress"
+            count = f"{standing.running} of {standing.wanted} tasks running"
             if standing.serving > standing.running:
                 count = f"{standing.running} of {standing.wanted} tasks updated, {standing.serving} serving"
             raise CommandFailed(f"{service.name}: {count}: {why}; see: swarmtui service ps {service.name}")
@@ -134,7 +134,7 @@ def _progress(standing: Convergence, done: bool, reached: bool, stale: bool, wai
     if is_stopped:
         text = f"Service {standing.service} is stopped; start it with: swarmtui start {standing.service}"
     elif done and standing.ended:
-        text = f"{standing.ended} of {standing.wanted} tasks ended and are not restarted"
+        text = f"{standing.ended} of {standing.wanted} tasks exited and will not be restarted"
     elif done:
         text = f"Service {standing.service} converged"
     elif stale:

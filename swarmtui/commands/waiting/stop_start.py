@@ -1,4 +1,4 @@
-"""`stop SERVICE` and `start SERVICE`: orders about what is wanted, which hold until the next one.
+"""Stops and starts services by changing their desired state, and waits for the result.
 
 All else that `stop` and `kill` do is a fault, which the managers mend. A stopped service keeps its spec, its count and its place in
 the cluster file; its published ports are free, so that the same program can be run by hand.
@@ -41,7 +41,7 @@ async def until_stopped(context: Context, service: Service, see: str) -> None:
         async for _ in Poller():
             if not await _runs(context, service.id):
                 return
-    raise CommandFailed(f"{service.name} is to stop, and has not yet; see: {see}")
+    raise CommandFailed(f"timed out waiting for {service.name} to stop; see: {see}")
 
 
 async def start_service(context: Context, service: Service) -> None:

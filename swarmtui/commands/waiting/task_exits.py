@@ -1,4 +1,4 @@
-"""Tasks that end by themselves while somebody watches. Each is a line, and the first of one service may end the watching."""
+"""Reports task exits during `up --foreground` and finds the exit code for `--exit-code-from`."""
 
 from __future__ import annotations
 
@@ -71,6 +71,6 @@ class Endings:
 def _end(task: Task, tables: Tables) -> str:
     name, status = shown_name(task, tables.node_names), task.status
     if status.exit_code is None:
-        return f"{name} ended: {status.error or status.state.word.lower()}"
+        return f"{name} stopped: {status.error or status.state.word.lower()}"
     why = f": {status.error}" if status.error and not status.exit_code else ""  # of a failure its output has told
     return f"{name} exited with code {status.exit_code}{why}"

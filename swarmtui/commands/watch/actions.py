@@ -1,6 +1,5 @@
-"""`watch`: restarts a service when its files have changed, after a pause in the typing. A container's image is built first, or it is
-given the files while it runs (`container_sync`).
-"""
+"""`watch`: restart a service when its files change. For a container, rebuild the image first or copy the files in
+(`container_sync`)."""
 
 from __future__ import annotations
 
@@ -33,16 +32,14 @@ from swarmtui.project.compose.watch import WatchRule, watch_rules
 NAMES_SHOWN_MAX = 3
 LOOP_MIN = 5  # restarts for one file, each soon after the one before, and the service may write it itself
 LOOP_GAP_S = 5.0
-NO_RULES = (
-    'no service says which files to watch; give one `develop: {watch: [src]}` (in TOML `develop.watch = ["src"]`)'
-)
+NO_RULES = 'no service has files to watch; add `develop: {watch: [src]}` (in TOML `develop.watch = ["src"]`)'
 
 
 async def watch_project(context: Context, options: UpOptions) -> None:
     """Until somebody ends it. Raises CommandFailed if there is nothing to watch."""
     plan = plan_up(context, options)
     if plan.file is None or plan.path is None:
-        raise CommandFailed("there is no project from here upward whose files could be watched; name one with -f")
+        raise CommandFailed("no project to watch in this directory or its parents; specify one with -f")
     names = options.names or tuple(plan.file.services)
     rules = {name: own for name, own in watch_rules(plan.file.tables).items() if name in names}
     await watch_files(context, plan.path.parent, rules, plan.file)
@@ -61,9 +58,9 @@ async def watch_files(
     if not paths:
         raise CommandFailed(NO_RULES)
     if missing := [path for path in paths if not path.exists()]:
-        raise CommandFailed(f"there is no {missing[0]} to watch")
+        raise CommandFailed(f"cannot watch {missing[0]}: no such file or directory")
     context.out.show(
-        Note(f"watching {', '.join(sorted(name for name, own in rules.items() if own))}; Ctrl-C ends that")
+        Note(f"watching {', '.join(sorted(name for name, own in rules.items() if own))}; press Ctrl-C to stop")
     )
     loops = Loops()
 
@@ -111,7 +108,7 @@ async def _follow(
 
 def _loop(name: str, file: str) -> str:
     return (
-        f"{name} was restarted {LOOP_MIN} times in a row for {file}; if it writes that itself, name it under "
+        f"{name} was restarted {LOOP_MIN} times in a row for {file}; if the service writes this file, list it in "
         "develop.watch.ignore or in .gitignore"
     )
 

@@ -44,7 +44,7 @@ async def remember(context: Context, name: str, places: Places, *, alone: bool =
     try:
         write_synced(context.cluster.directory, name, image, places if alone else {**before, **places})
     except OSError as error:
-        raise CommandFailed(f"the list of synced files cannot be written: {error}") from None
+        raise CommandFailed(f"cannot write the list of synced files: {error}") from None
     return before
 
 
@@ -79,7 +79,7 @@ async def _copy(context: Context, docker: tuple[str, ...], container: str, place
             gone = pack(places, archive)
             await _run(context, (*docker, "cp", "-", f"{container}:/"), archive)
     except OSError as error:
-        raise CommandFailed(f"{error.filename or 'files'} cannot be copied: {error.strerror or error}") from None
+        raise CommandFailed(f"cannot copy {error.filename or 'files'}: {error.strerror or error}") from None
     return gone
 
 
@@ -92,4 +92,4 @@ async def _is_running(context: Context, docker: tuple[str, ...], container: str)
 async def _run(context: Context, command: tuple[str, ...], stdin: IO[bytes] | int = subprocess.DEVNULL) -> None:
     done = await run_docker(context.place.environment, command, stdin=stdin)
     if done.returncode:
-        raise CommandFailed(f"{command[0]} {command[3]} ended with {done.returncode}")
+        raise CommandFailed(f"{command[0]} {command[3]} exited with code {done.returncode}")

@@ -49,7 +49,7 @@ async def follow_changes(
 def _check_readable(paths: Sequence[Path]) -> None:
     for path, root in resolve_roots(paths).items():
         if root.directory is None or (os.path.isdir(path) and root.directory != root.real):
-            raise CommandFailed(f"files cannot be watched: cannot read {path}")
+            raise CommandFailed(f"cannot watch files: cannot read {path}")
 
 
 class _Watcher:
@@ -125,5 +125,5 @@ async def _groups(scan: Callable[[], Awaitable[WatchedDirectories]]) -> AsyncGen
             await watcher.aclose()
     except (OSError, UnicodeError, ExceptionGroup) as error:  # too many directories, or a name that is not UTF-8
         raise CommandFailed(
-            f"files cannot be watched: {leading_error(error)}; name narrower paths in develop.watch"
+            f"cannot watch files: {leading_error(error)}; use narrower paths in develop.watch"
         ) from None

@@ -1,4 +1,4 @@
-"""The patterns of gitignore(5). The tests compare them with `git check-ignore`.
+"""Matches gitignore(5) patterns. The tests compare the results with `git check-ignore`.
 
 pathspec does not fit: its patterns also match everything below a directory, so `!build` would bring back the ignored files in it, and
 it has no character classes such as `[[:upper:]]`.

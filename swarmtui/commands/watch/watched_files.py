@@ -1,4 +1,4 @@
-"""Which files a rule of `develop.watch` means.
+"""Matches files against the rules of `develop.watch`.
 
 Not those that a `.gitignore` or the build's `.dockerignore` names, nor what editors, Python and Node leave beside their work. An ignore
 file that names the rule's own `path`, such as `.env` or `dist`, does not count: the rule would never do anything.
