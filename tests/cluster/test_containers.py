@@ -109,7 +109,7 @@ def test_an_image_is_built_when_it_is_missing_and_anew_when_asked_for(project: R
     assert "updated web" in project.run("up", "-d", "--build").stdout
     wait_for("the new image", lambda: "second" in project.run("logs", "web").stdout)
     (project.directory / "Dockerfile").write_text("FROM nosuch:1\n")
-    assert "web cannot be built: docker build ended with 1" in project.run("up", "-d", "--build", expect=1).stderr
+    assert "cannot build web: docker build exited with code 1" in project.run("up", "-d", "--build", expect=1).stderr
 
 
 def compose(project: RealCluster, services: dict[str, object], **top: object) -> None:
@@ -214,7 +214,7 @@ def test_volumes_outlive_a_killed_host_and_an_engine_that_is_away(project: RealC
     refused = project.run("down", "--volumes", expect=None)
     engine.start()
     assert refused.returncode == 1
-    assert "the cluster's data stays: the container engine does not answer" in refused.stderr
+    assert "the cluster's data was kept: the container engine is unreachable" in refused.stderr
     assert "_data (8 B)" in project.run("down", "--volumes").stderr
 
 
@@ -252,7 +252,7 @@ def test_watch_copies_files_into_a_container_and_builds_it_anew(project: RealClu
         {"path": "Dockerfile", "action": "rebuild"},
     ]
     compose(project, {"web": box(image="watched", build=".", develop={"watch": rules})})
-    assert "cannot be built: web (no Dockerfile)" in project.run("up", "-d", expect=1).stderr
+    assert "cannot build web (no Dockerfile)" in project.run("up", "-d", expect=1).stderr
     source.mkdir()
     (source / "old").touch()
     (project.directory / ".dockerignore").write_text("*\n!src\n")

@@ -32,7 +32,7 @@ def test_a_copy_of_a_running_cluster_becomes_one_of_its_own_and_can_be_moved(
     copy = RealCluster(others / "copy")
     shutil.copytree(cluster.directory, copy.directory)
     assert "holds a copy of the cluster in" in copy.run("kv", "put", "color", "red", expect=4).stderr
-    assert "it becomes a cluster of its own" in copy.run("up", "-d").stdout
+    assert "it becomes a separate cluster" in copy.run("up", "-d").stdout
     assert copy.run("kv", "get", "color").stdout == "green"
     copy.run("kv", "put", "color", "blue")
 

@@ -93,4 +93,7 @@ def test_a_run_goes_on_after_down_and_commands_wait_for_its_end(cluster: RealClu
     assert "bad: 0/4 completed, 4 failed" in failed.stderr
     assert "bad FAILED" in cluster.run("status").stdout
     assert "is crashing" in cluster.run(*create, "--restart-delay", "0s", "--", "false", expect=1).stderr
-    assert "no node fits" in cluster.run(*create, "--constraint", "node.labels.a==b", "--", "true", expect=1).stderr
+    assert (
+        "no suitable node, so no task ran"
+        in cluster.run(*create, "--constraint", "node.labels.a==b", "--", "true", expect=1).stderr
+    )

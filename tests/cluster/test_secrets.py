@@ -113,7 +113,7 @@ def test_a_projects_secret_is_only_where_its_task_is_and_goes_with_it(cluster: R
 def test_up_brings_a_changed_file_once_and_no_output_shows_it(cluster: RealCluster) -> None:
     (cluster.directory / "compose.yaml").write_text(PROJECT)
     said = cluster.run("up", "-d", expect=1).stderr
-    assert "password.txt cannot be read" in said
+    assert re.search(r"cannot read \S*password\.txt: ", said)
     assert "the variable API_TOKEN is not set" in said
     (cluster.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
     (cluster.directory / "password.txt").write_text(FIRST)
@@ -121,7 +121,7 @@ def test_up_brings_a_changed_file_once_and_no_output_shows_it(cluster: RealClust
     (cluster.directory / ".env").touch()
     again = cluster.run("up", "-d")
     assert "updated" not in again.stdout
-    assert "other values" not in again.stderr
+    assert "outdated values" not in again.stderr
     (cluster.directory / "password.txt").write_text(SECOND)
     assert cluster.run("up", "-d").stdout.count("updated api") == 1
     wait_given(cluster, SECOND)

@@ -144,7 +144,7 @@ def test_an_external_volume_is_never_created_and_one_with_data_never_replaced(
     assert "theirs" not in volumes(engine)
 
     compose(project, services, volumes={"own": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}})
-    assert "exists with other driver options and keeps them" in project.run("up", "-d").stderr
+    assert "already exists with different driver options, which are kept" in project.run("up", "-d").stderr
     project.run("exec", "app", "test", "-e", "/c/row")
     project.run("down", "--volumes")
     assert "by-name" in volumes(engine)

@@ -48,7 +48,7 @@ async def test_what_runs_without_a_host_is_ended_while_none_can_start(machine: M
     await machine.order(PowerNode("n1", "pause"))
     pids = [node.pid for node in (await machine.report()).nodes]
     directory = machine.layout.directory
-    with pytest.raises(HostFailed, match="is being started just now"):
+    with pytest.raises(HostFailed, match="is still starting"):
         await clear(directory, machine.manifest.id)
     os.kill(info.pid, signal.SIGKILL)
     await until(lambda: not is_held(directory), "the host is dead")

@@ -12,7 +12,7 @@ from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
 from swarmtui.objects.states import Availability, NodeRole
 from swarmtui.project.cluster_file import parse_cluster_file
 
-UPDATE = "in the file: swarmtui node update"
+UPDATE = "in the file; run: swarmtui node update"
 
 
 @pytest.mark.parametrize(
@@ -20,9 +20,9 @@ UPDATE = "in the file: swarmtui node update"
     [
         ("", []),
         ("[nodes.n2]\nrole = 'worker'", []),
-        ("[nodes.n2]\nlabels = { disk = 'ssd' }", [f"n2 has other labels {UPDATE} --label-add disk=ssd n2"]),
-        ("[nodes.n2]\nlabels = { zone = 'b' }", [f"n2 has other labels {UPDATE} --label-add zone=b n2"]),
-        ("[nodes.n2]\navailability = 'active'", [f"n2 is to be active {UPDATE} --availability active n2"]),
+        ("[nodes.n2]\nlabels = { disk = 'ssd' }", [f"n2 has different labels {UPDATE} --label-add disk=ssd n2"]),
+        ("[nodes.n2]\nlabels = { zone = 'b' }", [f"n2 has different labels {UPDATE} --label-add zone=b n2"]),
+        ("[nodes.n2]\navailability = 'active'", [f"n2 has availability active {UPDATE} --availability active n2"]),
     ],
 )
 def test_a_node_that_joined_in_the_place_of_another_differs_by_what_the_file_says(of_nodes, said) -> None:

@@ -43,7 +43,7 @@ def test_a_strangers_file_is_not_found_upward(tmp_path: Path, deep: Path, owners
     with pytest.raises(CommandFailed) as refused:
         nearest_file(deep)
     assert str(refused.value) == (
-        f"{path} belongs to user {STRANGER}, and its commands would run as you; if you mean it: swarmtui up -f {path}"
+        f"{path} belongs to user {STRANGER}, and its commands would run as you; to use it anyway: swarmtui up -f {path}"
     )
     (deep.parent / "cluster.toml").touch()
     assert nearest_file(deep) == deep.parent / "cluster.toml"
@@ -54,7 +54,7 @@ def test_a_shared_project_is_believed_where_one_stands(tmp_path: Path, deep: Pat
     owners[tmp_path / "cluster.toml"] = STRANGER
     assert nearest_file(tmp_path) == tmp_path / "cluster.toml"
     tmp_path.chmod(0o1777)
-    with pytest.raises(CommandFailed, match="if you mean it"):
+    with pytest.raises(CommandFailed, match="to use it anyway"):
         nearest_file(tmp_path)
 
 

@@ -32,7 +32,7 @@ async def test_the_files_are_those_of_compose_file(order, project):
     assert await services(order) == ["dev", "compose"]
     assert (await order("config -f compose.yaml")).items[0].text == "using compose.yaml"
     (project / "compose.yaml").unlink()
-    with pytest.raises(CommandFailed, match=r"COMPOSE_FILE: there is no file compose.yaml"):
+    with pytest.raises(CommandFailed, match=r"COMPOSE_FILE: no such file: compose.yaml"):
         await order("config")
 
 

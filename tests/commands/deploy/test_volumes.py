@@ -52,5 +52,5 @@ async def test_who_types_it_is_asked_and_a_script_is_not(directory: Path, monkey
             await agree_to_delete(context, Arguments({}), directory)
     else:
         await agree_to_delete(context, Arguments({}), directory)
-    assert shown == [Note("volumes that are deleted with it: cache (0 B), pgdata (1.23 MB)")]
+    assert shown == [Note("volumes to be deleted: cache (0 B), pgdata (1.23 MB)")]
     assert len(questions) == asked

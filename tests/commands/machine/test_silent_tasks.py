@@ -35,9 +35,9 @@ async def test_a_task_is_silent_until_it_accepts(address: str) -> None:
     async with listener:
         assert await told(port, own) == await told(port, auto) == []
         assert await told(1, PortConfig(1, 1), own) == []  # the first is for a debugger
-    assert await told(port, own) == [f"nothing listens on port {port} of web.1; see: swarmtui logs web"]
+    assert await told(port, own) == [f"nothing is listening on port {port} of web.1; see: swarmtui logs web"]
     assert await told(port, auto) == [
-        f"nothing listens on $PORT ({port}) of web.1: the program must listen there; see: swarmtui logs web"
+        f"nothing is listening on $PORT ({port}) of web.1: the program must listen there; see: swarmtui logs web"
     ]
     assert await told(port) == await told(port, auto, state=TaskState.STARTING) == []
 
@@ -57,7 +57,7 @@ async def test_a_container_is_silent_while_its_engine_hangs_up() -> None:
         assert await silent_tasks([(service, [task])], accepts) == []
         nursery.start_soon(trio.serve_listeners, hang_up, [listener])
         said = [str(one) for one in await silent_tasks([(service, [task])], accepts)]
-        assert said == ["nothing listens on port 80 of web.1; see: swarmtui logs web"]
+        assert said == ["nothing is listening on port 80 of web.1; see: swarmtui logs web"]
         nursery.cancel_scope.cancel()
 
 
@@ -65,12 +65,14 @@ async def test_up_waits_for_it_a_while_and_says_so_then(order, machine, tmp_path
     """`up -d` said that all is up while Flask was still being imported, and of a program that knows nothing of `$PORT`."""
     machine.cluster = None
     (tmp_path / "compose.yaml").write_text("services: {web: {command: x, scale: 2, ports: ['8080:auto']}}")
-    silence = Note("nothing listens on $PORT (20001) of web.1: the program must listen there; see: swarmtui logs web")
+    silence = Note(
+        "nothing is listening on $PORT (20001) of web.1: the program must listen there; see: swarmtui logs web"
+    )
     assert silence not in (await order("up -d")).items
     machine.silent_ports = {20001, 20002}
     began = trio.current_time()
     out = await order("up -d")
-    assert [item for item in out.items if isinstance(item, Note) and "nothing listens" in item.text] == [silence]
+    assert [item for item in out.items if isinstance(item, Note) and "nothing is listening" in item.text] == [silence]
     assert 5 < trio.current_time() - began < 30
     assert isinstance(out.items[-1], Line)
 

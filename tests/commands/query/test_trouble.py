@@ -111,7 +111,7 @@ async def test_up_fails_at_once_where_a_service_crashes_again_and_again(order, e
         await order("up -d")
     assert texts(order.out)[-2:] == [
         "web is crashing: 4 restarts in 3 s: KeyError: 'DATABASE'; see: swarmtui logs web",
-        "dev runs, but all is not well with web: leader n1, 4 of 4 nodes ready, 2 tasks running",
+        "dev is running, but there are problems with web: leader n1, 4 of 4 nodes ready, 2 tasks running",
     ]
     assert trio.current_time() < 5
 
@@ -123,7 +123,7 @@ async def test_a_service_that_crashes_no_more_is_up(order, empty, tmp_path, auto
     crash(empty.cluster)
     order.wall = lambda: NOW + trio.current_time()
     assert texts(await order("up -d")) == [
-        "web crashed until a moment ago, and has run since",
+        "web crashed recently but is running now",
         "dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running",
     ]
     assert 8 < trio.current_time() < 12
@@ -195,7 +195,7 @@ async def test_a_service_that_no_node_fits_is_given_up(order, cluster, autojump_
     with trio.fail_after(20), pytest.raises(CommandFailed) as failed:
         await order("service create --name web --constraint node.labels.zone==x -- ./app")
     assert str(failed.value) == (
-        "web: 0 of 1 tasks run: no suitable node (4 nodes: label zone is not x); see: swarmtui service ps web"
+        "web: 0 of 1 tasks running: no suitable node (4 nodes: label zone is not x); see: swarmtui service ps web"
     )
 
 

@@ -31,7 +31,7 @@ def lines(out) -> list[str]:
     return others
 
 
-@pytest.mark.parametrize(("stale", "doubt"), [(False, ""), (True, ", which no quorum vouched for")])
+@pytest.mark.parametrize(("stale", "doubt"), [(False, ""), (True, " (not confirmed by a quorum)")])
 async def test_a_restored_cluster_says_from_what(order, empty, autojump_clock, monkeypatch, stale, doubt):
     head = SimpleNamespace(manifest=SimpleNamespace(name="old"), index=412, stale=stale)
     backup = SimpleNamespace(head=head, with_held=lambda names: backup, lost_secrets=())
@@ -65,7 +65,7 @@ def test_nobody_is_asked_where_no_host_serves_the_directory(tmp_path):
     """A copy in a container that shares the network has the addresses and certificates of the original's nodes."""
     machine = ThisMachine()
     machine.create(bare_cluster_file("dev", 1, 0), tmp_path, ())
-    with pytest.raises(TryLater, match="the cluster dev does not run; start it with swarmtui up"):
+    with pytest.raises(TryLater, match="the cluster dev is not running; start it with: swarmtui up"):
         machine.connect(tmp_path / ".swarmtui")
     way = tmp_path / "task" / "cluster"  # of a task: it runs itself, and knows nothing of a host
     way.mkdir(parents=True)

@@ -94,7 +94,7 @@ async def test_a_service_that_ended_in_an_earlier_run_is_waited_for_anew(order, 
 async def test_a_program_that_is_not_there_fails_up_as_well(order, project, autojump_clock):
     project.after_connect = ending("tests", None, TaskState.REJECTED, "no such program")
     assert await code_of(order, "up --exit-code-from tests") == 1
-    assert "tests.1 ended: no such program" in said(order)
+    assert "tests.1 stopped: no such program" in said(order)
 
 
 async def test_what_cannot_start_since_another_failed_is_not_waited_for(order, project, autojump_clock):
@@ -133,7 +133,7 @@ async def test_a_service_that_went_into_the_background_is_named(order, project, 
     why = "task: process 7 went into the background and ended with it; run it in the foreground"
     project.after_connect = ending("db", 0, TaskState.COMPLETE, why)
     await order("up -d")
-    assert f"db.1 ended: {why}" in said(order)
+    assert f"db.1 exited: {why}" in said(order)
     with trio.move_on_after(20):
         await order("up --foreground")
     assert f"db.1 exited with code 0: {why}" in said(order)
@@ -168,7 +168,7 @@ async def test_the_last_words_of_tasks_are_shown_while_they_are_stopped(order, p
 
 
 async def test_the_service_must_be_one_of_the_project_and_up_must_stay(order, project):
-    with pytest.raises(WrongUsage, match="the project has no service 'test'; did you mean tests"):
+    with pytest.raises(WrongUsage, match="no such service: test; did you mean tests"):
         await order("up --exit-code-from test")
     with pytest.raises(WrongUsage, match="--detach cannot be combined with --exit-code-from"):
         await order("up -d --exit-code-from tests")

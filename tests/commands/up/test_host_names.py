@@ -24,9 +24,9 @@ def test_only_services_that_others_call_and_that_lead_nowhere_are_named(tmp_path
     services = parse_cluster_file(FILE, environment={}, name="x").services
     hosts = tmp_path / "hosts"
     assert hosts_line(services, hosts) == (
-        "rabbit, redis are called by name; so that this leads here: echo '127.0.0.1 rabbit redis' | sudo tee -a /etc/hosts"
+        "rabbit, redis are addressed by name; to resolve to this machine, run: echo '127.0.0.1 rabbit redis' | sudo tee -a /etc/hosts"
     )
     hosts.write_text("127.0.0.1 localhost redis # rabbit\n")
-    assert hosts_line(services, hosts).startswith("rabbit is called by name")
+    assert hosts_line(services, hosts).startswith("rabbit is addressed by name")
     hosts.write_text("127.0.0.1 localhost\n::1 rabbit\n127.0.0.1\tredis\n")
     assert hosts_line(services, hosts) == ""

@@ -85,7 +85,9 @@ async def test_a_compose_file_below_does_not_hide_the_cluster_above(order, empty
     below.mkdir()
     (below / "compose.yaml").write_text(COMPOSE)
     out = await order("config -q", start=below)
-    assert lines(out) == [f"using {tmp_path / 'Procfile'}; for {below / 'compose.yaml'}: swarmtui up -f compose.yaml"]
+    assert lines(out) == [
+        f"using {tmp_path / 'Procfile'}; to use {below / 'compose.yaml'}: swarmtui up -f compose.yaml"
+    ]
     (below / "cluster.toml").write_text("[services.web]\ncommand = 'x'\n")
     assert lines(await order("config -q", start=below)) == ["using cluster.toml"]
 
@@ -96,7 +98,7 @@ async def test_a_compose_file_beside_a_cluster_that_has_none_is_not_taken(order,
     path = tmp_path / "compose.yaml"
     path.write_text("services: {db: {image: postgres}}")
     assert first_line(await order("up -d")) == (
-        f"using the cluster in {tmp_path}, which was made without a file; for {path}: swarmtui up -f compose.yaml"
+        f"using the cluster in {tmp_path}, which was created without a file; to use {path}: swarmtui up -f compose.yaml"
     )
     (tmp_path / "cluster.toml").write_text("[services.web]\ncommand = 'x'\n")
     assert "created web" in lines(await order("up -d"))
@@ -146,8 +148,8 @@ async def test_alone_a_service_waits_for_nothing(order, empty, tmp_path, autojum
 @pytest.mark.parametrize(
     ("words", "why"),
     [
-        ("up -d wbe", "there is no service 'wbe'; did you mean web?"),
-        ("up -d --env-file no.env", "--env-file no.env cannot be read: No such file or directory"),
+        ("up -d wbe", "no such service: wbe; did you mean web?"),
+        ("up -d --env-file no.env", "cannot read --env-file no.env: No such file or directory"),
     ],
 )
 async def test_what_cannot_be_brought_up(order, empty, tmp_path, words, why):
@@ -178,7 +180,8 @@ async def test_config_shows_the_cluster_toml_that_says_the_same(order, empty, tm
 
 async def test_config_without_a_project_says_so(order, empty):
     with pytest.raises(
-        CommandFailed, match=r"^no cluster\.toml, Compose file or Procfile from here upward; name one with -f$"
+        CommandFailed,
+        match=r"^no cluster\.toml, Compose file or Procfile in this directory or its parents; specify one with -f$",
     ):
         await order("config")
 
@@ -198,4 +201,4 @@ def test_config_does_not_take_its_own_output_for_the_project(tmp_path):
         words = [sys.executable, "-m", "swarmtui", "config"]
         done = subprocess.run(words, cwd=tmp_path, stdout=output, stderr=subprocess.PIPE, text=True, check=False)
     assert done.returncode == 1
-    assert "name the project: swarmtui config -f Procfile > cluster.toml" in done.stderr
+    assert "specify the input file: swarmtui config -f Procfile > cluster.toml" in done.stderr

@@ -106,7 +106,7 @@ async def test_a_count_set_by_hand_survives_changes_of_other_keys_and_is_said(or
     write(tmp_path)
     await order("up -d")
     await order("service scale -d web=5")
-    back = "back to the file with: swarmtui up --reset web"
+    back = "revert with: swarmtui up --reset web"
     by_hand = f"web differs from the file: replicas 5 (the file says 2); {back}"
     assert by_hand in texts(await order("up -d"))
     write(tmp_path, FILE.replace("sleep 100", "sleep 200"))
@@ -114,7 +114,7 @@ async def test_a_count_set_by_hand_survives_changes_of_other_keys_and_is_said(or
     web = empty.cluster.store.by_name(Service, "web").spec
     assert (web.mode, web.task_template.container_spec.args) == (ReplicatedMode(5), ("sleep", "200"))
     write(tmp_path, FILE.replace("scale = 2", "scale = 3"))  # the file's own count is what was asked for last
-    taken_back = "web: as the file says, and no longer as it was changed: replicas"
+    taken_back = "web: the file overrides manual changes to: replicas"
     assert texts(await order("up -d"))[:2] == ["updated web", taken_back]
     assert empty.cluster.store.by_name(Service, "web").spec.mode == ReplicatedMode(3)
 
@@ -131,13 +131,13 @@ async def test_a_variable_set_by_hand_survives_another_count_in_the_file(order, 
     write(tmp_path, FILE.replace("scale = 2", "scale = 3"))
     out = texts(await order("up -d"))
     assert out[0] == "updated web"
-    assert out[1].startswith("web differs from the file: environment COLOR; back to the file with")
+    assert out[1].startswith("web differs from the file: environment COLOR; revert with")
     assert env() == ("COLOR=red",)
-    with pytest.raises(CommandFailed, match="the file has no service 'wbe' to go back to; did you mean web"):
+    with pytest.raises(CommandFailed, match="--reset: no such service in the file: wbe; did you mean web"):
         await order("up -d --reset wbe")
     assert texts(await order("up -d --reset web"))[:2] == [
         "updated web",
-        "web: as the file says, and no longer as it was changed: environment COLOR",
+        "web: the file overrides manual changes to: environment COLOR",
     ]
     assert env() == ()
     assert not any("differs" in text for text in texts(await order("up -d")))
@@ -197,7 +197,7 @@ async def test_members_that_changed_since_are_no_failure(order, empty, tmp_path,
     write(tmp_path, FILE.replace("workers = 1", "workers = 2"))
     said = (await order("up -d")).items
     assert [item.text.partition(":")[0] for item in said if isinstance(item, Note)] == [
-        "the file has a node n5 that the cluster has not"
+        "node n5 is in the file but not in the cluster; run"
     ]
 
 
@@ -239,9 +239,9 @@ async def test_differences_are_named(order, empty, tmp_path, autojump_clock):
     out = await order("up -d")
     said = texts(out)
     join = "swarmtui swarm join --role worker --name n5 --label zone=b"
-    assert f"the file has a node n5 that the cluster has not: {join}" in said
-    assert "n2 is to be drain in the file: swarmtui node update --availability drain n2" in said
-    assert "n2 has other labels in the file: swarmtui node update --label-add disk=ssd n2" in said
+    assert f"node n5 is in the file but not in the cluster; run: {join}" in said
+    assert "n2 has availability drain in the file; run: swarmtui node update --availability drain n2" in said
+    assert "n2 has different labels in the file; run: swarmtui node update --label-add disk=ssd n2" in said
     node = next(node for node in empty.cluster.store.all(Node) if node.name == "n2")
     spec = attrs.evolve(node.spec, availability=Availability.DRAIN, labels={**node.spec.labels, "disk": "ssd"})
     empty.cluster.write(Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version))
@@ -251,8 +251,8 @@ async def test_differences_are_named(order, empty, tmp_path, autojump_clock):
 async def test_without_a_file_the_packaged_default_says_so_first(order, empty, tmp_path, autojump_clock):
     out = await order("up")
     assert texts(out)[0] == (
-        f"no cluster.toml, Compose file or Procfile from here upward: this is the packaged default cluster 'demo', "
-        f"its data in {tmp_path / 'state'}"
+        f"no cluster.toml, Compose file or Procfile in this directory or its parents: using the built-in default cluster 'demo', "
+        f"with data in {tmp_path / 'state'}"
     )
     assert not (tmp_path / ".swarmtui").exists()
 
@@ -283,7 +283,7 @@ def test_a_directory_whose_name_is_no_text_is_refused_in_a_sentence(tmp_path):
     """Its nodes never came up, and nothing said why."""
     directory = tmp_path / os.fsdecode(b"caf\xe9")
     context = Context(out=Recorder(), place=Place(None, directory, {}), machine=FakeMachine(tmp_path))
-    with pytest.raises(CommandFailed, match=r"/caf\ufffd is no UTF-8; rename it, or choose another one$"):
+    with pytest.raises(CommandFailed, match=r"/caf\ufffd is not valid UTF-8; rename it or use another directory$"):
         plan_up(context, UpOptions.from_arguments(parse(["up", "--managers", "3"]).arguments))
 
 
@@ -296,9 +296,9 @@ async def test_a_named_file_is_used_and_a_missing_one_refused(order, empty, tmp_
     (tmp_path / "empty").mkdir()
     with pytest.raises(CommandFailed, match=r"^there is no cluster\.toml, Compose file or Procfile in empty$"):
         await order("up -f empty -d")
-    with pytest.raises(CommandFailed, match=r"there is no file nope\.toml"):
+    with pytest.raises(CommandFailed, match=r"no such file: nope\.toml"):
         await order("up -f nope.toml")
-    with pytest.raises(WrongUsage, match="choose one"):
+    with pytest.raises(WrongUsage, match="cannot be combined with -f"):
         await order("up --cluster dev -f sub/cluster.toml")
 
 
@@ -322,7 +322,7 @@ async def test_variables_come_from_the_env_file_beside(order, empty, tmp_path, a
     assert "variable NOT_SET is not set and counts as empty" in texts(out)
     (tmp_path / ".env").write_text("HOW_LONG=7\nmy notes = here\n")
     said = texts(await order("up -d"))
-    assert f"{tmp_path / '.env'}: line 2: 'my notes =' is no variable; write KEY=value; it is left out" in said
+    assert f"{tmp_path / '.env'}: line 2: 'my notes =' is no variable; write KEY=value; ignored" in said
 
 
 async def test_what_is_missing_is_listed_after_the_limit(order, empty, tmp_path, autojump_clock):
@@ -340,7 +340,7 @@ async def test_what_is_missing_is_listed_after_the_limit(order, empty, tmp_path,
         await order("up -d --wait-timeout 2s")
     assert str(failed.value) == (
         "not healthy after 2 s: n4 is paused, not ready; web has 0 of 2 tasks running; n1's disk has 5 bytes free, "
-        "67108864 are kept in reserve; free some space. It goes on; look with: swarmtui status"
+        "67108864 are kept in reserve; free some space. The cluster is still running; check it with: swarmtui status"
     )
 
 
@@ -364,7 +364,7 @@ async def test_no_leader_is_said_with_the_count(order, empty, tmp_path, autojump
         cluster.leader, cluster.states = None, {"n2": "down", "n3": "down"}
 
     empty.after_connect = break_it
-    with pytest.raises(CommandFailed, match="no leader, 1 of 3 managers answer, 2 needed"):
+    with pytest.raises(CommandFailed, match="no leader, 1 of 3 managers reachable, 2 needed"):
         await order("up -d --wait-timeout 1s")
 
 
@@ -407,9 +407,9 @@ async def test_a_host_that_has_ended_is_not_waited_for(order, empty, tmp_path, a
 @pytest.mark.parametrize(
     ("kind", "power", "since", "said"),
     [
-        ("pause", Power.PAUSED, 0.0, "n3 is paused; let it go on with: swarmtui resume n3"),
-        ("partition", Power.RUNNING, 0.0, "n3 is cut off (partition n3); end that with: swarmtui heal"),
-        ("partition", Power.RUNNING, 4e9, "n3 is cut off (partition n3); end that with: swarmtui heal"),  # put back
+        ("pause", Power.PAUSED, 0.0, "n3 is paused; resume it with: swarmtui resume n3"),
+        ("partition", Power.RUNNING, 0.0, "n3 is cut off (partition n3); reconnect it with: swarmtui heal"),
+        ("partition", Power.RUNNING, 4e9, "n3 is cut off (partition n3); reconnect it with: swarmtui heal"),  # put back
     ],
 )
 async def test_a_node_that_was_broken_on_purpose_is_named_and_not_waited_for(
@@ -439,7 +439,7 @@ async def test_a_paused_majority_is_not_waited_for(order, empty, tmp_path, autoj
     host.powers = dict.fromkeys(("n2", "n3"), (Power.PAUSED, ""))
     host.faults = (FaultReport(1, "pause", "pause n2 n3", 0.0, None, ("n2", "n3")),)
     empty.cluster.leader, empty.cluster.states = None, {"n2": "paused", "n3": "paused"}
-    with pytest.raises(CommandFailed, match="n2 is paused; let it go on with: swarmtui resume n2; n3 is paused"):
+    with pytest.raises(CommandFailed, match="n2 is paused; resume it with: swarmtui resume n2; n3 is paused"):
         await order("up -d")
 
 
@@ -530,7 +530,7 @@ async def test_an_unplaceable_service_is_named_and_not_waited_for(order, empty, 
         await order("up -d")
     assert texts(order.out)[-2:] == [
         "web: no suitable node (there are no nodes); see: swarmtui service ps web",
-        "dev runs, but all is not well with web: leader n1, 4 of 4 nodes ready, 0 tasks running",
+        "dev is running, but there are problems with web: leader n1, 4 of 4 nodes ready, 0 tasks running",
     ]
 
 
@@ -549,7 +549,7 @@ async def test_a_service_that_failed_for_good_is_not_up(order, empty, tmp_path, 
     )
     with pytest.raises(SomeFailed):
         await order("up -d")
-    said = "web: 2 of 2 tasks failed and are not restarted: task: non-zero exit (3); see: swarmtui logs web"
+    said = "web: 2 of 2 tasks failed and will not be restarted: task: non-zero exit (3); see: swarmtui logs web"
     assert said in texts(order.out)
     assert not any("is up" in text for text in texts(order.out))
 
@@ -608,7 +608,7 @@ async def test_a_bare_cluster_here_is_resumed(order, empty, tmp_path, autojump_c
     out = await order("up -d")
     assert texts(out) == [f"{empty.cluster.manifest.name} is up: leader n1, 1 of 1 nodes ready, 0 tasks running"]
     (tmp_path / ".swarmtui").chmod(0o777)  # others may write there: it is not believed
-    assert "packaged default" in texts(await order("up -d"))[0]
+    assert "built-in default" in texts(await order("up -d"))[0]
 
 
 async def test_connections_that_wait_at_a_port_are_said(order, empty, tmp_path, autojump_clock):
@@ -693,7 +693,7 @@ async def test_down_ends_what_a_dead_or_a_mute_host_leaves(order, cluster, machi
 
     monkeypatch.setattr(cluster.host, "shut_down", say_nothing)
     assert texts(await order("down")) == ["dev is down"]
-    assert texts(await order("down")) == ["dev is down; its host had ended before"]
+    assert texts(await order("down")) == ["dev is down; its host had already exited"]
     assert texts(await order("down")) == ["dev is not running"]
 
 
@@ -713,7 +713,7 @@ async def test_a_copy_is_deleted_alone_and_otherwise_left_as_it_is(order, machin
     )
     assert not machine.removed
     out = await order("down --volumes")
-    assert texts(out) == [f"the copy is deleted: {copy}; the cluster in {original.parent} goes on"]
+    assert texts(out) == [f"deleted the copy {copy}; the cluster in {original.parent} is unchanged"]
     assert machine.removed == [copy]
     assert cluster.running
 
@@ -729,5 +729,5 @@ async def test_an_environment_that_was_activated_since_restarts_what_it_changes(
     order.environment = {"PATH": f"{tmp_path}/system"}
     await order("up -d")
     order.environment = {"PATH": f"{tmp_path}/venv:{tmp_path}/system"}
-    assert f"restarted web: PATH leads to {tmp_path}/venv/app now" in texts(await order("up -d"))
+    assert f"restarted web: its command now resolves to {tmp_path}/venv/app" in texts(await order("up -d"))
     assert not any("restarted" in text for text in texts(await order("up -d")))

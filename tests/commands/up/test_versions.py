@@ -59,8 +59,8 @@ async def test_a_newer_version_takes_over(up, host, autojump_clock, confirm, res
     for version, runs in (("", "dev runs an older swarmtui"), ("0.0.9", "dev runs swarmtui 0.0.9")):
         host().version, host().orders = version, []
         _, first, *_, last = await up(confirm)
-        again = f"and this is {__version__}: it is started again with its data"
-        assert first == f"{runs}, {again if restarted else 'and goes on with it'}"
+        again = f"and this is {__version__}: restarting it with its data"
+        assert first == (f"{runs}, {again}" if restarted else f"{runs} and was not upgraded")
         assert ("shut down" in host().orders) is restarted
         assert last.startswith("dev is up")
 
@@ -85,8 +85,8 @@ def test_versions_are_compared_by_their_numbers():
     ("method", "left"),
     [
         ("create", ""),
-        ("ensure_host", "the cluster may be starting, look with: swarmtui status"),
-        ("register", "the cluster goes on, look with: swarmtui status"),
+        ("ensure_host", "the cluster may be starting; check it with: swarmtui status"),
+        ("register", "the cluster is still running; check it with: swarmtui status"),
     ],
 )
 async def test_what_ctrl_c_leaves_behind_is_said_truly(up, context, machine, monkeypatch, method, left):

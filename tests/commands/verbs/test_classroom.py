@@ -16,7 +16,7 @@ async def test_a_timing_is_remembered_and_cannot_change(order, machine):
     await order("up -d --timing classroom")
     assert machine.created[0].raft.election_timeout_s == 3
     assert "is up" in texts(await order("up -d"))[-1]
-    with pytest.raises(CommandFailed, match="has the timing classroom"):
+    with pytest.raises(CommandFailed, match="uses the timing profile classroom"):
         await order("up -d --timing fast")
 
 

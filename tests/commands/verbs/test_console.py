@@ -70,7 +70,7 @@ async def test_a_terminal_that_cannot_draw_gets_no_console(machine, tmp_path, au
     context = Context(out=Recorder(), place=place, machine=machine)
     await bring_up(context, UpOptions.from_arguments(parse(split_line("up")).arguments))
     assert context.follow_up is None
-    with pytest.raises(CommandFailed, match="cannot draw on this terminal, TERM is 'dumb'; use: swarmtui status"):
+    with pytest.raises(CommandFailed, match="cannot draw on this terminal \\(TERM is 'dumb'\\); use: swarmtui status"):
         await run_console(context, parse(split_line("console")).arguments)
 
 
@@ -91,10 +91,10 @@ async def test_who_leaves_the_console_at_once_gets_the_services_all_the_same(mac
 
 async def test_a_host_that_fails_behind_the_console_fails_up(machine, tmp_path, monkeypatch):
     async def fails(self, directory):
-        raise CommandFailed("the host cannot be started")
+        raise CommandFailed("cannot start the host")
 
     monkeypatch.setattr(type(machine), "ensure_host", fails)
     context, rest = await rest_of_up(machine, tmp_path)
     await rest.run()
-    with pytest.raises(CommandFailed, match="the host cannot be started"):
+    with pytest.raises(CommandFailed, match="cannot start the host"):
         await rest.finish(context, None)

@@ -70,7 +70,7 @@ async def test_the_exit_code_is_the_commands_and_nothing_is_left(order, said, tm
 
 async def test_a_service_with_volumes_needs_its_cluster(order, said, tmp_path):
     (tmp_path / "cluster.toml").write_text('[services.db]\ncommand = ["ls", "{{.Volume \\"data\\"}}"]\n')
-    with pytest.raises(FailedWith, match=r"its volumes are those of a cluster, .* swarmtui up"):
+    with pytest.raises(FailedWith, match=r"the service's volumes need a cluster; .* swarmtui up"):
         await order("run db")
     assert ".swarmtui" not in os.listdir(tmp_path)
 

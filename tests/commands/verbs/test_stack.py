@@ -55,7 +55,7 @@ async def test_the_file_wins_and_only_what_was_done_by_hand_is_named(deploy, ord
     await order("service scale -d shop_db=3")
     assert await deploy(DB.replace("postgres", "postgres:17")) == [
         Line("updated shop_db"),
-        Note("shop_db: as the file says, and no longer as it was changed: replicas"),
+        Note("shop_db: the file overrides manual changes to: replicas"),
     ]
 
 
@@ -77,7 +77,7 @@ async def test_a_service_of_the_same_name_is_not_taken_over(deploy, order):
     await order("service create -d --name shop_db -- sleep 1")
     with pytest.raises(SomeFailed):
         await deploy(DB)
-    assert order.out.items == [Failure("shop_db: a service of that name belongs to no stack")]
+    assert order.out.items == [Failure("shop_db: a service with that name already exists and belongs to no stack")]
 
 
 @pytest.mark.parametrize(

@@ -40,7 +40,7 @@ def test_a_changed_value_is_named_with_the_command_that_applies_it(tmp_path, pid
     assert said(env_file, pid) == []
     env_file.write_text("DATABASE=old\nURL=http://${HOST}\n")
     assert said(env_file, pid) == [
-        "web runs with other values than .env has now (URL); apply them with: swarmtui service update --force web"
+        "web is running with outdated values from .env (URL); update it with: swarmtui service update --force web"
     ]
     env_file.write_text("DATABASE=new\nHOST=here\n")
     assert "(DATABASE)" in said(env_file, pid)[0]

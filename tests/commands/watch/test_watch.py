@@ -104,10 +104,10 @@ def test_changes_with_a_pause_between_them_are_no_loop(tmp_path: Path):
 
 async def test_without_a_rule_there_is_nothing_to_watch(order, cluster, tmp_path):
     (tmp_path / "cluster.toml").write_text('[services.web]\ncommand = "app"\n')
-    with pytest.raises(CommandFailed, match="no service says which files to watch"):
+    with pytest.raises(CommandFailed, match="no service has files to watch"):
         await order("watch")
     (tmp_path / "cluster.toml").write_text(FILE)
-    with pytest.raises(CommandFailed, match=r"there is no .*src to watch"):
+    with pytest.raises(CommandFailed, match=r"cannot watch .*src: no such file"):
         await order("watch web")
 
 
@@ -197,7 +197,7 @@ async def test_a_single_file_is_still_watched_after_an_editor_has_replaced_it(tm
 
 
 async def test_what_the_system_will_not_watch_is_one_sentence(tmp_path):
-    with pytest.raises(CommandFailed, match="files cannot be watched"):
+    with pytest.raises(CommandFailed, match="cannot watch files"):
         await file_changes.follow_changes([tmp_path / "gone" / "file"], pytest.fail)
 
 
