@@ -1,4 +1,4 @@
-"""Checks of what a script passes in. A node cannot name the mistake, and would refuse the calls that were batched with it too."""
+"""Validates arguments in the client, because a node would reject the whole batch without naming the mistake."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Saving the state of a cluster in a file (`storage.backup`), from whichever manager gives it."""
+"""Saves a cluster's state from any available manager to a backup file (`storage.backup`)."""
 
 from __future__ import annotations
 
@@ -68,9 +68,9 @@ async def _without_quorum(state: ReplicatedState) -> ClientError:
     """Why it was refused, with the arithmetic, and that it can be had all the same."""
     quorum = (await state.status()).quorum
     if quorum.known and quorum.reachable < quorum.needed:
-        instead = "save what the most advanced manager has with --stale"
+        instead = "save the most up-to-date manager's state with --stale"
         return NoQuorum(quorum.reachable, quorum.needed, quorum.voters, instead=instead)
-    return NoLeader("no quorum vouches for the state yet; try again, or save what one manager has with --stale")
+    return NoLeader("no quorum has confirmed the state yet; try again, or save one manager's state with --stale")
 
 
 def _is_no_quorum(failure: ClientError | None) -> bool:
@@ -97,7 +97,7 @@ async def _save_from(state: ReplicatedState, name: str, path: Path, replace: boo
             writer.put(piece.data)
             if piece.last:
                 return await trio.to_thread.run_sync(writer.finish)
-        raise Refused("broken", f"{name} ended before all of the state had come; try again")
+        raise Refused("broken", f"{name} disconnected before sending the whole state; try again")
     finally:
         if writer is not None:
             writer.close()
@@ -112,7 +112,7 @@ async def _pieces(state: ReplicatedState, name: str, stale: bool) -> AsyncIterat
         with trio.move_on_after(patience_s) as waiting:
             answer = await anext(answers, None)
         if waiting.cancelled_caught:
-            raise NotReached(name, f"no more of its state came in {patience_s:.3g} s")
+            raise NotReached(name, f"the state transfer stalled for {patience_s:.3g} s")
         if answer is None:
             return
         assert isinstance(answer, StatePiece)

@@ -47,7 +47,7 @@ class _BlockingBridge:
     def call(self, work: Callable[[], Awaitable[Any]]) -> Any:
         for lost, fence in self._locks.held.items():
             if lost.is_set():  # a thread cannot be cancelled, so this is the first chance to stop it
-                raise LockLost(fence.name, "its lease was ended, or could not be renewed")
+                raise LockLost(fence.name, "its lease was revoked or could not be renewed")
         job = self.thread.start(work)
         try:
             return job.done.result()

@@ -1,4 +1,4 @@
-"""A change of a spec, or of a service, that others may be changing at the same moment."""
+"""Updates a spec or a service, retrying after concurrent changes."""
 
 from __future__ import annotations
 

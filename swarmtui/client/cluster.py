@@ -1,4 +1,4 @@
-"""The one object that everything outside a node uses: a cluster, and what one asks of it by name."""
+"""`Cluster`, the client's public interface. It delegates to `Connections`, `ReplicatedState` and the resource APIs."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ async def connect_to(path: Path, role: str = "", *, prefers_socket: bool = False
         credentials = credentials_of(path, role)
     except (OSError, NotCertified) as error:
         reason = (error.strerror if isinstance(error, OSError) else None) or error
-        raise NoCluster(f"{path} has no certificate for {role} that can be read: {reason}") from None
+        raise NoCluster(f"cannot read the {role} certificate in {path}: {reason}") from None
     credentials.prefers_socket = prefers_socket
     failure: Exception | None = None
     async with trio.open_nursery() as nursery:

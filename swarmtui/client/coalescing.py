@@ -1,4 +1,4 @@
-"""Many tasks' requests as one call, and waking all who wait for its answer.
+"""Batches concurrent requests into one call and wakes their tasks when the response arrives.
 
 What several tasks ask for in the same moment leaves together: the first of them lets everybody who is awake have a turn. For a
 thousand tasks that is what makes a few calls of a thousand requests. A call that is full leaves before the moment is over. A task

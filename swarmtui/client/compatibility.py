@@ -68,7 +68,7 @@ def unsupported(request: object, version: str) -> list[str]:
     """Names what this version lacks to carry out the request."""
     if version == FIRST_RELEASE and _starts_node(request):
         # Its nodes read their launcher from the installed package, and cannot run a newer one.
-        return ["starting a node once a newer version is installed"]
+        return ["starting a node after a newer version is installed"]
     return sorted(set(_unknown_names(request, schema_of(version))))
 
 

@@ -55,5 +55,5 @@ class Connection:
 
     def _use(self) -> None:
         if self._used:
-            raise RuntimeError("a connection is entered once; call connect() again")
+            raise RuntimeError("a connection can only be used once; call connect() again")
         self._used = True

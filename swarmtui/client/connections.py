@@ -1,4 +1,4 @@
-"""What a client knows of its cluster: which nodes there are, the way to each, who led last, and who is of no use now.
+"""A client's connections to the nodes, with the last known leader and the unresponsive managers.
 
 Single nodes are asked here. Which of them to ask, and what several answers come to, is for the modules that build on it.
 """
@@ -103,13 +103,13 @@ class Connections:
 
     async def _check_speaks(self, node: str) -> None:
         if await self.report(node, REPORT_TIMEOUT_S) is None:
-            raise NotReached(node, "it has fallen silent")
+            raise NotReached(node, "it stopped responding")
 
     def link(self, node: str) -> Link:
         """The way to this node, by name or id. Raises Refused if there is none."""
         link = self.find_link(node)
         if link is None:
-            raise Refused("absent", f"there is no node {node}; see swarmtui node ls")
+            raise Refused("absent", f"no such node: {node}; see swarmtui node ls")
         return link
 
     def find_link(self, node: str) -> Link | None:
@@ -221,7 +221,7 @@ class Connections:
         if self.is_deleted:
             return NoCluster(f"the cluster {self.manifest.name} was deleted: {self.directory} is gone")
         if not self._may_run:
-            return NoHost(f"the cluster {self.manifest.name} does not run; start it with swarmtui up")
+            return NoHost(f"the cluster {self.manifest.name} is not running; start it with swarmtui up")
         links = [self._roster.link(manager.id) for manager in self.manifest.managers]
         for link in links:
             if link.crowded:

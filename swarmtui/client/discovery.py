@@ -1,4 +1,4 @@
-"""Which cluster is meant, and which clusters this user has on this machine.
+"""Finds the cluster to connect to, and lists the user's clusters on this machine.
 
 Meant is, in this order: what `--cluster NAME|DIR` says, SWARMTUI_CLUSTER, the nearest `.swarmtui/` upward that is one's
 own and that nobody else may write to (whoever may write there could run commands as us), and then the cluster `demo` of
@@ -50,8 +50,8 @@ class CopiedCluster(NoCluster):
 
     def __init__(self, directory: Path, original: Path) -> None:
         super().__init__(
-            f"{directory.parent} holds a copy of the cluster in {original.parent}; swarmtui up makes a cluster of its own of "
-            f"it; the original is reached with --cluster {shlex.quote(str(original.parent))}"
+            f"{directory.parent} holds a copy of the cluster in {original.parent}; make it a separate cluster with swarmtui "
+            f"up, or select the original with --cluster {shlex.quote(str(original.parent))}"
         )
         self.directory, self.original = directory, original
 
@@ -112,13 +112,13 @@ def _find(selector: str | Path | None, start: Path | None, stopped_default: bool
 def _none_here() -> str:
     running = [found for found in list_clusters() if found.running]
     if not running:
-        return "no cluster here, and none runs; start one with swarmtui up"
+        return "no cluster here, and none is running; start one with swarmtui up"
     if len(running) == 1:
         (only,) = running
         where = only.directory.parent
-        return f"no cluster here; {only.name} runs in {where}: choose it with --cluster {shlex.quote(_choice(only, running))}"
+        return f"no cluster here; {only.name} is running in {where}: select it with --cluster {shlex.quote(_choice(only, running))}"
     names = ", ".join(_choice(found, running) for found in running)
-    return f"no cluster here; {names} run: choose one with --cluster"
+    return f"no cluster here; {names} are running: select one with --cluster"
 
 
 def _choice(found: FoundCluster, running: list[FoundCluster]) -> str:
@@ -138,9 +138,9 @@ def _selected(chosen: str, start: Path) -> Path:
         return running[0].directory
     if running:
         where = ", ".join(str(found.directory.parent) for found in running)
-        raise NoCluster(f"{len(running)} clusters are called {chosen}: name its directory instead ({where})")
+        raise NoCluster(f"{len(running)} clusters are called {chosen}: specify a directory instead ({where})")
     raise NoCluster(
-        f"no cluster {chosen!r}: it is neither a directory with a cluster nor a name that swarmtui ls shows"
+        f"no cluster {chosen!r}: expected a cluster's directory or a name from swarmtui ls"
     )
 
 
@@ -154,7 +154,7 @@ def _nearest(start: Path) -> Path | None:
             if without is None:
                 return directory
             raise NoCluster(
-                f"{without} has no cluster yet: start one with swarmtui up; that of {base} is reached with --cluster "
+                f"{without} has no cluster yet: start one with swarmtui up, or select the one in {base} with --cluster "
                 f"{shlex.quote(str(base))}"
             )
         if without is None and file.is_file() and file.stat().st_uid == os.getuid():
@@ -169,7 +169,7 @@ def holds_cluster(directory: Path) -> bool:
         return manifest_file.holds_manifest(directory)
     except PermissionError:
         if directory.name == DIRECTORY_NAME and directory_identity.is_ours_alone(directory):
-            raise NoCluster(f"{directory} cannot be read: Permission denied; swarmtui made it with chmod 700") from None
+            raise NoCluster(f"cannot read {directory}: Permission denied; swarmtui created it with chmod 700") from None
         return False
 
 

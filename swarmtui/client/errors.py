@@ -1,4 +1,4 @@
-"""What can go wrong, by blame: one class each, one line that says what happened and what to do next, one exit code.
+"""The client's exceptions, each with a one-line message and an exit code.
 
 1 refused or failed, nothing changed    3 outcome unknown    4 no cluster or no quorum, try later
 """
@@ -39,10 +39,10 @@ class NoQuorum(ClientError):
     def __init__(self, reachable: int, needed: int, voters: int, *, instead: str = "", known: bool = True) -> None:
         """`instead`: what can be done without one. `known`: False if others may only be slow to answer."""
         super().__init__(
-            f"no quorum: {reachable} of {voters} managers answer, {needed} are needed; running tasks go on"
+            f"no quorum: {reachable} of {voters} managers reachable, {needed} needed; running tasks keep running"
             + (f", or {instead}" if instead else "")
             if known
-            else f"not known whether there is a quorum: {reachable} of {voters} managers answer in time, {needed} are needed; "
+            else f"quorum unknown: {reachable} of {voters} managers responded in time, {needed} needed; "
             "try again"
         )
         self.reachable, self.needed, self.voters = reachable, needed, voters
@@ -66,7 +66,7 @@ class NotReached(ClientError):
     exit_code = TRY_LATER
 
     def __init__(self, node: str, reason: str, *, refused: bool = False) -> None:
-        super().__init__(f"{node} does not answer: {reason}; see swarmtui status")
+        super().__init__(f"{node} is unreachable: {reason}; see swarmtui status")
         self.node = node
         self.reason = reason
         self.refused = refused

@@ -1,4 +1,4 @@
-"""Events of all nodes and of the host as one stream, which no node's death ends.
+"""Merges the events of all nodes and the host into one stream that survives node failures.
 
 Held events are merged by time, with those that journals keep of processes that have ended.
 Live ones come as they arrive, each source by itself; when a source is lost it is asked

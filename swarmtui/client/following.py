@@ -1,4 +1,4 @@
-"""Following the records of whichever manager is in touch with the quorum.
+"""Watches records through a manager that is in contact with the quorum.
 
 A manager that is paused, or cut off, keeps its connection to us and tells nothing: nobody could see that by the stream alone.
 So whenever it is quiet for a while the manager is asked how it stands, and left if another one knows better. With no quorum
@@ -52,7 +52,7 @@ async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncItera
         better = await best_manager(cluster)
         if better is not None and better.name != source.name and is_in_touch(better):
             cluster.suspect(source.name)
-            raise NotReached(source.name, "it is silent or cut off, and others are not")
+            raise NotReached(source.name, "it is unresponsive or cut off from the other managers")
 
     try:
         async for change in cluster.stream(source.name, call, when_quiet=leave_if_worse):

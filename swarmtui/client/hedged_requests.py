@@ -1,4 +1,4 @@
-"""One question that any manager can answer: the first answer that is good enough counts, and nobody who is silent is waited for.
+"""Sends a request to several managers and uses the first acceptable response.
 
 The manager that is most likely to know is asked alone. When it says nothing for a moment, or its answer will not do, all
 others are asked side by side. Silence is told from work: who is busy with the answer, or sends it in many parts, is heard

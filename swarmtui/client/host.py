@@ -1,4 +1,4 @@
-"""The host of a cluster's machine: what it powers, and what was broken there on purpose."""
+"""`cluster.host`: controls node processes and injects faults through the host."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ class HostClient:
     def _info(self) -> HostInfo:
         info = running_host(self._directory)
         if info is None:
-            raise NoHost(f"nothing of the cluster in {self._directory.parent} runs here; start it with swarmtui up")
+            raise NoHost(f"the cluster in {self._directory.parent} is not running; start it with swarmtui up")
         return info
 
     async def report(self, timeout_s: float = REPORT_TIMEOUT_S) -> HostReport:

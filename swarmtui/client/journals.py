@@ -1,4 +1,4 @@
-"""Journals as the host hands them out: the last minutes of each node, living or dead, and its own."""
+"""Fetches the journals of the host and of every node, running or not."""
 
 from __future__ import annotations
 

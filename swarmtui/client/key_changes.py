@@ -1,4 +1,4 @@
-"""Every change of some keys, in the order of the log, whatever becomes of the manager that tells them.
+"""Watches key changes in log order, across manager failures.
 
 Another manager goes on behind the last index that was told. Managers remember thousands of changes, not all there ever were;
 where some are forgotten, or a reader was too slow, what is there now is compared with what was told, and marked (`missed`).

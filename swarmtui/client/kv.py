@@ -1,4 +1,4 @@
-"""Keys of applications: linearizable reads, compare-and-swap, watching."""
+"""`cluster.kv`: linearizable reads, writes, compare-and-swap and watches."""
 
 from __future__ import annotations
 

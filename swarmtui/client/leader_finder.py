@@ -1,4 +1,4 @@
-"""One copy of some writes on its way to the leader.
+"""Finds the leader and makes one attempt to deliver a batch of writes.
 
 What certainly did not leave is tried with the next manager; what left and was not answered is unknown here. Whether it is
 sent once more is not decided here (`writes`).
@@ -32,7 +32,7 @@ ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})
 """Refusals by a manager that stands apart: another one may know better."""
 
 FAULT_RULE = "fault"  # of an unknown outcome that no further copy would better: a node failed over this very call
-READ_FIRST = "read before you repeat"
+READ_FIRST = "check whether it was applied before retrying"
 
 
 @attrs.define(eq=False)
@@ -113,7 +113,7 @@ class LeaderFinder:
             if caller.connection.ended is not None:  # it is dead, as far as anybody can tell
                 self._leader_lost_at, self._lost = trio.current_time(), peer.node_id
             return _lost(manager, str(answer), call)
-        return _lost(manager, f"{type(answer).__name__} is no answer to it", call)
+        return _lost(manager, f"the response was an unexpected {type(answer).__name__}", call)
 
     def trusted_leader(self) -> Caller | None:
         """Whoever leads, if that can be believed without asking anybody."""

@@ -1,4 +1,4 @@
-"""One connection to each node, and one to the host: dialled when first needed, kept, dialled again when lost.
+"""A connection to one node or the host, opened on first use and reopened when lost.
 
 A dial outlives who asked for it: on a busy machine, or where many clients dial in the same moment, a handshake may take longer
 than the patience of one question, and were it begun anew by each, none would ever end.
@@ -88,7 +88,7 @@ class Link:
             while (caller := self.live) is None:
                 await self._dialled()
             return caller
-        raise NotReached(self.name, f"no connection in {round(timeout_s, 2):g} s")
+        raise NotReached(self.name, f"connection timed out after {round(timeout_s, 2):g} s")
 
     async def _dialled(self) -> None:
         """Wait for the end of the dial that is under way, or of one that begins now: only of that the failure is told.
@@ -115,7 +115,7 @@ class Link:
                 raise Refused(error.rule, error.reason) from None
             except (NotSent, Broken) as error:
                 if isinstance(error, Broken) and not isinstance(call, READS):
-                    raise Unknown(f"{self.name} was asked, but {error}; see swarmtui status") from None
+                    raise Unknown(f"the request was sent to {self.name}, but {error}; see swarmtui status") from None
                 if caller.connection.ended is None or not may_repeat:
                     raise NotReached(self.name, str(error)) from None
                 may_repeat = False
@@ -126,7 +126,7 @@ class Link:
             connection = await dial(self._address(), self._credentials, self._node_id, timeout_s=DIAL_TIMEOUT_S)
         except DialRefused:
             self.is_refused = True
-            dialling.error = NotReached(self.name, "it does not run", refused=True)
+            dialling.error = NotReached(self.name, "it is not running", refused=True)
         except TooManyConnections as error:
             self.crowded = str(error)
             dialling.error = NotReached(self.name, self.crowded)

@@ -60,7 +60,7 @@ RELEASE_S = 3.0  # for the release; then the lease ends by itself
 
 LOCK_NAME = re.compile(r"[A-Za-z0-9_.:-]{1,128}")
 BLOCKED = (
-    "its body blocked the event loop, so that the lease was not renewed; run what blocks in a thread, as with "
+    "its body blocked the event loop, so the lease was not renewed; run blocking code in a thread, for example with "
     "trio.to_thread.run_sync"
 )
 
@@ -114,11 +114,11 @@ async def hold_lock(
     """Holds the lock while the body runs, by a lease of `ttl_s` (None: what elections here take). Waits for it for `timeout_s`
     (None: for ever, 0: not at all). Raises LockHeld, LockLost, and what writes raise."""
     if not LOCK_NAME.fullmatch(name):
-        raise Refused("invalid", f"a lock's name has 1 to 128 letters, digits and . _ : -, not {name!r}")
+        raise Refused("invalid", f"invalid lock name {name!r}: expected 1 to 128 letters, digits or . _ : -")
     if ttl_s is None:
         ttl_s = usual_ttl_s(state.connections.manifest.raft.election_timeout_s, grace_s)
     if not 0 <= grace_s < ttl_s / 2:
-        raise Refused("invalid", f"a grace of {grace_s:g} s is not less than half of the lease's {ttl_s:g} s")
+        raise Refused("invalid", f"invalid grace period {grace_s:g} s: must be less than half of the {ttl_s:g} s lease")
     lease = Lease(id=new_id(), holder=(holder or _holder_name())[:LEASE_HOLDER_LENGTH_MAX], ttl_s=ttl_s)
     contender = _Contender(state, name, lease, grace_s)
     failure: Exception | None = None
@@ -176,7 +176,7 @@ class _Contender:
                 return self._fence(await self._wait(place))
         held, _ = await self._look()
         raise LockHeld(
-            self._name, f"is held by {held.value.decode()}" if held is not None else "is waited for by others"
+            self._name, f"is held by {held.value.decode()}" if held is not None else "has other clients waiting for it"
         )
 
     def _fence(self, version: int) -> Fence:
@@ -261,7 +261,7 @@ class _Contender:
     def why_lost(self) -> str:
         """Once the body has ended; "" if the lock was held to the last."""
         if self._ended:
-            return "its lease was ended"
+            return "its lease was revoked"
         if not self.scope.cancelled_caught and trio.current_time() < self._valid_until:
             return ""
         return (

@@ -1,4 +1,4 @@
-"""Reads of single keys, those of one moment together: a thousand tasks that read cost a thousand rows and a few calls.
+"""Reads single keys, batching concurrent reads into a few calls.
 
 The usual read is asked of a manager to which there is a connection, and, at the same moment, of others for their word
 (`quorum_reads`): each answers from memory, and here is decided whether that confirms it, two hops after it was asked for. Where

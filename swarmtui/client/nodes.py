@@ -1,4 +1,4 @@
-"""Nodes: look at them, say what may be scheduled on them, and change who they are: managers, workers, here or gone.
+"""`cluster.nodes`: lists, updates, promotes, demotes, adds and removes nodes.
 
 What would cost the quorum is refused before anything is written, with the arithmetic, as docker refuses it; the leader's role
 manager judges again when it acts, and then goes on by itself, whoever leads. So every wait here may be given up.
@@ -70,7 +70,7 @@ class Nodes:
         """Return one node. Raises Refused if it does not exist."""
         found = await self._find(node)
         if found is None:
-            raise Refused("absent", f"there is no node {node}; see swarmtui node ls")
+            raise Refused("absent", f"no such node: {node}; see swarmtui node ls")
         return found
 
     async def _find(self, node: str) -> Node | None:
@@ -99,7 +99,7 @@ class Nodes:
         found = await self.inspect(node)
         wants = found.spec.role is not NodeRole.MANAGER
         if wants and found.role is NodeRole.MANAGER:
-            raise Refused("demoting", f"{found.name} is being demoted just now; try again when it is a worker")
+            raise Refused("demoting", f"{found.name} is being demoted; try again when it is a worker")
         if timeout_s > 0 and (wants or not await self._votes(found.id)):
             await self._check_runs(found, wants)
             await self._leader()  # without one it would be waited for in vain
@@ -117,7 +117,7 @@ class Nodes:
             await self._check_may_leave(found)
             await self._want_role(found, NodeRole.WORKER)
         await wait_until(
-            f"{found.name} to be a worker",
+            f"{found.name} to become a worker",
             lambda: self._is_worker(found.id),
             lambda: self._why_still_manager(found.id),
             timeout_s,
@@ -127,7 +127,7 @@ class Nodes:
 
     async def _until_votes(self, node_id: str, name: str, timeout_s: float, say: Say) -> None:
         votes, why_not = (lambda: self._votes(node_id)), (lambda: self._why_voteless(node_id))
-        await wait_until(f"{name} to vote", votes, why_not, timeout_s, say)
+        await wait_until(f"{name} to become a voter", votes, why_not, timeout_s, say)
 
     async def _check_runs(self, node: Node, wants: bool) -> None:
         """A stopped node would be waited for in vain. Raises Refused with the command that starts it."""
@@ -136,9 +136,9 @@ class Nodes:
         if state not in _OFF:
             return
         start = f"swarmtui {_OFF[state]} {node.name}"
-        later = f"; or order it for later: swarmtui node promote -d {node.name}" if wants else ""
-        what = "becomes a manager" if wants else "is to be a manager already, and becomes one"
-        raise Refused("off", f"{node.name} is {state}: it {what} only when it runs: {start}{later}")
+        later = f"; or queue the promotion: swarmtui node promote -d {node.name}" if wants else ""
+        what = "it must be running to become a manager" if wants else "its promotion is pending until it is running"
+        raise Refused("off", f"{node.name} is {state}; {what}: {start}{later}")
 
     async def _want_role(self, node: Node, role: NodeRole) -> None:
         await self._change(node, lambda spec: attrs.evolve(spec, role=role))
@@ -166,7 +166,7 @@ class Nodes:
                 ):
                     raise NoQuorum(quorum.reachable, quorum.needed, quorum.voters)
                 await trio.sleep(LOOK_S)
-        raise NoLeader("no leader now, so nobody can judge whether that would cost the quorum; try again")
+        raise NoLeader("no leader is available to check whether quorum would be lost; try again")
 
     async def _is_worker(self, node_id: str) -> bool:
         found = await self._find(node_id)
@@ -195,12 +195,12 @@ class Nodes:
         if row is not None and row.state in _OFF:
             return f"it is {row.state}"
         if row is not None and row.state == "unknown":
-            return "it does not answer"
+            return "it is unreachable"
         report = await self._leader_report()
         if learning := next((peer for peer in _learning(report) if peer.node_id == node_id), None):
-            return f"it catches up, {learning.catch_up}"
+            return f"it is catching up, {learning.catch_up}"
         if status.faults:
-            return f"there are faults: {', '.join(status.faults)}; swarmtui heal ends them"
+            return f"active faults: {', '.join(status.faults)}; clear them with swarmtui heal"
         return ""
 
     async def _why_still_manager(self, node_id: str) -> str:
@@ -248,7 +248,7 @@ class Nodes:
             taken |= {node.name for node in (await self._cluster.host.report()).nodes}
             if requested.name in taken:
                 raise Refused(
-                    "exists", f"there is a node {requested.name} already; choose another name, or remove it first"
+                    "exists", f"node {requested.name} already exists; choose another name, or remove it first"
                 )
             name = requested.name or next(
                 f"n{number}" for number in range(1, len(taken) + 2) if f"n{number}" not in taken
@@ -276,7 +276,7 @@ class Nodes:
         if found is None:
             here = self._cluster.manifest.node(node)
             if here is None:
-                raise Refused("absent", f"there is no node {node}; see swarmtui node ls")
+                raise Refused("absent", f"no such node: {node}; see swarmtui node ls")
             await self._cluster.host.forget(here.id)  # its record is gone already: an earlier removal was broken off
             return
         if NodeRole.MANAGER in (found.role, found.spec.role):
@@ -300,7 +300,7 @@ class Nodes:
         if force and is_off:
             return
         down = (
-            f"; it is down, so this demotes and removes it: swarmtui node rm --force {manager.name}" if is_off else ""
+            f"; it is down, so you can demote and remove it with: swarmtui node rm --force {manager.name}" if is_off else ""
         )
         raise Refused(
             "manager",
@@ -325,7 +325,7 @@ class Nodes:
 
 def _no_leader(status: ClusterStatus) -> str:
     quorum = status.quorum
-    return f"there is no leader, {quorum.reachable} of {quorum.voters} managers answer, {quorum.needed} are needed"
+    return f"there is no leader, {quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"
 
 
 def _learning(report: NodeReport | None) -> list[PeerReport]:

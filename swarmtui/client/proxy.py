@@ -1,4 +1,4 @@
-"""A `Cluster` that runs in a `TrioThread`, as another thread sees it: the same names, each call handed to a `Bridge`.
+"""Exposes a `Cluster` that runs in a `TrioThread` to other threads, passing each call to a `Bridge`.
 
 What a method returns says how it is bridged, so a new method of the client needs nothing here.
 """

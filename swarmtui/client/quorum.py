@@ -1,4 +1,4 @@
-"""Who leads, and may the cluster write: one judgement of what the managers said, and of what the host knows.
+"""Determines the leader and the quorum from the reports of the managers and the host.
 
 Silence says nothing: on a busy machine a manager that is well answers late. So whoever answers is believed about the others: a
 leader says whom it hears, and a follower that has not lost its leader says that there is one, which has a majority or will

@@ -1,4 +1,4 @@
-"""Whom to ask together, so that a read needs no message between managers: one for the value, enough others for their word.
+"""Chooses the managers for a quorum read: one supplies the value, and the others confirm that it is current.
 
 The rule by which their words confirm it is `swarmtui.raft.attestation`; here is who is asked, from what this client knows. The
 leader must be among them. Who has no connection yet is dialled meanwhile, once the manager that gives the value has one: a

@@ -1,4 +1,4 @@
-"""The file of a recording: lines of JSON (`objects.timed_lines`) in gzip, the first of which is the `Header`.
+"""Reads and writes recordings: gzipped JSON lines (`objects.timed_lines`), starting with a `Header`.
 
 It is flushed often and never rewritten, so that wherever a crash or a full disk cuts it off, all before the cut can be read.
 """
@@ -47,7 +47,7 @@ class RecordingWriter:
         try:
             self._file = os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb")
         except FileExistsError:
-            raise RecordingError(f"{path} exists already; choose another name or delete it") from None
+            raise RecordingError(f"{path} already exists; choose another name or delete it") from None
         except OSError as error:
             raise RecordingError(f"cannot write {path}: {error.strerror}") from None
         self._packer = zlib.compressobj(wbits=GZIP)
@@ -78,7 +78,7 @@ class RecordingWriter:
         except OSError as error:
             with contextlib.suppress(OSError):
                 self._file.close()
-            raise RecordingError(f"cannot write {self.path}: {error.strerror}; what it holds can be replayed") from None
+            raise RecordingError(f"cannot write {self.path}: {error.strerror}; the part already recorded can be replayed") from None
 
 
 class RecordingReader:
@@ -88,7 +88,7 @@ class RecordingReader:
         self.path = path
         self.damage = ""
         if not os.path.isfile(path):
-            raise RecordingError(f"there is no file {path}")
+            raise RecordingError(f"no such file: {path}")
         items = self.items({"Header": Header, "Manifest": Manifest})
         self.began, header = next(items, (0.0, None))
         if isinstance(header, Header) and header.format > RECORDING_FORMAT:
@@ -97,7 +97,7 @@ class RecordingReader:
             )
         _, manifest = next(items, (0.0, None))
         if not isinstance(header, Header) or not isinstance(manifest, Manifest):
-            raise RecordingError(f"{path} is not a recording; make one with: swarmtui record FILE")
+            raise RecordingError(f"{path} is not a recording; create one with: swarmtui record FILE")
         self.manifest: Manifest = manifest
 
     def items(self, classes: Mapping[str, type]) -> Iterator[tuple[float, Any]]:
@@ -107,9 +107,9 @@ class RecordingReader:
                 if (found := decode_line(line, classes)) is not None:
                     yield found
         except EOFError:
-            self.damage = f"{self.path.name} is cut off; it is shown up to its last whole event"
+            self.damage = f"{self.path.name} is truncated; showing it up to the last complete event"
         except (MalformedObject, zlib.error):  # gzip has one checksum, at its end: the damage may lie anywhere before
-            self.damage = f"{self.path.name} is damaged; it is shown up to its last whole event, and parts may be wrong"
+            self.damage = f"{self.path.name} is damaged; showing it up to the last complete event, and parts may be wrong"
         except OSError as error:
             raise RecordingError(f"cannot read {self.path}: {error.strerror}") from None
 
@@ -119,7 +119,7 @@ class RecordingReader:
             *lines, rest = (rest + piece).split(b"\n")
             yield from lines
             if len(rest) > LINE_BYTES_MAX:
-                raise MalformedObject("a line has no end")
+                raise MalformedObject("unterminated line")
 
     def _unpacked(self) -> Iterator[bytes]:
         """Raises EOFError or zlib.error behind the last byte that can be had. `gzip` would lose a buffer's worth before a damaged place."""

@@ -1,4 +1,4 @@
-"""Which nodes there are, as `cluster.json` says now, with the way to each: nodes join, leave and move while we are connected."""
+"""Tracks the nodes in `cluster.json` and their links as nodes join, leave and change address."""
 
 from __future__ import annotations
 

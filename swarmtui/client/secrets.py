@@ -1,4 +1,4 @@
-"""Secrets and configs. A secret is encrypted here, before it is sent; no answer carries it, encrypted or not."""
+"""`cluster.secrets` and `cluster.configs`. Secrets are encrypted before they are sent, and are never returned."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class Values(Generic[V]):
         """Create a secret or config and return its ID. Raises Refused if the name is taken."""
         record = self._record(name, data, labels or {})
         if (await self._read(name))[0]:
-            again = f"give it a new value with: swarmtui {self._kind} update {name} FILE"
+            again = f"update it with: swarmtui {self._kind} update {name} FILE"
             raise Refused(Verdict.EXISTS, f"{self._kind} {name} already exists; {again}")
         await self._state.transact(Transaction((Create(record),)))
         return record.id
@@ -137,7 +137,7 @@ class Values(Generic[V]):
         return True
 
     def _contended(self, name: str) -> Conflict:
-        return Conflict(None, None, f"others keep changing {self._kind} {name} or its services; try again")
+        return Conflict(None, None, f"too many concurrent changes to {self._kind} {name} or its services; try again")
 
     def _record(self, name: str, data: Data, labels: Mapping[str, str]) -> V:
         value = data.encode(errors="surrogateescape") if isinstance(data, str) else data
@@ -146,7 +146,7 @@ class Values(Generic[V]):
         except ValueError as error:
             raise Refused(Verdict.INVALID, str(error)) from None
         if len(value) > BYTES_MAX[self._kind]:
-            raise Refused(Verdict.INVALID, f"{self._kind} {name} has more than {BYTES_MAX[self._kind]} bytes")
+            raise Refused(Verdict.INVALID, f"{self._kind} {name} is larger than {BYTES_MAX[self._kind]} bytes")
         id = new_id()
         record: Secret | Config
         if self._cls is Secret:
@@ -167,10 +167,10 @@ def key_of(cluster: Connections) -> SecretsKey:
     try:
         key = find_key(Layout(cluster.directory), cluster.manifest)
     except OSError as error:
-        raise Refused("key", f"{error.filename} cannot be read: {error.strerror}") from None
+        raise Refused("key", f"cannot read {error.filename}: {error.strerror}") from None
     if key is None:
         raise Refused(
-            "key", f"{cluster.directory} has no key for secrets; it gets one with: swarmtui down && swarmtui up"
+            "key", f"{cluster.directory} has no key for secrets; create one with: swarmtui down && swarmtui up"
         )
     return key
 
@@ -195,14 +195,14 @@ async def binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], ServiceSpec]:
         found = values.get((kind, reference.name.lower()))
         if found is None:
             create = f"create it with: swarmtui {kind} create {reference.name} FILE"
-            raise Refused(Verdict.ABSENT, f"there is no {kind} {reference.name}; {create}")
+            raise Refused(Verdict.ABSENT, f"no such {kind}: {reference.name}; {create}")
         return attrs.evolve(reference, id=found.id)
 
     return lambda spec: with_references(spec, bound)
 
 
 def _absent(kind: str, name: str) -> Refused:
-    return Refused(Verdict.ABSENT, f"there is no {kind} {name}; see swarmtui {kind} ls")
+    return Refused(Verdict.ABSENT, f"no such {kind}: {name}; see swarmtui {kind} ls")
 
 
 def _same(stored: Secret | Config, new: Secret | Config) -> bool:

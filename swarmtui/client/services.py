@@ -1,4 +1,4 @@
-"""Services: create, look at, change and remove them, each change against the version that was read."""
+"""`cluster.services`: creates, inspects, updates and removes services."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ class Services:
         for found in await self.list():
             if service in (found.id, found.name):
                 return found
-        raise Refused("absent", f"there is no service {service}; see swarmtui service ls")
+        raise Refused("absent", f"no such service: {service}; see swarmtui service ls")
 
     async def update(
         self, service: str, change: Callable[[ServiceSpec], ServiceSpec], *, against: Service | None = None
@@ -104,7 +104,7 @@ class Services:
 
         def scaled(spec: ServiceSpec) -> ServiceSpec:
             if not isinstance(spec.mode, ReplicatedMode | ReplicatedJobMode):
-                raise Refused("invalid", f"{spec.name} is global: it runs once on every node and cannot be scaled")
+                raise Refused("invalid", f"{spec.name} is global: it runs one task per node and cannot be scaled")
             return attrs.evolve(spec, mode=attrs.evolve(spec.mode, replicas=replicas))
 
         await self._respecify(await self.inspect(service), scaled)

@@ -1,4 +1,4 @@
-"""The client's side of a session: the numbers by which a write that is sent again is known (`store.sessions`)."""
+"""Numbers a client's writes so that the store can recognize retries (`store.sessions`)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The cluster at a glance: the host and every node asked side by side, and what follows from their answers.
+"""Queries the host and all nodes concurrently and summarizes the cluster's status.
 
 Who leads, and whether it has a quorum, is judged in `quorum`. Everybody has a moment to answer, and only while that cannot be
 told from what was said, a longer one; silence of all, the host included, says that the machine is busy. A manager that is
@@ -205,7 +205,7 @@ def _fold(heard: _Heard, objects: Records | None, judgement: Judgement) -> Clust
 
 
 def _port_trouble(port: PublishedPort) -> str:
-    deaf = "" if port.listening else " does not listen"
+    deaf = "" if port.listening else " is not listening"
     return f"port {port.port} of {port.service}{deaf}: {port.trouble}"
 
 

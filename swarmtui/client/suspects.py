@@ -1,4 +1,4 @@
-"""Managers that are of no use now: silent, or cut off from the quorum, while others answered.
+"""Tracks managers that are unresponsive or cut off from the quorum.
 
 Whoever met one has gone on with another manager; here it is remembered, so that one trouble costs one delay and not one
 with every question. A suspect is asked last. Whether it is back is looked for in the background, and nobody waits for that.

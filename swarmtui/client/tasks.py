@@ -1,4 +1,4 @@
-"""Tasks: which there are, and what they print."""
+"""`cluster.tasks`: lists and signals tasks, and reads their output."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class Tasks:
         for found in await self.list():
             if task in (found.id, found.name):
                 return found
-        raise Refused("absent", f"there is no task {task}; see swarmtui ps")
+        raise Refused("absent", f"no such task: {task}; see swarmtui ps")
 
     async def signal(self, task: str, action: str) -> None:
         """Kill, stop, pause or resume all of a task's processes. Raises Refused, NotReached or Unknown."""
@@ -56,7 +56,7 @@ class Tasks:
         if (
             await self._state.connections.report(node, SPEAKS_WITHIN_S) is None
         ):  # a paused one would obey when it goes on
-            raise NotReached(self._state.connections.link(node).name, "it is silent")
+            raise NotReached(self._state.connections.link(node).name, "it is not responding")
         answer = await self._state.connections.ask(node, SignalTask(found.id, action))
         if refused := getattr(answer, "refused", ""):
             raise Refused("task", refused)
@@ -76,5 +76,5 @@ class Tasks:
 
     def _node_of(self, task: Task) -> str:
         if not task.node_id:
-            raise Refused("absent", f"{task.name} has no node yet; see swarmtui ps")
+            raise Refused("absent", f"{task.name} is not assigned to a node yet; see swarmtui ps")
         return task.node_id

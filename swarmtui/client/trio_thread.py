@@ -23,7 +23,7 @@ def _future() -> Future[Any]:
 
 
 def _closed() -> ClientError:
-    return ClientError("the connection is closed; use a cluster inside the `with` that gave it")
+    return ClientError("the connection is closed; use the cluster inside its `with` block")
 
 
 class TrioThread:
@@ -46,9 +46,9 @@ class TrioThread:
 
     def start(self, work: Callable[[], Awaitable[Any]]) -> Job:
         if os.getpid() != self._pid:
-            raise RuntimeError("a connection does not survive a fork; connect in the new process")
+            raise RuntimeError("a connection cannot be used after a fork; connect again in the new process")
         if threading.current_thread() is self._thread:
-            raise RuntimeError("a function that the client calls cannot call the client")
+            raise RuntimeError("a callback cannot call the client")
         job = Job(self, work)
         if not self.soon(lambda: self._begin(job)):
             job.done.set_exception(_closed())

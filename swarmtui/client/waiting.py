@@ -1,4 +1,4 @@
-"""Waiting for what several records and reports decide, and saying in time what it is that one waits for."""
+"""Polls until a condition holds, and reports what it is waiting for."""
 
 from __future__ import annotations
 
@@ -44,6 +44,7 @@ async def wait_until(
                     say(line)
             await trio.sleep(LOOK_S)
     raise Unknown(
-        f"waited {timeout_s:g} s for {said.removeprefix('waiting for ') or what}; it goes on by itself, see swarmtui raft "
-        "state and swarmtui events --since 1m --no-follow --filter kind=node"
+        f"timed out after {timeout_s:g} s waiting for {said.removeprefix('waiting for ') or what}; "
+        "the change continues in the background, see swarmtui raft state and "
+"swarmtui events --since 1m --no-follow --filter kind=node"
     )

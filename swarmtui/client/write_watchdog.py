@@ -1,4 +1,4 @@
-"""Gives up a write's call to a silent manager as soon as another one leads, so that the write can be sent again.
+"""Abandons a write to an unresponsive manager once another one leads, so that it can be retried.
 
 One task watches all calls, and asks who leads only when an answer takes long.
 """

@@ -1,4 +1,4 @@
-"""A write until it is known what became of it: sent as often as needed, applied once.
+"""Retries a write until its outcome is known. It is applied at most once.
 
 Every write ends as done, refused or unknown. Each is a request of this client's session, so one that left and was not
 answered is sent again under the same serial, to whoever leads then, and is answered with the result of its first time if
@@ -39,7 +39,7 @@ PAUSE_S = 0.01  # before a write is sent for the third time; each further pause 
 PAUSE_MAX_S = 0.5  # at most
 
 DONE = Fate.DONE  # fetched from its enumeration once, for every write is asked twice
-NOT_TAKEN = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="the leader did not take it, and its time is over; try again")
+NOT_TAKEN = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="timed out before the leader accepted the write; try again")
 
 
 @attrs.define(eq=False)
@@ -218,7 +218,7 @@ class Writes:
         )
         self._watchdog.watch(sent)
         if not caller.ask(call, sent.heard):
-            self.heard(sent, NotSent("the connection is full, or has just ended"))
+            self.heard(sent, NotSent("the connection is congested or has just closed"))
 
     def heard(self, sent: _Sent, answer: Answer | CallFailed | None) -> None:
         """What came of it; None if it was given up. Only the first counts."""
@@ -314,7 +314,7 @@ class Writes:
             return outcome
         write.session.over = True
         if write.doubt is not None:
-            return attrs.evolve(write.doubt, reason=f"{write.doubt.reason}; sent again, but {result.text}")
+            return attrs.evolve(write.doubt, reason=f"{write.doubt.reason}; retried, but {result.text}")
         self._cluster.index_seen = max(self._cluster.index_seen, result.index)
         write.refused = outcome
         write.session.answered(write.serial)
@@ -335,7 +335,7 @@ class Writes:
 
 
 def _given_up(call: Propose) -> tuple[Outcome, ...]:
-    lost = Outcome(Fate.UNKNOWN, rule=LOST, reason=f"sent to a manager that no longer leads; {READ_FIRST}")
+    lost = Outcome(Fate.UNKNOWN, rule=LOST, reason=f"sent to a manager that is no longer the leader; {READ_FIRST}")
     return (lost,) * call.count
 
 

@@ -1,4 +1,4 @@
-"""Steps one reconciler: merges what it decides into transactions and tells it what became of them.
+"""Steps one reconciler: merges its decisions into transactions and reports their outcomes back to it.
 
 Decisions are independent of each other, so they may share a transaction for speed: one round for the fifty services that
 a dead node held. If a shared transaction is not done, one of them was out of date; each of them is then looked at again

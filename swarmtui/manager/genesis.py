@@ -1,4 +1,4 @@
-"""The first thing the first leader does: the Cluster record and one Node record for each node the cluster was born with.
+"""Creates the Cluster record and the initial Node records when the first leader is elected.
 
 Once the Cluster record exists the manifest has had its say: a node removed later stays removed.
 """

@@ -1,4 +1,4 @@
-"""What the manager needs of the node that runs it: a store to read, a way to propose, a way to reach agents.
+"""The manager's interface to its node: the store, proposals and agent sessions.
 
 Protocols only; `node` and `sim` implement them. Errors are sorted by what is known of the proposal.
 """

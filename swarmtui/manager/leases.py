@@ -1,4 +1,4 @@
-"""Ends leases that were not renewed (keys that vanish with their holder: locks).
+"""Expires leases that were not renewed, which deletes their keys and releases their locks.
 
 A lease that was not renewed for its `ttl_s` is removed, by the version that was seen: a renewal that came first wins. The
 entry decides, alike on every replica. When to propose it the leader measures on its own monotonic clock, from when it saw
@@ -68,6 +68,6 @@ class LeaseKeeper(Reconciler):
         lease, silent_s = self.store.get(Lease, key), self._silent.get(key)
         if lease is None or silent_s is None:
             return None
-        text = f"lease of {lease.name} ended: not renewed for {silent_s:.1f} s"
+        text = f"lease of {lease.name} expired: not renewed for {silent_s:.1f} s"
         says = (Narration("lock", text, object=lease.id),)
         return Decision((key,), (Remove(Lease.TABLE, key, version=lease.version),), says)

@@ -1,4 +1,4 @@
-"""The manager in trio: one nursery for one leadership, cancelled and awaited by the node.
+"""Runs the manager in trio, in one nursery per leadership.
 
 One task looks and proposes; every proposal, dial and confirmation is a short task of its own beside it. Nothing polls: the
 looking task sleeps until the store, an agent, a result or a deadline wakes it.
@@ -57,7 +57,7 @@ async def _be_born(leadership: Leadership, manifest: Manifest) -> None:
         try:
             result = await leadership.propose(transactions[0])
             if result.verdict is not Verdict.DONE:
-                leadership.narrate("refused", f"the cluster's records could not be created: {result.text}")
+                leadership.narrate("refused", f"cannot create the cluster's records: {result.text}")
                 await trio.sleep(RETRY_S)
         except ProposalRefused:
             await trio.sleep(RETRY_S)

@@ -1,4 +1,4 @@
-"""All reconcilers of one leadership under one roof. Pure: `loop` drives it with trio, the simulator in virtual time.
+"""Combines a leader's reconcilers. It does no I/O: `loop` drives it in trio, and the simulator in virtual time.
 
 look(moment)                 takes what changed in the store, tells everybody, steps them: the transactions to propose
 settled(batch, verdict, ...) what became of one of them

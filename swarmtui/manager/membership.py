@@ -1,4 +1,4 @@
-"""What the role manager needs of the consensus: who is a member, and a way to ask for a change.
+"""The role manager's interface to Raft: the current members and membership change requests.
 
 Protocols and plain data only; `node` implements them on raft, tests on a table. A node has a membership while it is a
 manager, under an id of its own (`objects.membership`).
@@ -48,7 +48,7 @@ class AddMember:
     membership: Membership
 
     def __str__(self) -> str:
-        return f"{self.membership.name} enters as a learner at {self.membership.address}"
+        return f"{self.membership.name} joins as a learner at {self.membership.address}"
 
 
 @attrs.frozen
@@ -59,9 +59,9 @@ class RemoveMember:
 
     def __str__(self) -> str:
         return (
-            f"{self.membership.name} leaves the voters"
+            f"{self.membership.name} is removed as a voter"
             if self.membership.votes
-            else f"{self.membership.name} leaves the learners"
+            else f"{self.membership.name} is removed as a learner"
         )
 
 
@@ -72,7 +72,7 @@ class MoveMember:
     membership: Membership
 
     def __str__(self) -> str:
-        return f"{self.membership.name} is reached at {self.membership.address}"
+        return f"{self.membership.name} changes its address to {self.membership.address}"
 
 
 MembershipRequest = AddMember | RemoveMember | MoveMember

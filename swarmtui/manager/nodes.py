@@ -1,4 +1,4 @@
-"""What is true of a node for the tasks on it, and the fate of tasks whose node stays away.
+"""Node predicates for orchestrators, and the orphaning of tasks whose node stays down.
 
 An *invalid* node is gone, Down or drained: runnable tasks on it are restarted elsewhere by the orchestrators; when it
 returns, its dispatcher session brings the desired state Shutdown of those old tasks and its agent stops them. A node that
@@ -84,6 +84,6 @@ class Orphaner(Reconciler):
         return Decision(
             keys=(key,),
             operations=tuple(operation for task in lost[:ENDS_MAX] for operation in end_task(task, status)),
-            says=(Narration("node", f"{len(lost)} tasks orphaned: {error}", object=key),),
+            says=(Narration("node", f"{len(lost)} task{'' if len(lost) == 1 else 's'} orphaned: {error}", object=key),),
             more=len(lost) > ENDS_MAX,
         )

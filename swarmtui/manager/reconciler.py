@@ -1,4 +1,4 @@
-"""The shape of every loop of the manager: told of changes, asked what to do now, told what became of it.
+"""The interface of the manager's control loops: receive changes, return decisions, receive their outcomes.
 
 A reconciler sorts its work by keys (a service's id, a slot, a node's id). A key is *dirty* when something about it
 changed, *due* when a deadline has come, and *undecided* while a transaction about it has no result yet; an undecided key

@@ -1,4 +1,4 @@
-"""The role manager: a node's wanted role (its spec), its observed one (its record), and its membership of the consensus agree.
+"""The role manager: reconciles each node's desired role with its observed role and its Raft membership.
 
     promote   spec manager  ->  record manager, as a new member (the node gets a manager's certificate by that)
               ->  it speaks as a manager  ->  it joins as a learner  ->  raft gives it a vote when it has caught up
@@ -114,9 +114,9 @@ class RoleManager(Reconciler):
                 return
         is_told = refusal.reason == refused.reason or (refused.handovers and refusal.rule == "transfer")
         if not is_told and refusal.rule not in ("in-flight", "own-term"):
-            waits = "; tried again" if refusal.rule in SOON else "; tried again until it may, or is not wanted any more"
+            waits = "; retrying" if refusal.rule in SOON else "; retrying until it succeeds or is cancelled"
             self._say(
-                f"not yet: {request}: {refusal.reason}{waits}",
+                f"postponed: {request}: {refusal.reason}{waits}",
                 request.membership,
                 rule=refusal.rule,
                 reason=refusal.reason,
@@ -128,7 +128,7 @@ class RoleManager(Reconciler):
     def _hand_over_later(self, key: str, request: MembershipRequest, refusal: Refusal, moment: Moment) -> None:
         handovers = self._refused[key].handovers
         wait_s = min(HANDOVER_PAUSE_FIRST_S * 2 ** min(handovers - 2, 10), HANDOVER_PAUSE_MAX_S)
-        said = f"not yet: {request}: {refusal.reason}; no manager took over so far, tried again in {wait_s:g} s"
+        said = f"postponed: {request}: {refusal.reason}; no manager has taken over yet, retrying in {wait_s:g} s"
         self._say(said, request.membership, rule=refusal.rule, reason=refusal.reason)
         self._ask_again(key, wait_s, moment)
 
@@ -154,7 +154,7 @@ class RoleManager(Reconciler):
         own = next((one for one in memberships.of_node(node.id) if one.id == node.member_id), None)
         if node.role is NodeRole.WORKER:
             promoted = attrs.evolve(node, role=NodeRole.MANAGER, promotions=node.promotions + 1)
-            text = f"{node.name} is promoted: it becomes the member {promoted.member_id} when it speaks as a manager"
+            text = f"{node.name} is promoted: it joins as member {promoted.member_id} once it connects as a manager"
             return self._record(node, promoted, text)
         if own is not None:
             self._waiting_for.pop(node.id, None)
@@ -162,13 +162,13 @@ class RoleManager(Reconciler):
             return None
         if node.member_id in memberships.removed:
             again = f"swarmtui node demote {node.name} && swarmtui node promote {node.name}"
-            text = f"{node.name} was put out and is no member: {again}"
+            text = f"{node.name} was removed from the Raft cluster; to rejoin: {again}"
             self._wait(node, text, moment)
             return None
         if not self._members.is_ready(node.id):
-            self._wait(node, f"{node.name} does not speak as a manager yet: it joins after that", moment)
+            self._wait(node, f"waiting for {node.name} to connect as a manager before it joins", moment)
         elif not node.status.address:
-            self._wait(node, f"{node.name} has not said yet where it listens", moment)
+            self._wait(node, f"{node.name} has not reported its address yet", moment)
         else:
             membership = Membership(node.member_id, node.name, node.status.address, votes=False)
             self._request(node.id, AddMember(membership), moment)
@@ -195,7 +195,7 @@ class RoleManager(Reconciler):
         if not memberships.settled:
             self.look_again_at(node.id, moment.now + LOOK_S)
             return None
-        text = f"{node.name} is demoted: its member {node.member_id} has left for good, it goes on as a worker"
+        text = f"{node.name} is demoted: member {node.member_id} was removed, and the node is now a worker"
         return self._record(node, attrs.evolve(node, role=NodeRole.WORKER), text)
 
     def _record(self, node: Node, wanted: Node, text: str) -> Decision:

@@ -1,4 +1,4 @@
-"""PENDING -> ASSIGNED: chooses a node for every task that has none, and confirms the node of those that were made for one.
+"""PENDING -> ASSIGNED: chooses a node for each unassigned task, and validates preassigned nodes.
 
 Tasks of the same service and spec are placed as one group (swarmkit manager/scheduler). Each assignment is guarded by the versions of
 the nodes it uses: a drain that is committed meanwhile makes it conflict, and the group is looked at again. Placements
@@ -217,7 +217,7 @@ def _say_assigned(placed: Sequence[tuple[Task, NodeUsage]], had: Had) -> tuple[N
     data = {"name": task.service_name, "tasks": ids, "had": [count for id in ids for count in had[id]]}
     if len(placed) == 1:
         own, every = had[task.id]
-        text = f"{task.name} goes to {page.node.name}, which has {own} of {task.service_name} and {every} in all"
+        text = f"{task.name} assigned to {page.node.name} (tasks there: {own} of {task.service_name}, {every} in total)"
     else:
         counts = Counter(page.node.name for _, page in placed)
         spread = ", ".join(f"{count} on {name}" for name, count in sorted(counts.items()))

@@ -1,4 +1,4 @@
-"""`down` was ordered: tasks that end now have not failed, nothing is restarted, no node is judged.
+"""Tracks a cluster shutdown, during which task exits are not failures and no node is marked down.
 
 The flag lives in the Cluster record, so it survives changes of leader and a power cut; `up` clears it, whereupon every
 orchestrator looks at everything again.

@@ -1,4 +1,4 @@
-"""How heavy an operation is, roughly: enough to stay under the limit of a transaction without encoding it twice."""
+"""Estimates an operation's size, to stay under the transaction limit without encoding it twice."""
 
 from __future__ import annotations
 

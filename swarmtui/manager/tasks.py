@@ -1,4 +1,4 @@
-"""What is true of a task, and how one is made. Leaf functions: records in, answers out.
+"""Pure functions that inspect and create tasks.
 
 Two orders of states run through everything (objects.states): what was *observed* and what is *desired*; both only rise.
 """

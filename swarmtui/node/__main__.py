@@ -27,7 +27,7 @@ def main(arguments: list[str]) -> int:
     try:
         launcher = start_launcher(directory.name)
     except OSError as error:
-        print(f"no process can be had to start tasks with: {error.strerror}", file=sys.stderr)
+        print(f"cannot start the task launcher: {error.strerror}", file=sys.stderr)
         return EXIT_FAILED
     raise_limit()  # after it: tasks begin with what the user gave
 

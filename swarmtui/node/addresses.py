@@ -1,4 +1,4 @@
-"""Whom a node dials: the managers, and from the leader also nodes that have lost sight of them.
+"""The addresses a node connects to: the managers and, on the leader, nodes that have lost contact with them.
 
 Where the managers listen is told by the host at the start, by the leader's orders, and on a manager by the log. The log is
 right in the long run; what the host handed over is newer where a node moved while there was no leader, and holds for a node

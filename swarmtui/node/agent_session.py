@@ -1,4 +1,4 @@
-"""The agent's way to the leader: over its own manager half if it has one, else over a connection to some manager.
+"""Connects the agent to the leader, through the local manager or a remote one.
 
 A worker prefers the manager that was last named as the leader, then any that it is connected to, another one than the
 time before; the choice only saves a hop, since every manager relays.
@@ -32,7 +32,7 @@ class NodeAgentSession:
         """Raises SessionLost."""
         await trio.lowlevel.checkpoint()
         if self._over or not self._say(message):
-            raise SessionLost("the connection to the manager has ended")
+            raise SessionLost("the connection to the manager was closed")
 
     def push(self, message: DispatchMessage) -> None:
         """From outside: something came for the agent."""
@@ -97,7 +97,7 @@ class AgentConnector:
     def _choose(self) -> str:
         managers = self._managers()
         if not managers:
-            raise SessionLost("no manager can be reached")
+            raise SessionLost("no manager is reachable")
         if self._leader in managers and self._leader != self._via:
             return self._leader
         return random.choice([manager for manager in managers if manager != self._via] or managers)

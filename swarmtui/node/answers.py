@@ -1,4 +1,4 @@
-"""Answers to clients: one short method a call. Which certificate may make which call was checked before.
+"""Handles client calls, one method each. Authorization has already been checked.
 
 Views are answered from this node's own store. `VIEW` tries to confirm with a quorum for one election timeout and else
 answers what is here, marked stale; `LINEARIZABLE` is confirmed or refused; `STALE` does not ask. Keys are given unconfirmed to
@@ -144,7 +144,7 @@ class Answers:
                 return await self._transfer(call)
             case TakeSnapshot():
                 self._manager(call).take_snapshot()
-                return Done("a snapshot is being taken")
+                return Done("taking a snapshot")
             case MayLeave():
                 return Done(refused=self._manager(call).why_stays(call.node_id))
             case ReadRole():
@@ -160,7 +160,7 @@ class Answers:
                 self.stop()
                 return Done("stopping")
             case _:
-                raise CallRejected("host-only", f"{type(call).__name__} is asked of the host, not of a node")
+                raise CallRejected("host-only", f"{type(call).__name__} must be sent to the host, not to a node")
 
     def _manager(self, call: Call) -> Manager:
         if self.manager is None:
@@ -254,7 +254,7 @@ class Answers:
     async def _confirm(self, manager: Manager, consistency: Consistency, timeout_s: float) -> str:
         """Why the local state may not be served as linearizable; "" if it may."""
         if consistency is Consistency.STALE:
-            return "a stale read was asked for"
+            return "a stale read was requested"
         patience_s = min(timeout_s, 2 * self.election_timeout_s)
         if (
             consistency is Consistency.VIEW
@@ -312,7 +312,7 @@ class Answers:
         _check_number(len(call.asked), ASKED_TOGETHER_MAX, "nodes")
         word = self._manager(call).consensus.attest(call.asked)
         if word is None:
-            raise CallRejected("stops", f"{self.node.name} stops")
+            raise CallRejected("stops", f"{self.node.name} is shutting down")
         return word
 
     async def _get_keys_patiently(self, call: GetKeys) -> KeyRows:
@@ -341,7 +341,7 @@ class Answers:
         consensus.transfer(call.target, answer)
         with NODE_CLOCK.move_on_after(2 * self.election_timeout_s):
             await answered.wait()
-        return Done(refused=reasons[0] if reasons else "no answer in time; see `swarmtui status`")
+        return Done(refused=reasons[0] if reasons else "timed out; see `swarmtui status`")
 
 
 def _check_number(count: int, limit: int, of: str) -> None:

@@ -1,4 +1,4 @@
-"""When a snapshot is due, and taking it beside everything else.
+"""Decides when a snapshot is due and takes it in the background.
 
 Due after `snapshot_every` transactions (an entry holds many of them under load) *and* as many bytes of log as the last snapshot
 held, at least 32 MiB (about etcd's 100,000 entries), unless the user named `snapshot_every`; and after 64 MiB however few they
@@ -121,7 +121,7 @@ class Compaction:
             mark = await self._worker.run(self._snapshots.save, index, term, configuration, resting(frozen.chunks()))
         except DiskRefuses as refusal:
             self._last_index = index  # tried again after as many entries
-            self._events.tell("raft", f"{refusal}; until then the log grows", term=term, index=index)
+            self._events.tell("raft", f"{refusal}; the log keeps growing until then", term=term, index=index)
             return
         finally:
             self.let_go(frozen)

@@ -1,4 +1,4 @@
-"""The driver of the core: feeds it what happens, carries out what it wants done.
+"""Drives the Raft core: feeds it inputs and carries out its effects.
 
 Anybody may `feed`; in a `turn` effects are drained once for all that was fed meanwhile. A proposal leaves at once if
 nobody else's is under way; else it waits for the driver's task to take the next turn, which is when everybody who is awake
@@ -242,8 +242,8 @@ class Consensus:
                     self.turn()
         finally:
             self._wiring = None  # late news, as of the disk, moves nothing any more
-            self.proposals.abandon("this manager stops")
-            self.reads.abandon("this manager stops")
+            self.proposals.abandon("this manager is shutting down")
+            self.reads.abandon("this manager is shutting down")
             wiring.flush()
 
     def _deadline(self) -> float:

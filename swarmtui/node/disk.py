@@ -1,4 +1,4 @@
-"""The way to the disk: what the core wants written, in order, on the one standing thread.
+"""Performs the Raft core's writes in sequence on the disk thread.
 
 All Writes that have come together meanwhile become one write and one sync. Every acknowledgement waits for them, so they are
 begun in the step in which they are wanted, and a step with nothing else to do waits for them as well: a disk in good order is
@@ -181,7 +181,7 @@ class Disk:
 
     def _note(self, refusal: str) -> None:
         if refusal != self.refusal:
-            self._tell(refusal or "the disk takes again what it refused")
+            self._tell(refusal or "the disk accepts writes again")
         self.refusal = refusal
 
     async def _carry_out(self, effect: DiskEffect) -> None:

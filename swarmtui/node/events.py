@@ -1,4 +1,4 @@
-"""The bounded ring of one node's events, and those who read it.
+"""A node's ring buffer of events, and its readers.
 
 Every event has a sequence number of this node; a reader that falls behind is told with a `gap` event what it missed.
 """

@@ -1,4 +1,4 @@
-"""What a node writes into its journal: its events, where it stands, and the end of its log."""
+"""Writes a node's events, status and latest log entries to its journal."""
 
 from __future__ import annotations
 

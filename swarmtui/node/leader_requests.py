@@ -1,4 +1,4 @@
-"""What a leader is asked besides writes: to change the members, to hand over leadership. Each is told once what came of it."""
+"""Tracks membership changes and leadership transfers until their outcome is known."""
 
 from __future__ import annotations
 

@@ -117,7 +117,7 @@ class ConsensusMembers:
         if not leaving:
             return ""
         if not isinstance(core.role, Leader):
-            return "this manager does not lead; ask the leader"
+            return "this manager is not the leader; ask the leader"
         current = core.members.current
         if set(current.voter_ids) <= set(leaving):
             return f"{core.name(leaving[0])} is the last manager of the swarm"
@@ -175,7 +175,7 @@ class LeadershipKeeper:
             except* Exception as broken:
                 # A fault of this program. It must not take manager after manager down with it: told, and begun anew.
                 log.exception("leading term %d", wanted.term)
-                failure = f"leadership of term {wanted.term} failed and begins anew: {broken.exceptions[0]!r}"
+                failure = f"leadership of term {wanted.term} failed and is restarting: {broken.exceptions[0]!r}"
             finally:
                 self.open_term = 0
         self._scope = None

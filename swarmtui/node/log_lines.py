@@ -1,4 +1,4 @@
-"""The replicated log as people see it: one line an entry, as this node holds it."""
+"""Formats this node's Raft log for display, one line per entry."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def _commit_of(core: RaftCore, index: int) -> tuple[tuple[str, ...], int, int]:
 def entry_text(entry: Entry, store: Store) -> str:
     match entry.kind:
         case EntryKind.NOOP:
-            return f"leader of term {entry.term} begins"
+            return f"new leader for term {entry.term}"
         case EntryKind.CONFIGURATION:
             try:
                 return str(decode_configuration(entry.data))

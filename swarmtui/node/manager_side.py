@@ -1,4 +1,4 @@
-"""The manager's half of a node: consensus, the disk, the store, and the leadership while there is one."""
+"""The parts of a node that only managers run: consensus, the disk, the store and leadership."""
 
 from __future__ import annotations
 
@@ -321,7 +321,7 @@ class ManagerSide:
     async def _lead(self, leadership: NodeLeadership) -> None:
         self.events.tell(
             "raft",
-            f"{self.node.name} takes writes: the first entry of term {leadership.term} is applied",
+            f"{self.node.name} accepts writes: the first entry of term {leadership.term} is applied",
             term=leadership.term,
             index=self.store.index,
             data={"milestone": "leading"},
@@ -354,7 +354,7 @@ class ManagerSide:
         while True:
             closed, refuses = await self._log_worker.run(self._look_at_disk)
             if bool(closed) != bool(self._closed):
-                self._tell_of_disk(closed or f"{self.node.name}'s disk is as it should be again")
+                self._tell_of_disk(closed or f"{self.node.name}'s disk has recovered")
             self._closed, self.consensus.proposals.closed = closed, closed if refuses else ""
             self.disk.look_again()
             await self._note_seen()
@@ -366,12 +366,12 @@ class ManagerSide:
         try:
             free = storage.free_bytes()
         except OSError as error:
-            return f"{name} cannot look at {storage.path}: {error.strerror or error}", False
+            return f"{name} cannot access {storage.path}: {error.strerror or error}", False
         if free < reserve:
-            return f"{name}'s disk has {free} bytes free, {reserve} are kept in reserve; free some space", True
+            return f"{name}'s disk has {free} bytes free, {reserve} are reserved; free some space", True
         if not storage.may_change():
-            how = "give back the permission to write there, as with chmod -R u+w"
-            return f"{name} may not change {storage.path}: {how}", storage.room_share() < CLOSED_RESERVE_SHARE
+            how = "restore write permission, for example with chmod -R u+w"
+            return f"{name} cannot write to {storage.path}: {how}", storage.room_share() < CLOSED_RESERVE_SHARE
         return "", False
 
     async def _note_seen(self) -> None:

@@ -1,4 +1,4 @@
-"""Members of the consensus and the nodes that they are: the one place that turns the one into the other.
+"""Maps between Raft members and nodes.
 
 Raft knows members only, and a node that is promoted again is a new one (`objects.membership`). Everybody else speaks of
 nodes. So the status is told by nodes, and the role manager's requests are told to raft by members.

@@ -1,4 +1,4 @@
-"""One node: its connections, its agent and, on a manager, its half of the consensus, in one nursery.
+"""Runs a node's connections, its agent and, on a manager, Raft, in one nursery.
 
 The order of the start matters: link faults are in force before the peer port opens, and the log is recovered before
 anything is answered. The order of the end matters as well: leadership is handed over, then the tasks are stopped.
@@ -62,9 +62,9 @@ class CannotListen(Exception):
     """The node's address cannot be listened on: another program has it."""
 
     def __init__(self, entry: NodeEntry, error: OSError) -> None:
-        reason = "another program listens there" if error.errno == errno.EADDRINUSE else error.strerror or str(error)
+        reason = "another program is using the port" if error.errno == errno.EADDRINUSE else error.strerror or str(error)
         super().__init__(
-            f"{entry.name} cannot listen on {entry.address}: {reason}; stop that, or swarmtui node update --address auto "
+            f"{entry.name} cannot listen on {entry.address}: {reason}; free the port or run swarmtui node update --address auto "
             f"{entry.name}, then swarmtui start {entry.name}"
         )
 
@@ -243,7 +243,7 @@ class Node:
                     responder.close()
                 nursery.cancel_scope.cancel()
         finally:
-            caller.lose(connection.ended or "closed here")
+            caller.lose(connection.ended or "closed locally")
             if self._callers.get(peer_id) is caller:
                 del self._callers[peer_id]
 
@@ -262,7 +262,7 @@ class Node:
         if isinstance(message, Relay):
             self.sessions.from_manager(peer_id, message)
         elif self._side is None and isinstance(message, Register):
-            where = self._manager_addresses.directions(message.session, f"{self.entry.name} is no manager")
+            where = self._manager_addresses.directions(message.session, f"{self.entry.name} is not a manager")
             self.peers.send_agent(peer_id, where)
         elif self._side is None or self._connector.is_of_own_session(peer_id, message):  # type: ignore[arg-type]
             self._to_agent(peer_id, message)  # type: ignore[arg-type]
@@ -297,7 +297,7 @@ class Node:
         except rpc.Broken as error:
             raise Lost(str(error)) from None
         if not isinstance(answer, Proposed):
-            raise Lost(f"it answered {type(answer).__name__}")
+            raise Lost(f"the response was an unexpected {type(answer).__name__}")
         return answer
 
     # ---------------------------------------------------------------------------------------------------- the agent

@@ -1,4 +1,4 @@
-"""What observers are pushed: events one by one from the ring, and marks, coalesced, of where this node stands.
+"""Streams events and coalesced status updates to observers.
 
 A step of an election has a mark of its own, for those who go through it afterwards. No other is built while nobody
 observes, and a slow observer costs nothing but its own connection: it reads from the ring at
@@ -151,7 +151,7 @@ class Observers:
         """The next ones that are held."""
         events = self._events.after(seq)
         if events and tell_gap and (missed := events[0].seq - seq - 1) > 0:
-            text = f"{missed} events came too fast and were missed"
+            text = f"events arrived too fast: {missed} missed"
             gap = Event(time.time(), events[0].node, events[0].seq - 1, "gap", text, data={"missed": missed})
             events.insert(0, gap)
         return events

@@ -1,4 +1,4 @@
-"""One connection to each peer: dialled by the side that misses it first, kept, and replaced.
+"""Maintains one connection to each peer. Either side reconnects when it is lost.
 
 Two nodes may dial each other at the same moment; both then keep the connection that the lower node id dialled. When the
 last connection to a peer ends it is dialled again at once, and if the dial is *refused* (the process is gone, silence is
@@ -128,7 +128,7 @@ class Peers:
         if peer.connection is not None:
             race = now - peer.since < SAME_MOMENT_S
             if race and self._kept(node_id, peer.dialled_here) and not self._kept(node_id, dialled_here):
-                await connection.aclose("this pair of nodes has a connection already")
+                await connection.aclose("these nodes are already connected")
                 return
             peer.scope.cancel()
             self._lose(peer)

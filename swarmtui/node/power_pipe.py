@@ -1,4 +1,4 @@
-"""The power pipe: what the host hands over at the start, and the end of it, which is a power cut.
+"""The pipe from the host: it delivers startup data, and closing it kills the node.
 
 The host keeps the writing end open for as long as it lives, however it dies. The first line is a JSON object with the link
 faults in force, which are set before the peer port is opened, and with the managers' addresses.
@@ -46,7 +46,7 @@ def read_handover(fd: int) -> Handover:
     try:
         return cast(Handover, from_plain(json.loads(line), Handover))
     except Exception as error:
-        raise BadHandover(f"the first line of standard input is no handover: {error!r}") from None
+        raise BadHandover(f"invalid startup data on standard input: {error!r}") from None
 
 
 async def watch_power(fd: int) -> None:

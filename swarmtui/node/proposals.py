@@ -1,4 +1,4 @@
-"""Transactions on their way into the log, and the answers on their way back: who waits for which index.
+"""Proposes transactions to the log and delivers each outcome to its caller.
 
 Every write ends as done, refused or unknown, and this file is where that promise is kept:
 
@@ -174,7 +174,7 @@ class Proposals:
         if self.closed:
             self._settle_all(asked, Outcome(Fate.REFUSED, rule="disk", reason=self.closed))
         elif self._count > WAITING_MAX:
-            reason = f"{WAITING_MAX} writes are waiting already; try again later"
+            reason = f"{WAITING_MAX} writes are already waiting; try again later"
             self._settle_all(asked, Outcome(Fate.REFUSED, rule="overload", reason=reason))
         else:
             entries = self._pending.get(term)
@@ -256,7 +256,7 @@ class Proposals:
     def _judge(self, appended: _Appended, index: int, term: int, results: Sequence[Result]) -> None:
         asked_term, shares = appended
         if asked_term != term or len(results) != sum([share.count for share in shares]):
-            reason = f"the entry {index} of term {asked_term} was overwritten by one of term {term}"
+            reason = f"entry {index} of term {asked_term} was overwritten by an entry of term {term}"
             lost = Outcome(Fate.REFUSED, rule=OVERWRITTEN, reason=f"{reason}: the leader had lost its quorum")
             self._settle_each(shares, lost)
             return
@@ -269,7 +269,7 @@ class Proposals:
 
     def passed_over(self, index: int) -> None:
         """A snapshot replaced the state up to `index`: what became of those writes cannot be told here."""
-        reason = "a snapshot took the place of its entry; read it again before you repeat it"
+        reason = "its entry was replaced by a snapshot; check whether it was applied before retrying"
         outcome = Outcome(Fate.UNKNOWN, rule="snapshot", reason=reason)
         for waiting_index in [waiting for waiting in self._waiting if waiting <= index]:
             for _, shares in (self._waiting.pop(waiting_index), *self._displaced.pop(waiting_index, ())):
@@ -286,7 +286,7 @@ class Proposals:
 
     def abandon(self, why: str) -> None:
         """Answer every call now: nothing more will be heard of the log here."""
-        reason = f"appended but not known to be committed, and {why}; read it again before you repeat it"
+        reason = f"appended but not known to be committed, and {why}; check whether it was applied before retrying"
         for asked in [asked for spoke in self._wheel.values() for asked in spoke]:
             self._withdraw(asked)
             self._settle_all(asked, Outcome(Fate.UNKNOWN, rule=LOST, reason=reason))
@@ -294,13 +294,14 @@ class Proposals:
     def _expire(self, asked: _Asked) -> None:
         self._withdraw(asked)
         reason = (
-            f"appended but not known to be committed after {asked.timeout_s:g} s; read it again before you repeat it"
+            f"appended but not known to be committed after {asked.timeout_s:g} s; "
+"check whether it was applied before retrying"
         )
         self._settle_all(asked, Outcome(Fate.UNKNOWN, rule="timeout", reason=reason))
 
     def _withdraw(self, asked: _Asked) -> None:
         """What never reached the core is certainly not appended."""
-        outcome = Outcome(Fate.REFUSED, rule="timeout", reason="the leader was too busy to take it in time")
+        outcome = Outcome(Fate.REFUSED, rule="timeout", reason="the leader was too busy to accept it in time")
         for fillings in self._pending.values():
             for entry in fillings:
                 withdrawn = [share for share in entry.shares if share.asked is asked]

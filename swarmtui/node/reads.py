@@ -1,4 +1,4 @@
-"""Linearizable reads: who waits for a read index, answered by the core's ReadReady and ReadRefused.
+"""Tracks linearizable reads until the Raft core responds with ReadReady or ReadRefused.
 
 All who ask before the core is next drained share one ticket, and the core lets many tickets share one quorum round. Who asks
 while no other read is under way is alone: nobody would be there to share with, and it leaves at once.
@@ -33,7 +33,7 @@ class Reads:
 
     async def confirm(self, patience_s: float) -> str:
         """Wait until the local state may serve a linearizable read. Returns "" then, else why it may not."""
-        reason = "no leader answered in time"
+        reason = "timed out waiting for a leader"
         with NODE_CLOCK.move_on_after(max(0.0, patience_s)):
             while True:
                 promise: Promise[str] = Promise()

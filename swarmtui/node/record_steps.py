@@ -1,4 +1,4 @@
-"""What a watcher of records is told in one step: everything, the latest of what changed, or each change in order."""
+"""Builds the updates for a record watcher: the full state, coalesced changes, or every change in sequence."""
 
 from __future__ import annotations
 

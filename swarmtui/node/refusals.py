@@ -1,4 +1,4 @@
-"""What was refused, by the listener or by consensus, as events: every one named, but never so many that a flood fills the ring."""
+"""Reports refused connections and Raft messages as rate-limited events."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Refusals:
         second = int(trio.current_time())
         if second != self._second:
             if self._untold:
-                self._events.tell("refused", f"{self._untold} more were refused", data={"rule": "flood"})
+                self._events.tell("refused", f"{self._untold} more refused", data={"rule": "flood"})
             self._second, self._told, self._untold = second, 0, 0
         if self._told >= TOLD_PER_SECOND_MAX:
             self._untold += 1
@@ -68,7 +68,7 @@ class _Line:
 
     def __str__(self) -> str:
         return f"{self.what} refused: {self.why}" + (
-            f" ({self.untold} times since it was told last)" * bool(self.untold)
+            f" ({self.untold} more since the last report)" * bool(self.untold)
         )
 
 

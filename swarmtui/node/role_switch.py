@@ -1,4 +1,4 @@
-"""Whether this node is a manager now: its manager's side, opened and closed while the node and its tasks go on.
+"""Starts and stops a node's manager on promotion and demotion, while its tasks keep running.
 
 What the directory says is done: a manager of a membership that is not over has its side open, everybody else has none. A
 member that was expelled closes its side and waits as a worker; its log stays until the host has written down that it is a
@@ -64,7 +64,7 @@ class RoleSwitch:
         """This member was removed for ever."""
         if self.side is not None:
             self._expelled = self.side.node.member_id
-            text = f"{self.side.node.name} is no longer a manager: {reason}; its tasks go on, it works on as a worker"
+            text = f"{self.side.node.name} is no longer a manager: {reason}; it is now a worker and its tasks keep running"
             self._events.tell("node", text, object=self.side.node.id, data={"member": self._expelled, "reason": reason})
             self._look.ring()
 
@@ -107,5 +107,5 @@ class RoleSwitch:
     async def _forget(self) -> None:
         for path in self._directory.forgotten():
             await run_in_thread(partial(shutil.rmtree, path, ignore_errors=True))
-            text = f"{self._directory.node.name} has forgotten the log of a membership that is over ({path.name})"
+            text = f"{self._directory.node.name} discarded the log of its previous membership ({path.name})"
             self._events.tell("raft", text)

@@ -1,4 +1,4 @@
-"""From a directory to a running node: opens what is on the disk, builds the parts, runs the nursery."""
+"""Starts a node from its directory: opens storage, builds the parts and runs them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The leader's answer to an agent that asks for a secret or config: only for a live task of that node which names it."""
+"""Delivers a secret or config to an agent, only if a live task on that node references it."""
 
 from __future__ import annotations
 

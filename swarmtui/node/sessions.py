@@ -1,4 +1,4 @@
-"""Sessions between agents and the leader's dispatcher: who carries what to whom.
+"""Routes session messages between agents and the leader's dispatcher.
 
 A node's agent speaks to one manager; where that manager does not lead, it relays to the leader, and closes the session
 when its leader changes, so that no agent goes on speaking to the past. A relay carries only what a node said under its own
@@ -72,7 +72,7 @@ class LeaderPort:
         except trio.WouldBlock:
             self.send(key, SessionEnded(key.session, "the dispatcher is overloaded"))
         except trio.BrokenResourceError:
-            self.send(key, SessionEnded(key.session, "this manager no longer leads"))
+            self.send(key, SessionEnded(key.session, "this manager is no longer the leader"))
 
     def broken(self, key: SessionKey, reason: str) -> None:
         if key not in self.sessions:
@@ -112,7 +112,7 @@ class Sessions:
             return  # not an agent's to say
         if isinstance(message, Register) and message.node_id != node_id:
             self._to_agent(
-                node_id, SessionEnded(message.session, f"a node may register itself only, not {message.node_id}")
+                node_id, SessionEnded(message.session, f"a node can only register itself, not {message.node_id}")
             )
             return
         if self._port is not None:
@@ -139,7 +139,7 @@ class Sessions:
                     del self._relayed[relay.node_id]
                 self._to_agent(relay.node_id, message)
         elif not isinstance(message, SessionEnded):
-            ended = SessionEnded(message.session, "this manager does not lead", self._leader)
+            ended = SessionEnded(message.session, "this manager is not the leader", self._leader)
             self._send_to_peer(manager_id, Relay(relay.node_id, ended))
 
     # ------------------------------------------------------------------------------------------------- to agents
@@ -161,7 +161,7 @@ class Sessions:
     def lead(self) -> LeaderPort:
         """A leadership opens: from now on agents' messages come out of the port's `incoming`."""
         deliver, incoming = trio.open_memory_channel[Delivered](INCOMING_MAX)
-        self._end_relays("this manager leads now")
+        self._end_relays("this manager is now the leader")
         self._port = LeaderPort(incoming, deliver, self._answer, self._probe, self._give)
         return self._port
 
@@ -182,11 +182,11 @@ class Sessions:
         if self._port is not None:
             for key in [key for key in self._port.sessions if peer_id in (key.via, key.node_id)]:
                 if key.via == peer_id or key.via == self._node_id:
-                    self._port.broken(key, "its connection ended")
+                    self._port.broken(key, "connection closed")
         elif peer_id == self._leader:
-            self._end_relays("the connection to the leader ended")
+            self._end_relays("the connection to the leader was closed")
         elif peer_id in self._relayed:
-            ended = SessionEnded(self._relayed.pop(peer_id), "its connection ended")
+            ended = SessionEnded(self._relayed.pop(peer_id), "connection closed")
             self._send_to_peer(self._leader, Relay(peer_id, ended))
 
     def _end_relays(self, reason: str) -> None:

@@ -1,4 +1,4 @@
-"""Noticing that the machine slept: a loop that knows how much later it woke than it asked to."""
+"""Detects that the process was paused or the machine slept, by measuring how late a timer fires."""
 
 from __future__ import annotations
 

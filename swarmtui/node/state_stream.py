@@ -1,4 +1,4 @@
-"""The whole store at one index, piece by piece, for a backup.
+"""Streams the whole store at one index, in chunks, for a backup.
 
 The index is linearizable: every write that was acknowledged before the call is in it. Only where the majority is lost, and it
 is asked for, it is whatever was applied here. The store is frozen at once, which is cheap, and encoded piece by piece in a
@@ -24,7 +24,7 @@ async def stream_state(
     """Raises CallRejected if no quorum vouches for what is here, and that is not what is asked for: `stale`."""
     why = "" if stale else await consensus.reads.confirm(patience_s)
     if why:
-        raise CallRejected(NO_QUORUM, f"the state cannot be saved, no quorum vouches for it: {why}")
+        raise CallRejected(NO_QUORUM, f"cannot save the state without confirmation from a quorum: {why}")
     frozen = consensus.store.freeze()
     chunks = frozen.chunks()
     try:

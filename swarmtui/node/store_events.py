@@ -1,4 +1,4 @@
-"""Changes of the store as events: what happened to nodes, services, tasks, secrets and configs, one line each.
+"""Turns changes to nodes, services, tasks, secrets and configs into events.
 
 Only the leader tells them, from its own store, so that each is told once; another manager that takes over goes on from
 its own first entry.
@@ -34,7 +34,7 @@ async def tell_store_events(store: Store, events: Events, term: int) -> None:
         while True:
             changes = watch.take()
             if isinstance(changes, Resync):
-                events.tell("gap", "changes came faster than they could be told", term=term, index=store.index)
+                events.tell("gap", "changes arrived too fast to be reported", term=term, index=store.index)
             elif not changes:
                 await wakeup.heard()
             else:

@@ -1,4 +1,4 @@
-"""Two small ways to wait: a wake-up call that may come many times before it is heard, and a promise that is kept once."""
+"""Two synchronization primitives: a coalescing wake-up signal and a one-shot promise."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where the driver of the core hands over what is not its own business: messages, writes, news. It decides nothing."""
+"""The interface through which the Raft driver sends messages, disk writes and notifications."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A client's write on whichever node it arrives: here if this node leads, else forwarded, once, to the leader.
+"""Proposes a client's write on the leader, or forwards it there once.
 
 While no leader is known the request waits, at most two election timeouts, so that a client does not notice an election;
 after that it is refused with the quorum's arithmetic. What certainly was not sent is tried again with the next leader;
@@ -115,7 +115,7 @@ class Writes:
             return str(error)
         except Lost as error:
             unknown = Outcome(
-                Fate.UNKNOWN, rule=LOST, reason=f"sent to the leader, but {error}; read it again before you repeat it"
+                Fate.UNKNOWN, rule=LOST, reason=f"sent to the leader, but {error}; check whether it was applied before retrying"
             )
             return (unknown,) * call.count
         return self._or_retry(answer.outcomes)
@@ -137,7 +137,7 @@ class Writes:
     def _no_quorum(self, reachable: int) -> Outcome:
         voters = len(self._consensus.status().configuration.voters)
         needed = voters // 2 + 1
-        text = f"no quorum: {reachable} of {voters} managers answer, {needed} are needed"
+        text = f"no quorum: {reachable} of {voters} managers reachable, {needed} needed"
         return Outcome(Fate.REFUSED, rule=NO_QUORUM, reason=text, reachable=reachable, needed=needed, voters=voters)
 
     def _refusal(self, reason: str) -> Outcome:
@@ -148,5 +148,5 @@ class Writes:
         reachable = len(set(self._reachable()) & set(configuration.voter_ids))
         if reachable < needed:
             return self._no_quorum(reachable)
-        text = f"no leader yet ({reason}): {reachable} of {voters} managers answer, an election is under way; try again"
+        text = f"no leader yet ({reason}): {reachable} of {voters} managers reachable, an election is in progress; try again"
         return Outcome(Fate.REFUSED, rule=NO_LEADER, reason=text, reachable=reachable, needed=needed, voters=voters)

@@ -1,4 +1,4 @@
-"""The scheduler's choice among nodes: its filters, its ranking and the task's preferences, put together."""
+"""Chooses a node for a task by combining filters, ranking and placement preferences."""
 
 from __future__ import annotations
 

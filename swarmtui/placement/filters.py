@@ -1,4 +1,4 @@
-"""Which nodes a task may be placed on, and in which words a person is told why none (swarmkit manager/scheduler/filter.go).
+"""Filters the nodes that can run a task, and explains why none can (swarmkit manager/scheduler/filter.go).
 
 A filter is a sentence for one node and for many, and a predicate. They are asked in order, and the first that refuses a
 node is the one that counts for it.
@@ -53,8 +53,8 @@ FILTERS = (
     Filter("ready", "1 node not available for new tasks", "{} nodes not available for new tasks", _is_ready),
     Filter(
         "resources",
-        "1 node has too little CPU or memory left",
-        "{} nodes have too little CPU or memory left",
+        "1 node has insufficient CPU or memory",
+        "{} nodes have insufficient CPU or memory",
         _has_resources,
     ),
     Filter(
@@ -65,8 +65,8 @@ FILTERS = (
     ),
     Filter(
         "max replicas",
-        "1 node holds the maximum of replicas",
-        "{} nodes hold the maximum of replicas",
+        "1 node is at the max replicas limit",
+        "{} nodes are at the max replicas limit",
         _below_max_replicas,
     ),
 )

@@ -1,4 +1,4 @@
-"""The scheduler's books: for each node which tasks it holds or is about to hold, counted as ranking and filters need them.
+"""Counts each node's current and planned tasks, for ranking and filtering.
 
 A task counts from the decision to place it, so that placements still undecided are never forgotten. Two counts differ on
 purpose, as in swarmkit (manager/scheduler/nodeinfo.go): a task that was told to stop no longer counts as *active*, but its *reservations* count until it

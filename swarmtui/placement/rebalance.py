@@ -1,4 +1,4 @@
-"""Which running tasks of a service would be better off elsewhere.
+"""Plans which running tasks to replace on other nodes to even out a service.
 
 A task is taken off the fullest node and given to the scheduler's choice. It moves only if that makes the spread more even, so a
 service that is one task off on some node is left alone, and a second rebalance finds nothing to do.
@@ -29,7 +29,7 @@ def why_no_rebalance(service: Service) -> str:
     if not isinstance(service.mode, ReplicatedMode):
         return f"{name} is not a replicated service: its tasks stay on their nodes"
     if update is not None and (update.state.is_under_way or update.state.is_paused):
-        return f"the update of {name} is not over ({update.state}); see swarmtui service ps {name}"
+        return f"the update of {name} has not finished ({update.state}); see swarmtui service ps {name}"
     return ""
 
 

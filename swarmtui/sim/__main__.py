@@ -15,17 +15,17 @@ from swarmtui.sim.soak import fresh_seed, soak
 def main(arguments: list[str] | None = None) -> int:
     """Exit code 1 if a seed failed; its number and the end of its trace are printed."""
     parser = argparse.ArgumentParser(
-        prog="python -m swarmtui.sim", description="Clusters in virtual time, from a seed."
+        prog="python -m swarmtui.sim", description="Run deterministic cluster simulations in virtual time."
     )
-    parser.add_argument("--seed", type=int, help="one run, with every input and effect")
-    parser.add_argument("--seeds", metavar="A..B", help="all runs from A to B, one line each")
-    parser.add_argument("--trace", action="store_true", help="every input and effect, also of --seeds and --quiet")
-    parser.add_argument("--brief", action="store_true", help="of --seed only what came of it")
-    parser.add_argument("--quiet", metavar="N", type=int, help="N managers without trouble for ten simulated minutes")
-    parser.add_argument("--soak", action="store_true", help="fresh seeds on all cores, as long as --minutes")
+    parser.add_argument("--seed", type=int, help="run one seed and print every input and effect")
+    parser.add_argument("--seeds", metavar="A..B", help="run seeds A to B and print one line each")
+    parser.add_argument("--trace", action="store_true", help="print every input and effect with --seeds and --quiet too")
+    parser.add_argument("--brief", action="store_true", help="with --seed, print only the result")
+    parser.add_argument("--quiet", metavar="N", type=int, help="run N managers without faults for ten simulated minutes")
+    parser.add_argument("--soak", action="store_true", help="run new seeds on all cores for --minutes")
     parser.add_argument("--minutes", type=float, default=1.0)
-    parser.add_argument("--first", type=int, help="the first seed of --soak; a fresh one if none is given")
-    parser.add_argument("--jobs", type=int, help="processes of --soak; as many as there are cores if none is given")
+    parser.add_argument("--first", type=int, help="first seed for --soak (default: a new one)")
+    parser.add_argument("--jobs", type=int, help="number of processes for --soak (default: one per core)")
     options = parser.parse_args(arguments)
     if options.quiet:
         return run_quiet(options.quiet, options.trace)

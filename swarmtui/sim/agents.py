@@ -1,4 +1,4 @@
-"""Simulated agents: one on every machine of a scheduling run, obeying the leader's manager as the real one does.
+"""Simulated agents, one per node, that run the tasks assigned by the leader.
 
 Sessions go through the node's own knowledge of who leads and over the simulated network. A frame that is lost ends the session
 as silence, as it does for a connection: nothing later of that session arrives, until one side notices. What runs dies with its

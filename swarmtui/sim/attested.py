@@ -1,4 +1,4 @@
-"""Reads of simulated clients that ask a quorum themselves (`swarmtui.raft.attestation`), each question on its own way.
+"""Simulates quorum reads by clients (`swarmtui.raft.attestation`), with each request delivered separately.
 
 One member gives the value, the others their word, each when its question arrives and it is awake. Where that is not enough, or
 does not come in time, the same member is asked again in the ordinary way, as `swarmtui.client` does. All draws are from a

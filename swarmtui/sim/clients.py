@@ -1,4 +1,4 @@
-"""Simulated clients of `kv`: each asks one thing after another of any node, gives up after a while, and remembers it all.
+"""Simulated `kv` clients that send requests to random nodes, time out and record their history.
 
 A write goes to the node that the client talks to, which forwards it once to the leader that it knows; a read is confirmed where
 it arrives, by ReadIndex, or some of them by the client itself (`attested`). Every value is written once, so that a read says

@@ -1,4 +1,4 @@
-"""A simulated node's own clock: monotonic, with a beginning and a rate of its own, since no two machines agree."""
+"""A simulated node's monotonic clock, with its own offset and drift."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A simulated disk: what is durable, and what is on its way there.
+"""A simulated disk that tracks durable and pending writes.
 
 Operations wait in one queue, as they do for the storage's worker thread; the disk takes all that wait, works for the time
 of one sync, and only then are they durable and reported. A crash in between leaves any prefix of that batch durable,

@@ -1,4 +1,4 @@
-"""The second act of some runs: the majority is lost for good, and a survivor begins a new epoch with what its disk holds.
+"""Simulates permanent quorum loss and recovery from one surviving manager.
 
 Everything ends in the middle of a load; one voter's directory is made that of the only voter (`storage.recovery`, which the
 power may cut off); new members join it. A few of those that were put out come back with their old disks: fewer than a quorum

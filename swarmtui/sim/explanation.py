@@ -1,4 +1,4 @@
-"""Why a history is not linearizable, as short as it can be said.
+"""Explains a linearizability violation with a minimal set of operations.
 
 First the history is cut at the earliest answer that makes it impossible (what had not ended by then has an unknown outcome):
 a shorter one still cannot be right if a longer one that begins so is to be. Then answers that change nothing are left out

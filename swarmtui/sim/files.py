@@ -1,4 +1,4 @@
-"""The real storage under a simulated node, on files in memory that lose power.
+"""Runs the real storage code on in-memory files that can lose power.
 
 Every operation is done twice: by the model of `disk.py`, and by `RaftStorage` and `SnapshotFiles` on simulated files. A
 power cut strikes in the middle of any write or sync of the batch that was being worked on; what the storage then gives

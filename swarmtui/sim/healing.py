@@ -1,4 +1,4 @@
-"""The second half of every run: all trouble ends for good, and within a bounded time the cluster must be as good as new.
+"""Clears all faults at the end of a run and checks that the cluster recovers in bounded time.
 
 A leader; members without a lost disk (who lost theirs is replaced, as an operator would), nobody waiting to be promoted, no
 joint configuration; a new write applied by every member, equal states; then silence but for heartbeats; then every client
@@ -152,7 +152,7 @@ class Healing:
         for id in sorted(cluster.observer.removed & cluster.nodes.keys()):
             core = cluster.nodes[id].core
             if core is not None and core.is_voter and set(core.members.voters) & set(leader.core.members.ids):
-                raise InvariantViolation("who was removed is told so", node=id)
+                raise InvariantViolation("removed members are notified", node=id)
 
     def serve_every_client(self) -> None:
         """Each client in turn, by one member after another."""

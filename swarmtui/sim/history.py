@@ -1,4 +1,4 @@
-"""What clients asked of `kv`, when, and what they were told: the histories that `linearizability` judges.
+"""Records `kv` requests and responses for the `linearizability` checker.
 
 Times are of one clock that sees every client. An operation whose outcome is unknown has no end: it may have happened at any
 moment since it began, or may happen yet, or never. A refused one certainly did nothing and is no part of a history; should

@@ -1,4 +1,4 @@
-"""What must hold over the whole cluster at every step: the observer that sees all nodes and all disks at once.
+"""Checks safety invariants across all nodes and disks at every step.
 
 It believes no node: what is committed is checked against what is on the disks (openraft#1802), and what a message promises
 against the disk of who promises it. The first node to apply an index fixes what was committed there, for ever.
@@ -145,7 +145,7 @@ class Observer:
         known = core.members.at(commit)
         if known.removed:
             barred = core.own_membership.barred
-            require(barred == known.gone, "barred is who was removed, from the commit on", node=node.id, commit=commit)
+            require(barred == known.gone, "removed members are barred once the removal commits", node=node.id, commit=commit)
 
     # ---- members ----
 
@@ -171,7 +171,7 @@ class Observer:
 
     def expels(self, node: ObservedNode) -> None:
         """Only what is committed expels anybody."""
-        require(node.id in self.removed, "only who was removed is expelled", node=node.id)
+        require(node.id in self.removed, "only removed members are expelled", node=node.id)
 
     # ---- promises ----
 
@@ -201,7 +201,7 @@ class Observer:
         state = node.disk.hard_state
         require(
             state.term == term and state.vote == candidate,
-            "a vote is durable before it is told",
+            "a vote is durable before it is sent",
             node=node.id,
             term=term,
             candidate=candidate,

@@ -1,4 +1,4 @@
-"""Jobs in a scheduling run: what an operator orders of them, clocks that are set, and what must hold of their runs."""
+"""Simulates job commands and clock changes, and checks the invariants of job runs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Is there one order of all these operations that explains every answer, and that nobody could have seen violated?
+"""Checks whether a history of operations is linearizable.
 
 The search of Wing and Gong with the memory of Lowe, as Porcupine does it: keys are independent, so each is judged alone
 (Herlihy and Wing: linearizability is local); of a key's operations, any that began before the first end of those not yet

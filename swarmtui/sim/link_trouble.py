@@ -1,4 +1,4 @@
-"""What is done to the paths between simulated nodes."""
+"""Injects network faults between simulated nodes."""
 
 from __future__ import annotations
 

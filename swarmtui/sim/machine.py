@@ -1,4 +1,4 @@
-"""The state machine of the simulated nodes: the store itself, or something small that costs nothing.
+"""The simulated nodes' state machine: the real store or a cheap substitute.
 
 Either way a checksum over everything that was ever applied goes along, so that one wrong, missing or repeated entry shows
 for ever.

@@ -1,4 +1,4 @@
-"""Changes of the members of a simulated cluster: one, or several at once, asked of the leader or of who is none.
+"""Requests random membership changes, singly or concurrently, from leaders and non-leaders.
 
 A node that joins is new, with an empty log; one that was removed stops when it is told. As an operator would, nobody here asks
 for a change that leaves too few members with a disk; that the cluster itself refuses what the nodes in contact cannot bear is

@@ -1,4 +1,4 @@
-"""What a run is like: every figure is itself drawn from the seed, so that quiet, lossy, slow and wild runs all occur.
+"""Derives a run's parameters from its seed, so that load and fault rates vary between runs.
 
 The order of the draws in `draw_parameters` is a contract: all of them take from one stream, so a draw that is added, taken
 away, moved, or given another number of choices changes every figure behind it, and with them what each seed that was kept

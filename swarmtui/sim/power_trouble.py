@@ -1,4 +1,4 @@
-"""What is done to simulated machines: power, processes, disks."""
+"""Injects power, process and disk faults into simulated nodes."""
 
 from __future__ import annotations
 
@@ -133,7 +133,7 @@ class PowerTrouble:
             node.disk.copy_directory()
         elif self.members.may_lose(node) and node.disk.put_copy_back():
             node.suspect = True
-            self.cluster.note(node.id, "an older copy of its directory is put back", None)
+            self.cluster.note(node.id, "its directory is restored from an older copy", None)
             self.cluster.counts["copies put back"] += 1
 
     def damage_disk(self) -> None:

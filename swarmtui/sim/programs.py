@@ -1,4 +1,4 @@
-"""What simulated programs do, and the record of what they really did. No manager sees that record."""
+"""Simulates task programs and records their actual behavior, which managers cannot see."""
 
 from __future__ import annotations
 

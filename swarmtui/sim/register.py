@@ -1,4 +1,4 @@
-"""One key of `kv` as a sequential thing: what each operation does to it, and which answers it could give.
+"""The sequential model of one `kv` key, used to check linearizability.
 
 A version is the log index of the write, so it only rises, also over a deletion. What an operation with an unknown outcome
 wrote has a version that nobody was told, until a later answer tells it.
@@ -23,7 +23,7 @@ class Register:
     def __str__(self) -> str:
         if self.version == 0:
             return "no such key"
-        shown = "a version not told" if self.version is None else f"version {self.version}"
+        shown = "an unknown version" if self.version is None else f"version {self.version}"
         return f"{shown} = {self.value!r}"
 
 
@@ -75,7 +75,7 @@ def why_not(register: Register, operation: Operation) -> str:
         return f"the key exists, at {register}"
     if operation.ending is Ending.CONFLICT:
         if operation.version == operation.expected:
-            return "a conflict with the very version that it expected"
+            return "it reported a conflict with the version that it expected"
         return f"it found version {operation.version}, the key is at {register}"
     if operation.expected is not None and _at(register, operation.expected) is None:
         return f"it expected version {operation.expected}, the key is at {register}"

@@ -1,4 +1,4 @@
-"""What one simulated node is asked, by way of the very `Proposals`, `Reads` and `LeaderRequests` that nodes run.
+"""Handles a simulated node's requests with the real `Proposals`, `Reads` and `LeaderRequests`.
 
 The observer is told what was acknowledged, and what each read was promised. Nothing that waits here outlives a crash: its
 client is told nothing.

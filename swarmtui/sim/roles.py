@@ -130,10 +130,10 @@ class Roles:
         if not self.rate:
             return ""
         if store.index < core.log.last:
-            return "what is in the log, and may be an order"
+            return "pending log entries, which may change a role"
         nodes, memberships, agents = store.all(Node), memberships_of(core), self.agents
         if nodes and self._corrects(nodes, memberships):
-            return "what was asked in vain"
+            return "unfulfilled role changes"
         for node in nodes:
             own = [one for one in memberships.of_node(node.id) if one.id == node.member_id and one.votes]
             if node.role is not node.spec.role:

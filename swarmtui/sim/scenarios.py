@@ -1,4 +1,4 @@
-"""Runs with a theme: what is rare in a run where everything is drawn alike shall happen in tens of a thousand runs.
+"""Scenarios that bias a run's parameters toward otherwise rare situations.
 
 Seeds below `THEMED_FROM` are drawn as they always were, so that those that failed once tell the same story for ever. From
 there on a second stream of the seed decides what the run is about, turns up what belongs to it, and lays timed_faults

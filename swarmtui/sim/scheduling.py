@@ -1,4 +1,4 @@
-"""The manager's loops on simulated leaders, simulated agents under them, and an operator who wants things.
+"""Runs the manager on simulated leaders, with simulated agents and an operator.
 
 Each node that leads, and has applied its own first entry, runs the manager (`leading`). Checked at every entry: the
 table of `transitions`, never two tasks that are meant to run in one slot (three with start-first),
@@ -164,7 +164,7 @@ class Scheduling:
             if service.is_job and places and (owed := unfinished(service, len(places))):
                 return owed
             if old := _outdated(store, service, store.index):
-                return f"{service.name}: {old} made anew"
+                return f"{service.name}: {old} replaced"
         if self.operator.is_varied and (left := _unreaped(store)):
             return left
         return "" if store.count(Service) or not store.count(Cluster) else "services"

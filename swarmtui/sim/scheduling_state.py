@@ -1,4 +1,4 @@
-"""What managers, agents and the operator of a scheduling run share: its phase, its wall clock, its ids and what has run."""
+"""State shared by a scheduling run's managers, agents and operator: phase, wall clock, IDs and executions."""
 
 from __future__ import annotations
 

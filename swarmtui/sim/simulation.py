@@ -1,4 +1,4 @@
-"""What every part of a run shares: one seed, one queue of events in virtual time, the observer and the trace. No threads."""
+"""The simulation core: one seed, an event queue in virtual time, the invariant checker and the trace."""
 
 from __future__ import annotations
 

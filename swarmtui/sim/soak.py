@@ -48,7 +48,7 @@ class Report:
         failed = " ".join(str(one.seed) for one in self.failures)
         return (
             f"{self.ran} seeds from {self.first} in {self.real_s:.0f} s, {self.simulated_s / 60:.0f} cluster-minutes"
-            f"{', failed: ' + failed if failed else ', all well'}"
+            f"{', failed: ' + failed if failed else ', all passed'}"
         )
 
 
@@ -90,7 +90,7 @@ def soak(
             worker.join()
     broken = [worker.exitcode for worker in workers if worker.exitcode not in (0, -15)]
     if broken:
-        raise RuntimeError(f"a process of the simulator ended with {broken}")
+        raise RuntimeError(f"a simulator process exited with {broken}")
     return report
 
 

@@ -1,4 +1,4 @@
-"""Faults that waits for its moment. The state of a node that is rare by itself is when something else shall happen.
+"""Injects faults at the moment a node enters a rare state.
 
 A moment is where the core is in the middle of something: a configuration that is joint or not yet committed, a learner on its
 way to a vote, a snapshot that arrives or is installed, a transfer, a leader that has committed nothing. Each is met once; a

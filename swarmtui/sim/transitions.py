@@ -1,4 +1,4 @@
-"""Who may take a task from which state to which, checked at every entry of a simulated log.
+"""Checks every task state transition in a simulated log against a table of permitted ones.
 
 The table is swarmkit's, with two shortcuts: orchestrators create tasks PENDING (`manager.allocator`), and an agent reports only the
 newest state of a task, so the store may miss steps of its chain.

@@ -1,4 +1,4 @@
-"""Load and trouble: what is asked of a simulated cluster, and what is done to it, at the rates of its parameters."""
+"""Generates load and faults at the rates in the run's parameters."""
 
 from __future__ import annotations
 

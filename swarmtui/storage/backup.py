@@ -1,4 +1,4 @@
-"""Backup files: the state of a cluster at one index, in one file that says whose it is and is believed whole or not at all.
+"""Reads and writes backup files: a cluster's identity and its state at one index, under one checksum.
 
     magic "SWARMBAK" | format u16 | zeros u16 | length of the head u32
     head (`Head`, as `objects.codec` writes it)
@@ -50,7 +50,7 @@ class AlreadyThere(BackupRefused):
     """Nothing is overwritten unasked."""
 
     def __init__(self, path: Path) -> None:
-        super().__init__(path, "exists already; choose another name, or replace it with --force")
+        super().__init__(path, "already exists; choose another name, or replace it with --force")
 
 
 @attrs.frozen(kw_only=True)
@@ -83,7 +83,7 @@ class BackupWriter:
         with _refusing(path):
             exists, is_file = path.exists(), path.is_file()
         if exists and not is_file:  # a device, say, which the new file would take the place of
-            raise BackupRefused(path, "is no file that could be replaced; choose another name")
+            raise BackupRefused(path, "is not a regular file; choose another name")
         if exists and not replace:
             raise AlreadyThere(path)
         self._path = path
@@ -144,7 +144,7 @@ def check_backup(path: Path) -> Head:
             sha.update(data)
             left -= len(data)
         if sha.digest() != file.read():
-            raise BackupRefused(path, "is cut off or damaged: it does not agree with its checksum")
+            raise BackupRefused(path, "is truncated or damaged: checksum mismatch")
         return head
 
 
@@ -157,10 +157,10 @@ def read_state(path: Path) -> Iterator[bytes]:
             if length == 0:
                 break
             if length > PIECE_BYTES_MAX:
-                raise BackupRefused(path, f"holds a piece of {length} bytes, at most {PIECE_BYTES_MAX} are believed")
+                raise BackupRefused(path, f"contains a chunk of {length} bytes, the limit is {PIECE_BYTES_MAX}")
             yield _exactly(path, file, length)
         if file.tell() != size - _DIGEST_BYTES:
-            raise BackupRefused(path, "goes on behind its end")
+            raise BackupRefused(path, "has unexpected trailing data")
 
 
 @contextlib.contextmanager
@@ -175,22 +175,22 @@ def _opened(path: Path) -> Iterator[tuple[BinaryIO, int]]:
 def _head(path: Path, file: BinaryIO) -> Head:
     start = file.read(_START.size)
     if len(start) < _START.size or not start.startswith(_MAGIC):
-        raise BackupRefused(path, "is no backup of a cluster; swarmtui raft snapshot save FILE makes one")
+        raise BackupRefused(path, "is not a cluster backup; create one with swarmtui raft snapshot save FILE")
     _, version, _, length = _START.unpack(start)
     if version > BACKUP_FORMAT:
         raise BackupRefused(
             path, f"has backup format {version}, this version reads {BACKUP_FORMAT}: use a newer swarmtui"
         )
     if version != BACKUP_FORMAT or length > HEAD_BYTES_MAX:
-        raise BackupRefused(path, "is damaged: its head makes no sense")
+        raise BackupRefused(path, "is damaged: invalid header")
     try:
         return decode(_exactly(path, file, length), Head)
     except MalformedObject:
-        raise BackupRefused(path, "is damaged: its head cannot be read") from None
+        raise BackupRefused(path, "is damaged: its header cannot be read") from None
 
 
 def _exactly(path: Path, file: BinaryIO, length: int) -> bytes:
     data = file.read(length)
     if len(data) < length:
-        raise BackupRefused(path, "is cut off")
+        raise BackupRefused(path, "is truncated")
     return data

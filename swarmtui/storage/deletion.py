@@ -1,4 +1,4 @@
-"""Files that nobody needs any more: they lose their names at once, and their bytes a little at a time.
+"""Deletes obsolete files immediately and frees their space gradually.
 
 To delete 300 MB at once takes ext4 150 to 250 ms, whether they are one snapshot or forty segments of the log, and every
 sync meanwhile waits: every write of the cluster, if it is the leader's disk. A name costs next to nothing. So the thread

@@ -1,4 +1,4 @@
-"""A node's directory: who it is (`node.json`), and that it is used once (a lock that ends with the process)."""
+"""A node's directory: its identity (`node.json`) and a lock against concurrent use."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from swarmtui.storage.errors import DirectoryInUse, DirectoryMissing, ForeignDir
 BIRTH_FILE = "node.json"
 LOCK_FILE = "node.lock"
 PUT_BACK = (
-    "put its own file back, or a new node in its place: swarmtui node rm --force {name} && swarmtui swarm join --role {role} "
+    "restore the original file, or replace the node: swarmtui node rm --force {name} && swarmtui swarm join --role {role} "
     "--name {name}"
 )
 
@@ -106,7 +106,7 @@ def _read_birth(path: Path) -> NodeBirth:
     except MalformedObject as error:
         raise ForeignDirectory(path.parent, f"{path.name}: {error}; {_put_back(path.parent)}") from None
     if birth.manifest.node(birth.node_id) is None:
-        raise ForeignDirectory(path.parent, f"{path.name} names no node {birth.node_id}; {_put_back(path.parent)}")
+        raise ForeignDirectory(path.parent, f"{path.name} does not list node {birth.node_id}; {_put_back(path.parent)}")
     return birth
 
 

@@ -1,4 +1,4 @@
-"""Whether a manager's directory is as new as it ever was: a small file beside it remembers how far it had come.
+"""Detects a manager directory that was restored from an older copy, using a marker file stored next to it.
 
     nodes/n2/raft/seen.json      in the directory: goes back with it when a copy of it is restored
     nodes/.n2.seen.json          beside it: does not
@@ -32,8 +32,8 @@ class OlderDirectory(StorageError):
 
     def __init__(self, directory: Path, name: str, reason: str) -> None:
         super().__init__(
-            f"{directory} is older than when {name} last ran ({reason}): a copy of it was put back, and it has forgotten "
-            f"entries and votes that others rely on; keep the other managers running and make a new manager of it: "
+            f"{directory} is older than when {name} last ran ({reason}): it was restored from a copy and is missing "
+            f"entries and votes that others rely on; keep the other managers running and rejoin it as a new manager: "
             f"swarmtui node demote {name} && swarmtui start {name} && swarmtui node promote {name}"
         )
 
@@ -85,11 +85,11 @@ def begin_start(node_directory: Path, raft: Path, now: Seen, last: int, files: F
 def _refuse_older(node_directory: Path, inner: Seen, outer: Seen, now: Seen, last: int) -> None:
     reason = ""
     if inner.starts < outer.starts:
-        reason = f"it was started {inner.starts} times, and had been {outer.starts} times"
+        reason = f"its start count is {inner.starts}, but was {outer.starts}"
     elif now.term < outer.term:
-        reason = f"its term is {now.term}, and had been {outer.term}"
+        reason = f"its term is {now.term}, but was {outer.term}"
     elif last < outer.commit:
-        reason = f"its log ends at index {last}, and {outer.commit} had been committed"
+        reason = f"its log ends at index {last}, but {outer.commit} was committed"
     if reason:
         raise OlderDirectory(node_directory, node_directory.name, reason)
 

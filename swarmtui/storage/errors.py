@@ -1,4 +1,4 @@
-"""What can be wrong with a disk, by blame: each one sentence that says what to do."""
+"""Storage exceptions, each with a message that says what to do."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ DISK_FAILED_STATUS = 5  # one whose disk failed while it ran: a new process may 
 _ADVICE = {
     errno.EMFILE: "this node has too many files and connections open",
     errno.ENFILE: "this machine has too many files open",
-    errno.ENOMEM: "this machine has no memory left",
+    errno.ENOMEM: "this machine is out of memory",
     errno.ENOSPC: "free some space",
     errno.EDQUOT: "free some space",
-    errno.EACCES: "give back the permission to write there, as with chmod -R u+w",
-    errno.EPERM: "give back the permission to write there, as with chmod -R u+w",
+    errno.EACCES: "restore write permission, for example with chmod -R u+w",
+    errno.EPERM: "restore write permission, for example with chmod -R u+w",
 }  # errors that say nothing against the disk: what could not be done now may be done later
 
 REJOIN = (
-    "a voter must not vote with a log that it cannot trust: keep the other managers running, and put a new manager in its "
-    "place: swarmtui node rm --force {name} && swarmtui swarm join --role manager --name {name}"
+    "a manager cannot vote with a damaged log: keep the other managers running, and replace this "
+    "one: swarmtui node rm --force {name} && swarmtui swarm join --role manager --name {name}"
 )
 
 
@@ -33,7 +33,7 @@ class DiskFailure(StorageError):
 
     def __init__(self, what: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)
-        super().__init__(f"{what} of {path} failed: {reason}; this node stops, start it again when the disk is well")
+        super().__init__(f"{what} of {path} failed: {reason}; this node is stopping, start it again once the disk is fixed")
         self.errno = error.errno
 
 
@@ -43,7 +43,7 @@ class DiskRefuses(StorageError):
 
     def __init__(self, what: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)
-        super().__init__(f"{what} of {path} is refused: {reason}; {_ADVICE.get(error.errno or 0, 'tried again')}")
+        super().__init__(f"{what} of {path} was refused: {reason}; {_ADVICE.get(error.errno or 0, 'retrying')}")
         self.errno = error.errno
 
 
@@ -89,8 +89,8 @@ class DirectoryMissing(StorageError):
     def __init__(self, path: Path) -> None:
         name = path.parent.name if path.name.startswith("raft") else path.name
         super().__init__(
-            f"{path} is not there (any more): a worker's is made again by swarmtui up; in place of a manager's a new one "
-            f"joins: swarmtui node rm --force {name} && swarmtui swarm join --role manager --name {name}"
+            f"{path} does not exist: swarmtui up recreates a worker's directory; to replace a manager, "
+            f"run: swarmtui node rm --force {name} && swarmtui swarm join --role manager --name {name}"
         )
 
 
@@ -98,11 +98,11 @@ class DirectoryInUse(StorageError):
     """Another process holds the directory's lock."""
 
     def __init__(self, path: Path) -> None:
-        super().__init__(f"{path} is in use: this node runs already")
+        super().__init__(f"{path} is in use: this node is already running")
 
 
 class ForeignDirectory(StorageError):
     """What lies here was not made for this node."""
 
     def __init__(self, path: Path, reason: str) -> None:
-        super().__init__(f"{path} belongs to no node that can run here: {reason}")
+        super().__init__(f"{path} is not a usable node directory: {reason}")

@@ -1,4 +1,4 @@
-"""Frames: how bytes are laid into a segment so that a torn write can be told from damage.
+"""The frame format within a segment, which distinguishes a torn write from corruption.
 
     head, 32 bytes, aligned to 32 (never across two sectors):
         magic "SWF" u24 | format u8 | length u32 | number u64 | previous u32 | checksum u32 | veil u32 | head checksum u32
@@ -104,16 +104,16 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
         return _nothing_or_torn(data, offset, number, seed)
     if magic != _MAGIC or chain != crc32(data[offset : offset + HEAD_BYTES - 4], seed):
         if _is_zero(data, offset + HEAD_BYTES):
-            return End(offset, "a frame of which not even the head was written whole")
-        return Bad(offset, "the head of a frame does not agree with its checksum")
+            return End(offset, "a frame with an incomplete header")
+        return Bad(offset, "frame header checksum mismatch")
     if version > FRAME_FORMAT:
         return Newer(offset, version)
     if (found, before) != (number, previous):
-        return Bad(offset, f"frame {found} stands where frame {number} belongs, or follows another")
+        return Bad(offset, f"frame {found} is out of sequence or from another log (expected frame {number})")
     start = offset + HEAD_BYTES
     stop = start + length + 1
     if stop > len(data):
-        return Bad(offset, f"a frame of {length} bytes reaches over the end of its segment")
+        return Bad(offset, f"a frame of {length} bytes extends past the end of its segment")
     if crc32(data[start:stop], before) != checksum:
         return _torn_or_bad(data, offset, stop, number, seed)
     body = data[start : stop - 1]
@@ -125,26 +125,26 @@ def _nothing_or_torn(data: bytes, offset: int, number: int, seed: int) -> End | 
     if _is_zero(data, offset):
         return End(offset)
     if any(data[offset : _next_sector(offset)]):
-        return Bad(offset, "a frame without a head")
+        return Bad(offset, "missing frame header")
     later = _later_head(data, offset + HEAD_BYTES, number, seed)
     if later is not None:
-        return Bad(offset, f"a frame is missing, yet another stands behind it at {later}")
+        return Bad(offset, f"a frame is missing, but another follows at {later}")
     return End(offset, "a frame whose first sector was never written")
 
 
 def _torn_or_bad(data: bytes, offset: int, stop: int, number: int, seed: int) -> End | Bad:
     later = _later_head(data, stop, number, seed)
     if later is not None:
-        return Bad(offset, f"a frame does not agree with its checksum, yet another stands behind it at {later}")
+        return Bad(offset, f"frame checksum mismatch, and another frame follows at {later}")
     if not data[stop - 1]:
         return End(offset, "a frame whose end was never written")
     start = offset
     while start < stop:
         end = min(_next_sector(start), stop)
         if not any(data[start:end]):
-            return End(offset, f"a frame of which the sector at {start} was never written")
+            return End(offset, f"a frame whose sector at {start} was never written")
         start = end
-    return Bad(offset, "a frame was written whole and does not agree with its checksum")
+    return Bad(offset, "checksum mismatch in a fully written frame")
 
 
 def _is_zero(data: bytes, start: int) -> bool:

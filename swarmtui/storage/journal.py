@@ -1,4 +1,4 @@
-"""The journal: what a node or the host saw lately, in lines that outlive the process.
+"""The journal: an on-disk record of the recent events of a node or the host.
 
 Two files take turns. When the newer one is ten minutes old or half of the limit large, it takes the place of the older one.
 Nothing is synced and no failure is raised: a journal is for people who look back, and never a reason to wait or to end.

@@ -1,4 +1,4 @@
-"""The log on disk: what the core wants written, durable when `write` returns, and given back by `open`."""
+"""The Raft log on disk: entries are durable when `write` returns, and `open` recovers them."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ class RaftStorage:
         try:
             file_ops.make_directory(path)
             if any(segment_number(name) is not None for name in file_ops.names(path)):
-                raise ForeignDirectory(path, "it holds a log already, and a log is never begun twice")
+                raise ForeignDirectory(path, "it already contains a log")
             storage._open_segment(1, 0)
             if configuration is not None:
                 genesis = Entry(1, GENESIS_TERM, EntryKind.CONFIGURATION, encode_configuration(configuration))
@@ -164,10 +164,10 @@ class RaftStorage:
             if not entries and not image.base and not image.hard_state.commit and self._introduction is not None:
                 return Restored(image.hard_state, None, self._introduction)
             if not entries or entries[0].index != 1:
-                raise DamagedLog(path, 0, f"the log begins behind index {image.base} and its snapshot is missing")
+                raise DamagedLog(path, 0, f"the log starts after index {image.base} and its snapshot is missing")
             return Restored(image.hard_state, None, self._genesis(entries[0], path), entries)
         if image.base > mark.index:
-            reason = f"the log begins behind index {image.base}, the newest snapshot is of index {mark.index}"
+            reason = f"the log starts after index {image.base}, but the newest snapshot is at index {mark.index}"
             raise DamagedLog(path, 0, reason)
         self.snapshots.stand_on(mark)
         at = mark.index - image.base - 1
@@ -177,7 +177,7 @@ class RaftStorage:
             self._append([Record(reset=mark.index)])
             self._drop_segments_before_tail()
             self.discarded.close()  # nobody else uses the disk yet
-            self.notes.append(f"the log was put behind the received snapshot of index {mark.index}")
+            self.notes.append(f"the log was reset to follow the received snapshot at index {mark.index}")
             entries = ()
         return Restored(image.hard_state, mark, mark.configuration, entries)
 

@@ -1,4 +1,4 @@
-"""What a frame's body says: changes to the log, one behind the other.
+"""Encodes and decodes the log changes in a frame's body.
 
 flags u8 | length of entries u32 | what the flags name, in this order | entries (`raft.entries`)
 
@@ -99,7 +99,7 @@ def _decode_record(body: bytes, position: int) -> tuple[Record, int]:
     flags, length = _START.unpack_from(body, position)
     position += _START.size
     if flags & ~_KNOWN:
-        raise MalformedRecord(f"flags {flags:#x} are unknown")
+        raise MalformedRecord(f"unknown flags {flags:#x}")
     indexes: dict[Flag, int] = {}
     if flags & _ANY_INDEX:  # seldom, and a log that was written entry by entry has a record for each
         for flag in _INDEXED:
@@ -114,7 +114,7 @@ def _decode_record(body: bytes, position: int) -> tuple[Record, int]:
         position += vote_length
     stop = position + length
     if stop > len(body):
-        raise MalformedRecord(f"entries of {length} bytes reach over the end of their frame")
+        raise MalformedRecord(f"entries of {length} bytes extend past the end of their frame")
     record = Record(
         opening=indexes.get(Flag.OPENING),
         reset=indexes.get(Flag.RESET),

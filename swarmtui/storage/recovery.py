@@ -1,4 +1,4 @@
-"""A new epoch: a manager that lost its majority for good begins again as the only voter, with all that its log holds.
+"""Recovers from permanent quorum loss: one manager keeps its log and starts a new epoch as the only voter.
 
 What is kept is everything on this disk, committed or not: an entry behind the commit index that is known here may have
 been acknowledged by a majority that is gone, and an entry that was not is no worse than a write whose answer was lost.
@@ -101,9 +101,9 @@ def epoch_of(holding: Holding, member: Member) -> tuple[int, int, Configuration]
     """Index, term and configuration with which this member begins alone. Raises NoSurvivor."""
     before = holding.configuration
     if member.id in before.removed and before.member(member.id) is None:
-        raise NoSurvivor(f"{member.name} was removed from the cluster; it cannot begin it anew")
+        raise NoSurvivor(f"{member.name} was removed from the cluster and cannot be used to recover it")
     if before.member(member.id) is None:
-        raise NoSurvivor(f"{member.name} is no member of what its own log knows: {before}")
+        raise NoSurvivor(f"{member.name} is not a member of the configuration in its own log: {before}")
     out = (set(holding.known) | set(before.removed)) - {member.id}
     return (
         holding.last_index + INDEXES_SKIPPED,

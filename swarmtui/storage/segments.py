@@ -1,4 +1,4 @@
-"""Segment files: their names, their heads, and reading one, or all that a log consists of.
+"""Names and reads the log's segment files.
 
     file head, 32 bytes: magic "swarmlog" | format u16 | zeros u16 | number u64 | previous u32 | zeros u32 | checksum u32
     frames, the first of which holds an OPENING record
@@ -80,15 +80,15 @@ class ReadSegment:
 def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ReadSegment:
     """Everything in a segment. Raises DamagedLog or NewerFormat."""
     if len(data) < FILE_HEAD_BYTES:
-        raise DamagedLog(path, 0, f"it has {len(data)} bytes and no head")
+        raise DamagedLog(path, 0, f"it has {len(data)} bytes and no header")
     magic, version, _, named, previous, _ = _HEAD.unpack_from(data)
     checksum = int.from_bytes(data[_HEAD.size : FILE_HEAD_BYTES], "big")
     if magic != _MAGIC or checksum != crc32(data[: _HEAD.size]):
-        raise DamagedLog(path, 0, "its head does not agree with its checksum")
+        raise DamagedLog(path, 0, "header checksum mismatch")
     if version > SEGMENT_FORMAT:
         raise NewerFormat(path, "segment", version, SEGMENT_FORMAT)
     if named != number:
-        raise DamagedLog(path, 0, f"it is segment {named} under the name of segment {number}")
+        raise DamagedLog(path, 0, f"it contains segment {named} but is named as segment {number}")
     seed = segment_seed(node_id, number, previous)
     frames: list[tuple[int, bytes]] = []
     offset, chain = FILE_HEAD_BYTES, seed
@@ -97,14 +97,14 @@ def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ReadSegm
         if isinstance(found, End):
             break
         if isinstance(found, Bad):
-            whose = f" (or is of another node than {node_id})" if not frames else ""
+            whose = f" (or it belongs to a node other than {node_id})" if not frames else ""
             raise DamagedLog(path, found.offset, found.reason + whose)
         if isinstance(found, Newer):
             raise NewerFormat(path, "frame", found.format, FRAME_FORMAT)
         frames.append((found.offset, found.body))
         offset, chain = found.next_offset, found.chain
     if not frames:
-        raise DamagedLog(path, offset, f"its opening frame is missing, or is of another node than {node_id}")
+        raise DamagedLog(path, offset, f"its opening frame is missing, or belongs to a node other than {node_id}")
     dirty_end = len(data.rstrip(b"\0")) if found.torn is not None else 0
     return ReadSegment(number, previous, seed, tuple(frames), offset, chain, found.torn, dirty_end)
 
@@ -127,13 +127,13 @@ def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[Image, list
     for position, number in enumerate(numbers):
         path = directory / segment_name(number)
         if number != numbers[0] + position:
-            raise DamagedLog(path, 0, f"the segment before it, {segment_name(numbers[0] + position)}, is missing")
+            raise DamagedLog(path, 0, f"the previous segment, {segment_name(numbers[0] + position)}, is missing")
         # Of the newest alone something may have been written that never became durable: see the head of this package.
         data = _read_file(files, path, from_disk=number == numbers[-1])
         following = read_segment(path, data, node_id, number)
         if read is not None and (read.torn is not None or read.chain != following.previous):
             before = directory / segment_name(read.number)
-            raise DamagedLog(before, read.end, f"frames are missing at its end, yet {path.name} follows it")
+            raise DamagedLog(before, read.end, f"frames are missing at its end, but {path.name} follows it")
         read = following
         highest = _take(image, read, path, begins=position == 0)
         segments.append(Segment(number, path, files.size(path), highest))

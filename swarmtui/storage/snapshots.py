@@ -1,4 +1,4 @@
-"""Snapshot files: a snapshot is there whole, checked by its SHA-256 and durable, or not at all.
+"""Writes snapshot files atomically and verifies them with SHA-256.
 
     the snapshot's bytes, exactly as they are sent to a follower
     trailer: msgpack of [index, term, configuration, size, checksum]
@@ -130,12 +130,12 @@ class SnapshotFiles:
             while offset < mark.size_bytes:
                 chunk = file.read_at(offset, min(READ_BYTES, mark.size_bytes - offset))
                 if not chunk:
-                    raise DamagedSnapshot(path, offset, f"it ends before its {mark.size_bytes} bytes")
+                    raise DamagedSnapshot(path, offset, f"it is truncated, expected {mark.size_bytes} bytes")
                 sha.update(chunk)
                 offset += len(chunk)
                 yield chunk
             if sha.hexdigest() != mark.checksum:
-                raise DamagedSnapshot(path, 0, "its bytes do not agree with its SHA-256")
+                raise DamagedSnapshot(path, 0, "SHA-256 mismatch")
         finally:
             file.close()
 
@@ -286,14 +286,14 @@ class SnapshotFiles:
         finally:
             file.close()
         if crc32(trailer) != checksum:
-            raise DamagedSnapshot(path, start, "its trailer does not agree with its checksum")
+            raise DamagedSnapshot(path, start, "trailer checksum mismatch")
         try:
             index, term, configuration, size_bytes, sha = msgspec.msgpack.decode(trailer)
             mark = SnapshotMark(index, term, decode_configuration(configuration), size_bytes, sha)
         except (ValueError, InvalidConfiguration) as error:
             raise DamagedSnapshot(path, start, f"its trailer cannot be read: {error}") from None
         if size_bytes != start or self._path(mark) != path:
-            raise DamagedSnapshot(path, start, f"it is a snapshot of index {index} of {size_bytes} bytes")
+            raise DamagedSnapshot(path, start, f"its trailer describes a different snapshot (index {index}, {size_bytes} bytes)")
         return mark
 
 

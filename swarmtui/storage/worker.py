@@ -1,4 +1,4 @@
-"""The standing thread on which a node's disk work is done, so that no fsync stops the event loop for long.
+"""Runs a node's disk I/O on a dedicated thread, so that a slow fsync does not block the event loop.
 
 One thread, one queue: what is given first is done first, and the log is never touched by two at once. A round trip costs less
 than trio's own thread pool, and a pipe wakes the loop in fewer steps than trio's own entry queue: that matters where every
@@ -114,7 +114,7 @@ class DiskWorker:
             try:
                 return self._thread.start()
             except RuntimeError as error:
-                log.warning("the thread %r is refused, tried again: %s", self._name, error)
+                log.warning("cannot start thread %r, retrying: %s", self._name, error)
             await trio.sleep(THREAD_AGAIN_S)
 
     async def __aexit__(
@@ -164,7 +164,7 @@ class DiskWorker:
 
     def _put(self, job: Job) -> None:
         if self._waiting >= JOBS_MAX:
-            raise DiskOverloaded(f"{self._waiting} jobs wait for the disk, at most {JOBS_MAX} may")
+            raise DiskOverloaded(f"{self._waiting} jobs are waiting for the disk, the limit is {JOBS_MAX}")
         self._waiting += 1
         self._jobs.put(job)
 

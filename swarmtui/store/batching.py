@@ -1,4 +1,4 @@
-"""Which transactions may share an entry of the log.
+"""Decides which transactions can share a log entry.
 
 An object's version is the index of the entry that wrote it, so two transactions of one entry never write the same object:
 the next one that does begins a new entry. `require` only reads, and two that read the same object may stand together.

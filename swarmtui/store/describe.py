@@ -113,7 +113,7 @@ def _create(record: Record, store: Store | None) -> str:
 
 def _mode(service: Service) -> str:
     if (job := service.job_status) is not None and job.iteration:
-        return f"run {job.iteration}{'' if job.is_running else ' over'}"
+        return f"run {job.iteration}{'' if job.is_running else ' finished'}"
     return f"replicas {service.mode.replicas}" if isinstance(service.mode, ReplicatedMode) else service.mode.WORD
 
 
@@ -151,7 +151,7 @@ def _update(record: Record, store: Store | None) -> str:
 
 _TO_DO = {
     TaskState.RUNNING: "to run",
-    TaskState.COMPLETE: "to run to its end",
+    TaskState.COMPLETE: "to run to completion",
     TaskState.SHUTDOWN: "to stop",
     TaskState.REMOVE: "to be removed",
 }

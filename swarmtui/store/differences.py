@@ -1,4 +1,4 @@
-"""What differs between two objects: leaf functions for conflict texts and for lines about updates."""
+"""Describes the differences between two objects, for conflict errors and update messages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A set of texts in order, for as many as there are keys: what begins with a prefix is found without looking at the rest.
+"""A sorted set of strings with efficient prefix lookup.
 
 The texts lie in blocks of at most BLOCK_MAX, each in order, each before the next. One that comes or goes makes its own
 block anew and no other, so nothing here takes longer than some microseconds, however many there are. Freezing hands out

@@ -196,7 +196,7 @@ def session_of_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]:
     """What `FrozenSessions.rows` wrote. Raises TypeError, ValueError."""
     id, since, used, lowest, results = row
     if not all(type(number) is int for number in (id, since, lowest)):
-        raise TypeError(f"session {id!r} is of the wrong types")
+        raise TypeError(f"session {id!r} has fields of the wrong type")
     return id, since, float(used), lowest, {_serial(serial): _kept(kept) for serial, kept in results}
 
 
@@ -217,11 +217,11 @@ def _kept(plain: Any) -> Kept:
     verdict, index, text, expected, found, skipped = plain
     numbers = all(type(number) is int for number in (index, skipped))
     if not numbers or type(text) is not str or any(type(each) not in (int, type(None)) for each in (expected, found)):
-        raise TypeError(f"the result {plain!r} of a session is of the wrong types")
+        raise TypeError(f"session result {plain!r} has fields of the wrong type")
     return Result(Verdict(verdict), index, text, expected, found, skipped)
 
 
 def _serial(serial: Any) -> int:
     if type(serial) is not int:
-        raise TypeError(f"serial {serial!r} of a session is no number")
+        raise TypeError(f"session serial {serial!r} is not a number")
     return serial

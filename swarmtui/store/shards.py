@@ -1,4 +1,4 @@
-"""A large map that can be frozen in an instant: a view of its rows as they are now, for any thread and for ever.
+"""A sharded map with cheap immutable snapshots that any thread can read.
 
 A view reads the very dictionaries that are written. Each row says at which index it was written (`version`), so a view
 knows the rows that are newer than itself; and a change puts the old row aside first, for the views that it

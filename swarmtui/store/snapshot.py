@@ -1,4 +1,4 @@
-"""The whole store as bytes and back.
+"""Serializes and restores the whole store.
 
 A snapshot is a sequence of blocks, `length u32 | msgpack [section, body]`: first the head (format, index, term, feature
 level, clock and floor of the client sessions), then blocks of the client sessions and of each table, last the end with
@@ -149,12 +149,12 @@ def read_snapshot(chunks: Iterable[bytes], beside: Frozen | None = None) -> Froz
             body = _unpack(data)
             if section == "end":
                 if body != count or next(blocks, None) is not None:
-                    raise MalformedSnapshot(f"the snapshot's end counts {body!r} objects, {count} were read before it")
+                    raise MalformedSnapshot(f"the snapshot's end block counts {body!r} objects, but {count} were read")
                 tables[KV] = keys.finish(head.index)
                 every = attrs.evolve(head.sessions, sessions=tuple(sessions))
                 return attrs.evolve(head, tables=tables, sessions=every, leased=tuple(leased))
             if (section not in tables and section != SESSIONS) or not isinstance(body, list):
-                raise MalformedSnapshot(f"a block of section {section!r}")
+                raise MalformedSnapshot(f"invalid block in section {section!r}")
             count += len(body)
             if section == SESSIONS:
                 sessions += [session_of_row(row) for row in body]
@@ -168,13 +168,13 @@ def read_snapshot(chunks: Iterable[bytes], beside: Frozen | None = None) -> Froz
 def _head(block: tuple[str, msgspec.Raw] | None) -> Frozen:
     """A store that is still empty."""
     if block is None or block[0] != "head":
-        raise MalformedSnapshot("the first block is no head")
+        raise MalformedSnapshot("the first block is not a header")
     try:
         head = _unpack(block[1])
     except Exception as error:
-        raise MalformedSnapshot(f"the head cannot be read: {error}") from None
+        raise MalformedSnapshot(f"cannot read the header: {error}") from None
     if not isinstance(head, dict):
-        raise MalformedSnapshot("the first block is no head")
+        raise MalformedSnapshot("the first block is not a header")
     version = head.get("format")
     if type(version) is not int or not OLDEST_FORMAT <= version <= SNAPSHOT_FORMAT:
         reads = f"{OLDEST_FORMAT} to {SNAPSHOT_FORMAT}"
@@ -184,7 +184,7 @@ def _head(block: tuple[str, msgspec.Raw] | None) -> Frozen:
         clock, floor = head[SESSIONS] if version > OLDEST_FORMAT else (0.0, 0)
         sessions = FrozenSessions(float(clock), int(floor))
     except (KeyError, TypeError, ValueError, OverflowError) as error:
-        raise MalformedSnapshot(f"a head without {error}") from None
+        raise MalformedSnapshot(f"the header is missing {error}") from None
     return Frozen(index, term, level, {}, sessions)
 
 
@@ -215,7 +215,7 @@ def _blocks(chunks: Iterable[bytes]) -> Iterator[tuple[str, msgspec.Raw]]:
         while len(buffer) - position >= _LENGTH.size:
             length = _LENGTH.unpack_from(buffer, position)[0]
             if length > BLOCK_BYTES_MAX:
-                raise MalformedSnapshot(f"a block of {length} bytes, at most {BLOCK_BYTES_MAX}")
+                raise MalformedSnapshot(f"block too large: {length} bytes, at most {BLOCK_BYTES_MAX}")
             start = position + _LENGTH.size
             if len(buffer) - start < length:
                 break
@@ -230,4 +230,4 @@ def _unpack_block(data: bytes) -> tuple[str, msgspec.Raw]:
     try:
         return _unpack_section(data)
     except Exception as error:
-        raise MalformedSnapshot(f"a block cannot be read: {error}") from None
+        raise MalformedSnapshot(f"cannot read a block: {error}") from None

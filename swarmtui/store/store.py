@@ -1,4 +1,4 @@
-"""The store: entries in, results out; everything else reads."""
+"""The store: applies log entries and serves reads."""
 
 from __future__ import annotations
 
@@ -181,7 +181,7 @@ class Store:
             nodes = self._tables.node.rows.values()
             return cast("R | None", next((node for node in nodes if node.name.lower() == wanted), None))
         if cls not in (Service, Secret, Config):
-            raise TypeError(f"objects of table {cls.TABLE} are not found by name")
+            raise TypeError(f"objects in table {cls.TABLE} cannot be looked up by name")
         return cast("NamedTable[Any]", self._tables.by_name[cls.TABLE]).by_name(name)
 
     def tasks(
@@ -210,7 +210,7 @@ class Store:
         if after is not None and after < self.index:
             remembered = self._history.since(after)
             if remembered is None:
-                watch.miss(self.index, f"changes are remembered from index {self._history.begins_after + 1} on")
+                watch.miss(self.index, f"the change history starts at index {self._history.begins_after + 1}")
             else:
                 for index, changes in remembered:
                     watch.offer(index, changes, {change[0] for change in changes})

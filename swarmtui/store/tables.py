@@ -1,4 +1,4 @@
-"""The tables of the store: records by id, and the indexes that answer what managers ask.
+"""The store's tables: records by ID, with secondary indexes.
 
 A table changes in one way: `write(before, after)`, where None means absent. That is its own undo, `write(after, before)`,
 which is all that a refused transaction needs to leave nothing behind.

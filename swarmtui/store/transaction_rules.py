@@ -1,4 +1,4 @@
-"""The rules of the operations: one transaction judged against the store, when its entry is applied.
+"""Checks and applies one transaction's operations when its log entry is applied.
 
 A transaction happens whole or not at all. Its operations are carried out in order, each seeing what those before it did;
 the first that is refused ends it, and what was written is taken back. Published ports alone are free as soon as it begins: of

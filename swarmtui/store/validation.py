@@ -1,4 +1,4 @@
-"""What may be proposed: the limits, each as one sentence that says what would be valid.
+"""Validates transactions against the limits before they are proposed.
 
 Checked once, before a transaction enters the log. What is in the log is obeyed whatever these limits are (`store`).
 """
@@ -57,9 +57,9 @@ def check(transaction: Transaction, encoded_bytes: int | None = None) -> str | N
     """Why this transaction may not be proposed, or None. `encoded_bytes` is its encoded length, where it is known."""
     count = len(transaction.operations)
     if not 1 <= count <= OPERATIONS_MAX:
-        return f"a transaction has 1 to {OPERATIONS_MAX} operations, not {count}"
+        return f"a transaction must have 1 to {OPERATIONS_MAX} operations, not {count}"
     if transaction.session and transaction.serial < 1:
-        return f"requests of a session are counted from 1, not {transaction.serial}"
+        return f"session requests are numbered from 1, not {transaction.serial}"
     for operation in transaction.operations:
         fault = next(_CHECKS[type(operation)](operation), None)
         if fault is not None:
@@ -70,7 +70,7 @@ def check(transaction: Transaction, encoded_bytes: int | None = None) -> str | N
         except codec.MalformedObject as error:
             return str(error)
     if encoded_bytes > TRANSACTION_BYTES_MAX:
-        return f"a transaction has at most {TRANSACTION_BYTES_MAX} bytes, not {encoded_bytes}"
+        return f"a transaction can be at most {TRANSACTION_BYTES_MAX} bytes, not {encoded_bytes}"
     return None
 
 
@@ -119,33 +119,33 @@ def _check_update(operation: Update) -> Faults:
 
 def _check_reference(operation: Remove | Require) -> Faults:
     if operation.table not in TABLES:
-        yield f"there is no table {operation.table!r}, only {', '.join(TABLES)}"
+        yield f"unknown table {operation.table!r}: expected one of {', '.join(TABLES)}"
 
 
 def _check_advance(operation: Advance) -> Faults:
     if operation.status is None and operation.desired_state is None:
         yield f"an advance of task {operation.task_id} must name a status or a desired state"
     if operation.node_id is not None and operation.status is None:
-        yield f"task {operation.task_id} is given a node together with a status only"
+        yield f"assigning task {operation.task_id} to a node requires a status"
     if operation.status is not None and operation.status.state is TaskState.REMOVE:
-        yield "`remove` is a desired state only, never observed"
+        yield "`remove` is only valid as a desired state"
 
 
 def _check_put(operation: Put) -> Faults:
     yield from _check_key(operation.key, operation.value)
     if len(operation.lease) > ID_LENGTH_MAX:
-        yield f"a lease's id has at most {ID_LENGTH_MAX} characters, not {len(operation.lease)}"
+        yield f"a lease ID can be at most {ID_LENGTH_MAX} characters, not {len(operation.lease)}"
     if operation.expected is not None and operation.expected < 0:
-        yield f"version {operation.expected} of key {operation.key} cannot be: 0 is `absent`, versions begin at 1"
+        yield f"invalid version {operation.expected} for key {operation.key}: expected 0 (absent) or higher"
 
 
 def _check_key(key: str, value: bytes) -> Faults:
     if not key:
-        yield "a key has at least one character"
+        yield "a key cannot be empty"
     elif len(key) * 4 > KEY_BYTES_MAX and len(key.encode(errors="replace")) > KEY_BYTES_MAX:
-        yield f"a key has at most {KEY_BYTES_MAX} bytes, not {len(key.encode(errors='replace'))}"
+        yield f"a key can be at most {KEY_BYTES_MAX} bytes, not {len(key.encode(errors='replace'))}"
     if len(value) > VALUE_BYTES_MAX:
-        yield f"a value has at most {VALUE_BYTES_MAX} bytes, not {len(value)}"
+        yield f"a value can be at most {VALUE_BYTES_MAX} bytes, not {len(value)}"
 
 
 # ----------------------------------------------------------------------------------------------------------- records
@@ -156,7 +156,7 @@ def _check_record(record: Record) -> Faults:
         yield from _check_key(record.id, record.value)
         return
     if len(record.id) > ID_LENGTH_MAX or not _ID.fullmatch(record.id):
-        yield f"an id has 1 to {ID_LENGTH_MAX} letters and digits, not {record.id!r}"
+        yield f"an ID must be 1 to {ID_LENGTH_MAX} letters and digits, not {record.id!r}"
     if isinstance(record, Lease):
         yield from _check_lease(record)
     elif isinstance(record, Service):
@@ -175,35 +175,35 @@ def _check_value(value: Secret | Config) -> Faults:
         f"a {value.TABLE}'s name", value.name, secret_references.NAME, secret_references.NAME_LENGTH_MAX
     )
     if len(value.labels) > LABELS_MAX:
-        yield f"{value.TABLE} {value.name} has at most {LABELS_MAX} labels, not {len(value.labels)}"
+        yield f"{value.TABLE} {value.name} can have at most {LABELS_MAX} labels, not {len(value.labels)}"
     if isinstance(value, Secret) and value.data and not value.fingerprint:
         yield f"secret {value.name} is not encrypted; store it with cluster.secrets"
 
 
 def _check_lease(lease: Lease) -> Faults:
     if not LEASE_TTL_MIN_S <= lease.ttl_s <= LEASE_TTL_MAX_S:
-        yield f"a lease lasts {LEASE_TTL_MIN_S:g} to {LEASE_TTL_MAX_S:g} seconds, not {lease.ttl_s:g}"
+        yield f"a lease must last {LEASE_TTL_MIN_S:g} to {LEASE_TTL_MAX_S:g} seconds, not {lease.ttl_s:g}"
     if len(lease.holder) > LEASE_HOLDER_LENGTH_MAX:
-        yield f"the holder of a lease has at most {LEASE_HOLDER_LENGTH_MAX} characters, not {len(lease.holder)}"
+        yield f"a lease holder's name can be at most {LEASE_HOLDER_LENGTH_MAX} characters, not {len(lease.holder)}"
 
 
 def _check_name(what: str, name: str, pattern: re.Pattern[str], length_max: int) -> Faults:
     if len(name) > length_max:
-        yield f"{what} has at most {length_max} characters, not {len(name)}"
+        yield f"{what} can be at most {length_max} characters, not {len(name)}"
     elif not pattern.fullmatch(name):
-        yield f"{what} has letters, digits and inner dashes, not {name!r}"
+        yield f"{what} must consist of letters, digits and inner dashes, not {name!r}"
 
 
 def _check_service(spec: ServiceSpec) -> Faults:
     yield from _check_name("a service's name", spec.name, SERVICE_NAME, NAME_LENGTH_MAX)
     if not 0 <= (replicas := replicas_of(spec.mode) or 0) <= REPLICAS_MAX:
-        yield f"service {spec.name} has 0 to {REPLICAS_MAX} replicas, not {replicas}"
+        yield f"service {spec.name} must have 0 to {REPLICAS_MAX} replicas, not {replicas}"
     try:
         check_job(spec)
     except ValueError as error:
         yield f"service {spec.name}: {error}"
     if len(spec.labels) > LABELS_MAX:
-        yield f"service {spec.name} has at most {LABELS_MAX} labels, not {len(spec.labels)}"
+        yield f"service {spec.name} can have at most {LABELS_MAX} labels, not {len(spec.labels)}"
     seen: set[tuple[int, str]] = set()
     for port in spec.endpoint_spec.ports:
         yield from _check_port(spec.name, port)
@@ -216,11 +216,11 @@ def _check_service(spec: ServiceSpec) -> Faults:
 
 def _check_port(service: str, port: PortConfig) -> Faults:
     if not 1 <= port.published_port <= PORT_MAX:
-        yield f"service {service} publishes ports 1 to {PORT_MAX}, not {port.published_port}"
+        yield f"service {service} can only publish ports 1 to {PORT_MAX}, not {port.published_port}"
     if not 0 <= port.target_port <= PORT_MAX:
-        yield f"service {service} has target ports 1 to {PORT_MAX} or 0 (auto), not {port.target_port}"
+        yield f"service {service} can only use target ports 1 to {PORT_MAX} or 0 (auto), not {port.target_port}"
     if port.protocol not in PROTOCOLS:
-        yield f"service {service} publishes {' or '.join(PROTOCOLS)}, not {port.protocol!r}"
+        yield f"service {service} can only publish {' or '.join(PROTOCOLS)}, not {port.protocol!r}"
 
 
 def _check_restart(service: str, policy: RestartPolicy) -> Faults:
@@ -235,11 +235,11 @@ def _check_restart(service: str, policy: RestartPolicy) -> Faults:
 
 def _check_task(task: Task) -> Faults:
     if task.slot < 0:
-        yield f"a task's slot is 1 or more, or 0 in a global service, not {task.slot}"
+        yield f"a task's slot must be 1 or more, or 0 in a global service, not {task.slot}"
     if not task.service_id:
         yield f"task {task.id} belongs to no service"
     if task.status.state is TaskState.REMOVE:
-        yield "`remove` is a desired state only, never observed"
+        yield "`remove` is only valid as a desired state"
 
 
 _CHECKS: dict[type, Callable[[Any], Faults]] = {

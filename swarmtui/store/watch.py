@@ -1,4 +1,4 @@
-"""The stream of changes: from any index that is still remembered, bounded, and honest when it is not.
+"""Streams store changes from any retained index, and tells a watcher when it has missed some.
 
 Changes are published when their whole entry is applied, so a watcher that is woken sees a store that agrees with them. The last
 ones are remembered (`History`), so that a watcher can begin at the index of what it read. A watcher that cannot follow,
@@ -135,9 +135,9 @@ class Watch:
                 self._count += _count(raw)
         self._bytes += size
         if self._bytes > WATCH_BYTES_MAX:
-            self.miss(index, f"changes of {self._bytes} bytes waited, at most {WATCH_BYTES_MAX} can")
+            self.miss(index, f"{self._bytes} bytes of changes were queued, the limit is {WATCH_BYTES_MAX}")
         elif self._count > self._limit:
-            self.miss(index, f"{self._count} changes waited, at most {self._limit} can")
+            self.miss(index, f"{self._count} changes were queued, the limit is {self._limit}")
         elif self._count:
             self._notify()
 

@@ -1,4 +1,4 @@
-"""What one end of a connection may say to the other, by its certificate. The message's own words are believed last."""
+"""Checks each incoming message against the role and identity in the peer's certificate."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class Refusal:
     reason: str
 
     def __str__(self) -> str:
-        return f"{self.peer or 'a stranger'} at {self.address} refused ({self.rule}): {self.reason}"
+        return f"{self.peer or 'an unknown peer'} at {self.address} refused ({self.rule}): {self.reason}"
 
 
 class Admission:
@@ -62,7 +62,7 @@ class Admission:
             raise BadFrame(f"channel {number} does not exist")
         channel = _CHANNELS[number]
         if channel not in self._readable:
-            raise WrongChannel(f"a {self._peer.role} may not speak on the {channel.name.lower()} channel")
+            raise WrongChannel(f"role {self._peer.role} may not use the {channel.name.lower()} channel")
         return channel
 
     @staticmethod

@@ -1,4 +1,4 @@
-"""Long lists of records travel in parts, each a valid answer of its own kind."""
+"""Splits long lists of records into several responses and joins them again."""
 
 from __future__ import annotations
 

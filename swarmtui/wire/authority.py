@@ -52,7 +52,7 @@ class Authority:
             subject = x509.load_pem_x509_certificate(certificate_pem).subject
             serialization.load_pem_private_key(key_pem, None)
         except ValueError as error:
-            raise NotCertified(f"not an authority's certificate and key: {error}") from None
+            raise NotCertified(f"invalid CA certificate or key: {error}") from None
         return cls(_only(subject, NameOID.ORGANIZATION_NAME), certificate_pem, key_pem)
 
     def issue(self, role: PeerRole, node_id: str = "", name: str = "", *, now: float | None = None) -> Certificate:
@@ -159,5 +159,5 @@ def _key_pem(key: ec.EllipticCurvePrivateKey) -> bytes:
 def _only(subject: x509.Name, oid: x509.ObjectIdentifier) -> str:
     values = [str(attribute.value) for attribute in subject.get_attributes_for_oid(oid)]
     if len(values) != 1:
-        raise NotCertified(f"the certificate's subject has {len(values)} values of {oid.dotted_string}, one is needed")
+        raise NotCertified(f"the certificate's subject has {len(values)} values of {oid.dotted_string}, expected one")
     return values[0]

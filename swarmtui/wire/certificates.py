@@ -1,4 +1,4 @@
-"""Who somebody is: the certificates of the cluster's own `authority`, and the TLS contexts made of them.
+"""Reads identities from the cluster's certificates and builds TLS contexts.
 
 A certificate says three things, and nothing else about its owner is believed: O is the cluster's id, OU the role, CN (and
 SAN, which a dialler checks) the node's id. Admin, observer and host are named by their role. The keys are ECDSA P-256.
@@ -125,7 +125,7 @@ def load_credentials(certificate: Path, authority: Path) -> Credentials:
             if _stamp_of(certificate) == stamp:  # else it was replaced, and the key may be the other one's
                 found._files, found._stamp = (certificate, authority), stamp
                 return found
-    raise NotCertified(f"{certificate} is replaced again and again")
+    raise NotCertified(f"{certificate} keeps changing while it is being read")
 
 
 _preloaded: dict[tuple[bytes, bytes], Credentials] = {}  # by what the two files hold
@@ -147,7 +147,7 @@ def _load(certificate: Path, authority: Path) -> Credentials:
         identity = identity_of(describe_certificate(pem))
         server = server_context(certificate, authority) if identity.listens else None
     except ssl.SSLError as error:
-        raise NotCertified(f"{certificate} or {authority} is no certificate with its key: {error.reason}") from None
+        raise NotCertified(f"invalid certificate or key in {certificate} or {authority}: {error.reason}") from None
     return Credentials(identity, client, server, digest_of(pem))
 
 
@@ -212,7 +212,7 @@ def _seconds(date: str) -> float:
 def identity_of(peer_certificate: Mapping[str, Any] | None) -> Identity:
     """Who the other side is: `stream.getpeercert()` of a TLS stream after its handshake. Raises NotCertified."""
     if not peer_certificate:
-        raise NotCertified("no certificate was shown")
+        raise NotCertified("no certificate was presented")
     fields: dict[str, list[str]] = {}
     for attributes in peer_certificate.get("subject", ()):
         for key, value in attributes:
@@ -220,7 +220,7 @@ def identity_of(peer_certificate: Mapping[str, Any] | None) -> Identity:
     values = []
     for key in ("organizationName", "organizationalUnitName", "commonName"):
         if len(fields.get(key, ())) != 1:
-            raise NotCertified(f"the certificate's subject has {len(fields.get(key, ()))} {key}, one is needed")
+            raise NotCertified(f"the certificate's subject has {len(fields.get(key, ()))} {key}, expected one")
         values.append(fields[key][0])
     cluster, role, node_id = values
     ends = peer_certificate.get("notAfter")
@@ -232,4 +232,4 @@ def _identity(cluster: str, role: str, node_id: str, name: str, until: float) ->
     try:
         return Identity(cluster, PeerRole(role), node_id, name, until)
     except ValueError:
-        raise NotCertified(f"the certificate's role {role!r} is none of {', '.join(PeerRole)}") from None
+        raise NotCertified(f"unknown certificate role {role!r}: expected one of {', '.join(PeerRole)}") from None

@@ -1,4 +1,4 @@
-"""The lanes of a connection: what goes first, how much of each may wait, and who may speak on which.
+"""A connection's channels: their priorities, queue limits and permitted roles.
 
 A frame of a higher channel is written before any waiting frame of a lower one, so that a flood of task output never holds
 back a heartbeat.

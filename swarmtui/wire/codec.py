@@ -1,4 +1,4 @@
-"""Messages to frame bodies and back: a small head by cattrs, and one raw blob where bytes are only passed on.
+"""Encodes and decodes messages as a small cattrs header and an optional raw payload.
 
     head length u32 | head | blob        head: msgpack [class name, fields], or [class name, fields, class name, fields]
                                          where a message carries another (a Request its call, a Reply its answer)
@@ -108,13 +108,13 @@ def _read_reason(said: Any, _: Any) -> Why:
     """A name, and operands that are figures and short texts: which there are is for the peer to say."""
     name, operands = said
     if type(operands) is not dict or len(operands) > REASON_OPERANDS_MAX:
-        raise MalformedMessage(f"a reason is a name and at most {REASON_OPERANDS_MAX} operands")
+        raise MalformedMessage(f"a reason must be a name and at most {REASON_OPERANDS_MAX} operands")
     for text in (name, *operands):
         if type(text) is not str or len(text) > REASON_TEXT_MAX:
-            raise MalformedMessage(f"a name of a reason or of its operand is a text of at most {REASON_TEXT_MAX}")
+            raise MalformedMessage(f"reason and operand names must be strings of at most {REASON_TEXT_MAX} characters")
     for value in operands.values():
         if type(value) not in (int, float) and (type(value) is not str or len(value) > REASON_TEXT_MAX):
-            raise MalformedMessage(f"an operand of a reason is a figure or a text of at most {REASON_TEXT_MAX}")
+            raise MalformedMessage(f"a reason's operand must be a number or at most {REASON_TEXT_MAX} characters")
     return heard(name, operands)
 
 
@@ -140,7 +140,7 @@ def _proposed() -> _Form:
 
     def read_fields(said: Any, blob: bytes) -> Proposed:
         if type(said) is not list or blob:
-            raise MalformedMessage("Proposed is a list of outcomes")
+            raise MalformedMessage("Proposed must be a list of outcomes")
         outcomes: list[Outcome] = []
         for one in said:
             if type(one) is not list:
@@ -180,7 +180,7 @@ def _key_rows() -> _Form:
     def read_fields(fields: Any, blob: bytes) -> KeyRows:
         index, term, refused, word = fields
         if type(refused) is not str:
-            raise MalformedMessage("KeyRows is refused with a sentence, or with none")
+            raise MalformedMessage("KeyRows.refused must be a string")
         attestation = None if word is None else _read_attestation(word)
         return KeyRows(_number(index), _number(term), _unpack_rows(blob), refused, attestation)
 
@@ -205,7 +205,7 @@ def _write_attestation(word: Attestation) -> tuple[Any, ...]:
 def _read_attestation(fields: Any) -> Attestation:
     member, term, leader, commit, quorum = fields
     if type(quorum) is not list or not all(type(text) is str for text in (member, leader, *quorum)):
-        raise MalformedMessage("an attestation is ids and numbers")
+        raise MalformedMessage("an attestation must consist of IDs and numbers")
     return Attestation(member, _number(term), leader, _number(commit), tuple(quorum))
 
 
@@ -261,9 +261,9 @@ def encode_message(message: Message) -> bytes:
             fields, blob = _form(_BARE[name]).write(message)
             head = _pack((name, fields))
     except KeyError:
-        raise MalformedMessage(f"{cls.__name__} is no message of the wire, or carries none") from None
+        raise MalformedMessage(f"{cls.__name__} is not a wire message, or does not contain one") from None
     except (OverflowError, UnicodeError, TypeError, MalformedObject) as error:
-        raise MalformedMessage(f"{cls.__name__} cannot be written: {error}") from None
+        raise MalformedMessage(f"cannot encode {cls.__name__}: {error}") from None
     return b"".join((_HEAD_LENGTH.pack(len(head)), head, blob))
 
 
@@ -272,7 +272,7 @@ def decode_message(body: bytes) -> Message:
     try:
         stop = 4 + _HEAD_LENGTH.unpack_from(body)[0]
         if stop > len(body):
-            raise MalformedMessage(f"a head that ends {stop - len(body)} bytes behind its frame")
+            raise MalformedMessage(f"the header extends {stop - len(body)} bytes past its frame")
         head = _unpack(body[4:stop])
         return _read(head, body[stop:])
     except MalformedMessage:
@@ -298,7 +298,7 @@ def _read(head: Any, blob: bytes) -> Message:
 
 def _number(value: Any) -> int:
     if type(value) is not int:
-        raise MalformedMessage(f"a number expected, not {type(value).__name__}")
+        raise MalformedMessage(f"expected a number, not {type(value).__name__}")
     return value
 
 

@@ -1,4 +1,4 @@
-"""One connection: two certified ends, prioritised channels, everything bounded.
+"""A mutually authenticated connection with prioritized channels and bounded queues.
 
 The whole picture: a message is encoded and its frame put into its channel's queue. `flush` takes all that waits, highest
 channel first, and sends it in one piece (a send through TLS costs more than the encoding of ten messages, so under load
@@ -35,7 +35,7 @@ from swarmtui.wire.stream import Stream
 GOODBYE_TIMEOUT_S = 0.5  # to write what waits and the farewell
 LINGER_TIMEOUT_S = 0.25  # after a refusal: closing with unread input would reset, and the reason would never arrive
 TORN = "frames were lost while the link was cut"
-HUNG_UP = "the other side hung up"
+HUNG_UP = "the peer closed the connection"
 
 
 class ConnectionEnded(Exception):
@@ -224,7 +224,7 @@ class Connection:
     def _frame(self, channel: Channel, message: Message) -> bytes:
         body = encode_message(message)
         if len(body) > FRAME_BYTES_MAX:
-            raise MessageTooLong(f"{type(message).__name__} of {len(body)} bytes, at most {FRAME_BYTES_MAX} are sent")
+            raise MessageTooLong(f"{type(message).__name__} is too large: {len(body)} bytes, at most {FRAME_BYTES_MAX}")
         return encode_frame(channel, body)
 
     def _put(self, queue: Queue, frame: bytes) -> None:
@@ -378,17 +378,17 @@ def _tell_forged(tell: Callable[[Refusal], None] | None, peer: Identity, address
     """No method: a connection that knows itself lies here with all it has, 40 kB, until Python looks for such things, which a
     node lets it do seldom."""
     if tell is not None:
-        tell(Refusal(peer, address, "forged-sender", f"{peer} ({peer.node_id}) speaks as {sender}"))
+        tell(Refusal(peer, address, "forged-sender", f"{peer} ({peer.node_id}) claims to be {sender}"))
 
 
 def _why(error: BaseException) -> str:
     """The oldest cause in a sentence: trio wraps what the system said."""
     if isinstance(error, trio.ClosedResourceError):
-        return "closed here"
+        return "closed locally"
     cause = error
     while cause.__cause__ is not None:
         cause = cause.__cause__
     text = str(cause)
     if "EOF" in text or not text:
         return HUNG_UP
-    return f"the connection broke: {text}"
+    return f"the connection was lost: {text}"

@@ -1,4 +1,4 @@
-"""Who has a connection when there are more callers than slots.
+"""Decides which clients keep a connection when the limit is reached.
 
 Nodes and the host always have theirs: there are few, and the cluster lives by them. All others share a number of slots.
 When none is free, whichever certificate holds the most gives one up: its connection that has been idle for longest, whose
@@ -82,7 +82,7 @@ class ConnectionSlots:
     def _make_room(self, newcomer: Identity) -> None:
         most = max(self._held, key=lambda owner: (self._held[owner], owner == newcomer))
         whose = f"tasks on {most.name or most.node_id}" if most.role is PeerRole.TASK else str(most)
-        text = f"too many connections: {len(self._taken)} stand, {self._held[most]} of them of {whose}"
+        text = f"too many connections: {len(self._taken)} open, {self._held[most]} of them from {whose}"
         leaving = self._who_leaves(most, newcomer)
         if leaving is None:
             raise NoSlot(text)

@@ -1,4 +1,4 @@
-"""How connections go out.
+"""Opens outgoing connections.
 
 A dial ends in a connection, in `Refused` (nobody listens there: the operating system said so), or in `DialFailed` (all
 else: silence, a stranger, a farewell). The difference matters: a refused dial is evidence of death, everything else is not
@@ -62,7 +62,7 @@ async def dial(
                 await faults.wait_reaches(expected_node_id)
             stream, identity = await _open(address, credentials, expected_node_id)
             if identity.cluster != credentials.identity.cluster:
-                raise DialFailed(f"{address} is of cluster {identity.cluster}, not {credentials.identity.cluster}")
+                raise DialFailed(f"{address} belongs to cluster {identity.cluster}, not {credentials.identity.cluster}")
             greeting = Connection(
                 stream, credentials.identity, identity, address=address, faults=faults, on_refused=on_refused
             )
@@ -80,7 +80,7 @@ async def dial(
         if connection is None and stream is not None:
             stream.close()
     if connection is None:
-        raise DialFailed(f"{address}: no answer in {timeout_s:g} s")
+        raise DialFailed(f"{address}: timed out after {timeout_s:g} s")
     return connection
 
 

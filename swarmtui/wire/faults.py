@@ -1,4 +1,4 @@
-"""Links broken on purpose: what this node does to frames and dials from and to the nodes that the table names.
+"""Injects link faults: drops or delays frames and connection attempts between nodes.
 
 A cut is silence: frames vanish, dials hang, and nothing that happens to the connection meanwhile is noticed, for an
 end-of-file would be news that a broken link does not carry. Both ends of a link hold the fault, each enforces it and its

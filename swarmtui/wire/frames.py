@@ -1,4 +1,4 @@
-"""Frames: all that is ever read from a socket.
+"""Splits a byte stream into length-prefixed frames.
 
     length u32 | format u8 | channel u8 | body        (big endian; length counts what follows it)
 
@@ -70,7 +70,7 @@ class FrameReader:
             raise self._finish(f"frame format {version}, this version reads {FRAME_FORMAT}")
         body_bytes = length - _LENGTH_COUNTS
         if not 0 <= body_bytes <= self._body_bytes_max:
-            raise self._finish(f"a frame of {body_bytes} bytes, at most {self._body_bytes_max} are read")
+            raise self._finish(f"frame too large: {body_bytes} bytes, at most {self._body_bytes_max}")
         stop = position + HEAD_BYTES + body_bytes
         if stop > len(self._buffer):
             return None

@@ -1,4 +1,4 @@
-"""What may be asked of the host, the parent of a cluster's nodes, and what it answers: data, as in `node_calls`."""
+"""Request and response types for the host, the parent process of a cluster's nodes."""
 
 from __future__ import annotations
 

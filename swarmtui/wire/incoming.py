@@ -1,4 +1,4 @@
-"""What a connection has received: bytes in, and out come the messages that its other side may send. The rest ends it.
+"""Decodes received bytes into messages. Invalid or unauthorized input closes the connection.
 
 A frame that arrives while the link is cut is swallowed. Never waits and never sends.
 """

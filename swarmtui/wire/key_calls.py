@@ -1,4 +1,4 @@
-"""Calls for many keys at once, and for a word that lets whoever reads confirm them by itself (`swarmtui.raft.attestation`).
+"""Request and response types for batched key reads and their confirmation (`swarmtui.raft.attestation`).
 
 They stand apart from `node_calls` for what they know of raft: who runs tasks shall not, and imports those.
 """

@@ -1,4 +1,4 @@
-"""How connections come in: admitted one by one, and no caller can block the others.
+"""Accepts incoming connections without letting one client block the others.
 
 A handshake costs some milliseconds of processor time, so of all that are under way one goes a step further at a time, and
 everything else has a turn before the next: a thousand clients that dial in the same moment are let in one after another, and no
@@ -140,7 +140,7 @@ class _Acceptor:
             finally:
                 self.waiting.pop(arrival, None)
         if scope.cancelled_caught:
-            self._tell(Refusal(None, address, "handshake-timeout", "no handshake came about in time"))
+            self._tell(Refusal(None, address, "handshake-timeout", "the handshake timed out"))
         return None
 
     async def _open(self, transport: trio.SocketStream) -> tuple[SocketStream, Identity] | None:
@@ -149,7 +149,7 @@ class _Acceptor:
         if not await _says_something(transport):
             return None  # a dial that only asked whether anybody listens
         self.credentials.look()
-        assert self.credentials.server is not None, "who listens has a certificate for it"
+        assert self.credentials.server is not None, "a listener needs a server certificate"
         return await shake_hands(transport, self.credentials.server, turn=self.turn)
 
     def _make_place(self) -> None:
@@ -180,10 +180,10 @@ class _Acceptor:
     def _objection(self, peer: Identity) -> tuple[str, str]:
         own = self.credentials.identity
         if peer.cluster != own.cluster:
-            return "wrong-cluster", f"this is cluster {own.cluster}, the certificate is of cluster {peer.cluster}"
+            return "wrong-cluster", f"this is cluster {own.cluster}, but the certificate belongs to cluster {peer.cluster}"
         if peer.until <= self.wall():
             ended = time.strftime("%Y-%m-%d", time.gmtime(peer.until))
-            return "ended", f"the certificate of {peer} ended on {ended}; the cluster's own directory has a newer one"
+            return "ended", f"the certificate of {peer} expired on {ended}; the cluster's own directory has a newer one"
         return "", ""
 
     async def _handle(self, place: ConnectionSlot) -> None:
@@ -230,7 +230,7 @@ async def serve(
 
 
 def _no_room(address: str, error: OSError) -> Refusal:
-    return Refusal(None, address, "no-room", f"the system refuses: {error.strerror or error}")
+    return Refusal(None, address, "no-room", f"cannot accept the connection: {error.strerror or error}")
 
 
 async def _says_something(transport: trio.SocketStream) -> bool:

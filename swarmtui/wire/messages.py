@@ -1,4 +1,4 @@
-"""What the wire itself says: greeting and farewell, and the envelopes in which calls and answers travel."""
+"""Connection-level messages: hello, goodbye, and the envelopes of requests and responses."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What may be asked of a node, by clients, other nodes and the host, and what it answers.
+"""Request and response types for calls to a node.
 
 A call is one attrs object with an answer type of its own. Calls marked `Stream` are answered by many items until either
 side ends them. Nothing here is sent or answered: the classes are data.

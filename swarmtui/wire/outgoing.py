@@ -1,4 +1,4 @@
-"""What a connection has still to send: the queues of its channels, and what a fault of the link does to their frames.
+"""Queues a connection's outgoing frames and applies link faults to them.
 
 A frame is delayed or lost as it is queued, and swallowed as it is taken while the link is cut. Never waits and never sends.
 """

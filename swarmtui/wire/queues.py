@@ -1,4 +1,4 @@
-"""What waits in a connection to be written: one bounded queue a channel, and the counters of it all.
+"""A connection's send queues, one bounded queue per channel.
 
 What waits for clients has one bound for all of them together (`Budget`), too: who asks for much and does not read it takes
 no more of that than is left for the others, however many do so.

@@ -1,4 +1,4 @@
-"""The answering end of calls. The table `ALLOWED` is looked at before a call is looked at any further.
+"""The server side of calls. Each call is checked against `ALLOWED` before it is handled.
 
 Most calls are answered by a task of their own. A call whose answer comes about by itself, as that of a write does when its
 entry is applied, is answered by a `Pending`: no task waits for it, and its answer leaves with the others of its moment.
@@ -128,9 +128,9 @@ class Responder:
                 self._on_refused(Refusal(peer, self._connection.address, "call", reason))
             self._fail(request.id, channel, "forbidden", reason)
         elif request.id in self._running:
-            self._fail(request.id, channel, "protocol", f"call {request.id} is under way already")
+            self._fail(request.id, channel, "protocol", f"call {request.id} is already in progress")
         elif len(self._running) >= REQUESTS_MAX:
-            self._fail(request.id, channel, "overload", f"{REQUESTS_MAX} calls of this connection are under way")
+            self._fail(request.id, channel, "overload", f"{REQUESTS_MAX} calls are already in progress on this connection")
         else:
             self._start(request, channel)
 
@@ -216,7 +216,7 @@ class Responder:
                 with trio.move_on_after(self._patience_s if stream is None else math.inf) as patience:
                     await self._connection.send(channel, Reply(id, part, more=stream is not None or bool(waiting)))
                 if patience.cancelled_caught:
-                    await self._connection.aclose(f"an answer was not read for {self._patience_s:g} s")
+                    await self._connection.aclose(f"a response was not read for {self._patience_s:g} s")
                     return
             except MessageTooLong:
                 if not isinstance(part, PARTED) or len(part.records) < 2:

@@ -1,4 +1,4 @@
-"""What a holder of a certificate may ask for, beyond the table of calls (`calls.ALLOWED`), and what it is shown.
+"""Restricts the data that each role can read and write, in addition to `calls.ALLOWED`.
 
 A task's certificate reaches `kv` alone: its keys, and the leases that keys vanish with. It sees no service, no task, no
 node and no secret, and can change none. (Within `kv` all tasks are alike.)
@@ -36,10 +36,10 @@ def objection(role: PeerRole, call: Call) -> str:
         return ""
     if isinstance(call, ListRecords | WatchRecords):
         tables = [table for table in call.tables if table != KeyValue.TABLE]
-        return f"a task may read kv alone, not {', '.join(tables)}" if tables else ""
+        return f"a task can only read kv, not {', '.join(tables)}" if tables else ""
     if isinstance(call, Propose):
         if call.forwarded:
-            return "only managers forward"
+            return "only managers can forward writes"
         return _objection_to_writes(call.bundle)
     return ""
 
@@ -60,7 +60,7 @@ def _objection_to_write(encoded: bytes) -> str:
     for operation in transaction.operations:
         table = _written(operation)
         if table not in _OF_TASKS:
-            return f"a task may write kv alone, not {table}"
+            return f"a task can only write kv, not {table}"
     return ""
 
 

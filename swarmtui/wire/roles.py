@@ -1,4 +1,4 @@
-"""What a certificate can be issued for."""
+"""The roles for which certificates are issued."""
 
 from __future__ import annotations
 

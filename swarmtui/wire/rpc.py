@@ -1,4 +1,4 @@
-"""Calls over a connection: one answer each, or a stream of them. This is the asking end; `responder` is the other.
+"""The client side of single and streaming calls; `responder` is the server side.
 
 `Caller` and `Responder` never read the connection themselves: whoever iterates over it hands them their messages (`take`),
 so that on a connection between managers both live beside Raft. `Caller.run` and `responder.answer_calls` are that loop for
@@ -91,7 +91,7 @@ class Caller:
             return waiting.answer
         if waiting.failure is not None:
             raise waiting.failure
-        raise (Broken if waiting.sent else NotSent)(f"no answer in {timeout_s:g} s")
+        raise (Broken if waiting.sent else NotSent)(f"the request timed out after {timeout_s:g} s")
 
     def ask(self, call: Call, done: Callable[[Answer | CallFailed], None]) -> bool:
         """`call` without a task that waits: it leaves at once, and `done` is told the answer, or why there is none, when
@@ -140,7 +140,7 @@ class Caller:
         try:
             await self.connection.hear(self._take_all)
         finally:
-            self.lose(self.connection.ended or "closed here")
+            self.lose(self.connection.ended or "closed locally")
 
     def _take_all(self, messages: Received) -> None:
         for _, message in messages:
@@ -174,10 +174,10 @@ class _Told:
     done: Callable[[Answer | CallFailed], None]
 
     def take(self, reply: Reply) -> None:
-        self.done(Broken("an answer in parts, where none is expected") if reply.more else reply.answer)
+        self.done(Broken("unexpected multipart response") if reply.more else reply.answer)
 
     def fail(self, failure: CallFailed | None) -> None:
-        self.done(failure or CallRefused("protocol", "a stream's end was answered to a call"))
+        self.done(failure or CallRefused("protocol", "expected a response, got the end of a stream"))
 
 
 @attrs.define(eq=False)
@@ -196,7 +196,7 @@ class _Waiting:
             self.answer = reply.answer
             self.done.set()
         elif not isinstance(reply.answer, Records) or self.count > RECORDS_MAX:
-            self.fail(Broken("an answer in parts that is too long, or of things that have none"))
+            self.fail(Broken("multipart response is too long or of the wrong type"))
         else:
             self.parts.append(reply.answer)
             self.count += len(reply.answer.records)
@@ -205,7 +205,7 @@ class _Waiting:
                 self.done.set()
 
     def fail(self, failure: CallFailed | None) -> None:
-        self.failure = failure or CallRefused("protocol", "a stream's end was answered to a call")
+        self.failure = failure or CallRefused("protocol", "expected a response, got the end of a stream")
         self.done.set()
 
 
@@ -264,7 +264,7 @@ class AnswerStream:
             self._arrived.unpark_all()
         if len(self._items) > STREAM_ITEMS_MAX:
             self.close()
-            self._failure = Broken("the other side sent more than there was room for")
+            self._failure = Broken("the peer exceeded the stream's buffer")
 
     def fail(self, failure: CallFailed | None) -> None:
         self._over = True

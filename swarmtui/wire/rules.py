@@ -1,4 +1,4 @@
-"""The short names in refusals and outcomes (`rule`) by which the other end decides what to do.
+"""Machine-readable reasons (`rule`) for refusals and outcomes.
 
 The sentence beside a rule is for people and may be worded anew; these names are part of the protocol. A rule that nobody
 decides by has its name only where it is said, and a verdict of the store (`objects.operations.Verdict`) is its own rule.

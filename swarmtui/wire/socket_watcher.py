@@ -1,4 +1,4 @@
-"""Watches the sockets of all connections of one event loop, and calls whoever hears on one when something has come.
+"""Watches all sockets of an event loop and calls each one's handler when data arrives.
 
 One task does it for all. With a task for each, a message costs a scheduling, a resumption through every layer and a new
 registration with the kernel, and of a hundred clients with one request each that is what a manager would do most. Nothing

@@ -1,4 +1,4 @@
-"""The bytes of a connection, made for many small messages.
+"""A socket stream optimized for many small messages.
 
 `write` hands them to the socket at once, in the step of the writing task: no other has to wake up for it. Only what the socket
 does not take waits for `drain`. `receive_some` gives everything that has arrived.

@@ -1,4 +1,4 @@
-"""What may be asked of a node about one of its tasks, and what it answers: data, as in `node_calls`."""
+"""Request and response types for calls about a node's tasks."""
 
 from __future__ import annotations
 

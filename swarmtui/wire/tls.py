@@ -1,4 +1,4 @@
-"""TLS over a socket: the handshake of both directions, its failures in words that a person can act on, and the stream."""
+"""TLS over a socket: client and server handshakes, readable errors and the encrypted stream."""
 
 from __future__ import annotations
 
@@ -97,23 +97,23 @@ async def shake_hands(
 
 HUNG_UP = "hung-up"
 _RULES = {
-    "PEER_DID_NOT_RETURN_A_CERTIFICATE": ("no-certificate", "no certificate was shown"),
-    "HTTP_REQUEST": ("not-tls", "it spoke HTTP, not TLS"),
-    "WRONG_VERSION_NUMBER": ("not-tls", "it did not speak TLS"),
-    "UNSUPPORTED_PROTOCOL": ("old-tls", "it offered no TLS 1.3"),
-    "NO_PROTOCOLS_AVAILABLE": ("old-tls", "it offered no TLS 1.3"),
-    "TLSV1_ALERT_UNKNOWN_CA": ("wrong-cluster", "the other side does not know our authority: it is of another cluster"),
-    "TLSV13_ALERT_CERTIFICATE_REQUIRED": ("no-certificate", "the other side asks for a certificate"),
+    "PEER_DID_NOT_RETURN_A_CERTIFICATE": ("no-certificate", "no certificate was presented"),
+    "HTTP_REQUEST": ("not-tls", "the peer sent HTTP, not TLS"),
+    "WRONG_VERSION_NUMBER": ("not-tls", "the peer did not use TLS"),
+    "UNSUPPORTED_PROTOCOL": ("old-tls", "the peer does not support TLS 1.3"),
+    "NO_PROTOCOLS_AVAILABLE": ("old-tls", "the peer does not support TLS 1.3"),
+    "TLSV1_ALERT_UNKNOWN_CA": ("wrong-cluster", "the peer does not trust our CA: it belongs to another cluster"),
+    "TLSV13_ALERT_CERTIFICATE_REQUIRED": ("no-certificate", "the peer requires a certificate"),
 }
 
 
 def _explain(error: BaseException, dialled: str | None) -> HandshakeFailed:
     if isinstance(error, ssl.SSLCertVerificationError):
         if "Hostname mismatch" in str(error):
-            return HandshakeFailed("wrong-node", f"its certificate is not that of node {dialled}")
-        return HandshakeFailed("wrong-cluster", f"its certificate is not of this cluster: {error.verify_message}")
+            return HandshakeFailed("wrong-node", f"its certificate does not belong to node {dialled}")
+        return HandshakeFailed("wrong-cluster", f"its certificate does not belong to this cluster: {error.verify_message}")
     if isinstance(error, ssl.SSLEOFError) or not isinstance(error, ssl.SSLError):
-        return HandshakeFailed(HUNG_UP, "it hung up before a TLS connection stood")
+        return HandshakeFailed(HUNG_UP, "the peer disconnected during the TLS handshake")
     reason = error.reason or ""
-    rule, text = _RULES.get(reason, ("not-tls", f"no TLS connection: {reason.lower().replace('_', ' ') or error}"))
+    rule, text = _RULES.get(reason, ("not-tls", f"TLS handshake failed: {reason.lower().replace('_', ' ') or error}"))
     return HandshakeFailed(rule, text)

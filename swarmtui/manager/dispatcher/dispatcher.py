@@ -1,4 +1,4 @@
-"""The dispatcher: every agent's session ends here. Three verbs: feed a message, drain effects, read the deadline.
+"""The dispatcher: the leader's end of every agent session. Feed it messages, drain its effects and read its deadline.
 
     Register        refused, or: Registered, then the complete set of the node's tasks as soon as this leadership is
                     confirmed, then changes as the store makes them; the node is Ready
@@ -99,7 +99,7 @@ class Dispatcher:
         session = self._sessions.get(key.node_id)
         if session is None or session.key != key:
             if isinstance(message, Beat | StatusReport):
-                self._send(key, SessionEnded(message.session, "this leader does not know the session"))
+                self._send(key, SessionEnded(message.session, "the session is unknown to this leader"))
             return False
         self._health.silence.heard(key.node_id, moment.now)
         match message:
@@ -110,11 +110,11 @@ class Dispatcher:
                 self._note_stopping(session, message)
                 self._reports.take_in(key, message)
             case SessionEnded(reason=reason):
-                self._end(session, f"the agent ended it: {reason}", moment)
+                self._end(session, f"closed by the agent: {reason}", moment)
                 if reason.startswith(STOPPING):
                     self._health.stopping(key.node_id)
             case SessionBroken(reason=reason):
-                self._end(session, reason or "its connection broke", moment)
+                self._end(session, reason or "connection lost", moment)
             case _:
                 return False
         return True
@@ -158,7 +158,7 @@ class Dispatcher:
     def drain(self, moment: Moment) -> list[Effect]:
         """What is to be done: messages, confirmations, dials."""
         for node_id in self._health.dismissed:
-            self._dismiss(node_id, "nothing was heard of the node for too long")
+            self._dismiss(node_id, "the node's heartbeat timed out")
         self._health.dismissed.clear()
         self._send_orders(moment.now)
         for key, serial in self._reports.received:
@@ -198,11 +198,11 @@ class Dispatcher:
         node = self._store.get(Node, message.node_id)
         refusal = ""
         if message.node_id != key.node_id or message.session != key.session:
-            refusal = "a node can register under its own id only"
+            refusal = "a node can only register under its own ID"
         elif node is None:
             refusal = "this cluster has no such node"
         elif not self._limit.allows(key.node_id, moment.now):
-            refusal = "too many registrations of this node, try again later"
+            refusal = "too many registrations from this node, try again later"
         if refusal:
             self._send(key, SessionEnded(message.session, refusal))
             text = f"registration of {node.name if node is not None else key.node_id} refused: {refusal}"

@@ -1,4 +1,4 @@
-"""What the leader believes of every node, and why: the pure half of the dispatcher that judges.
+"""Decides whether each node is ready, disconnected or down, and records why.
 
 Two kinds of evidence that a node is gone, never mixed up:
 
@@ -92,7 +92,7 @@ class Health(Reconciler):
         missing.probing = False
         if refused and moment.now >= missing.trusted_from and self._may_judge():
             why = f"its session ended ({missing.reason}) and" if missing.reason else "it has no session and"
-            self._judge(node_id, NodeState.DOWN, f"{why} a dial to it is refused")
+            self._judge(node_id, NodeState.DOWN, f"{why} it refuses connections")
             return
         missing.probe_at = max(moment.now + missing.pause_s, missing.trusted_from if refused else moment.now)
         missing.pause_s = min(missing.pause_s * 2, PROBE_MAX_S)
@@ -143,7 +143,7 @@ class Health(Reconciler):
                 self.silence.gap(moment.now)
             return
         for node_id, silent_s in self.silence.expired(moment.now):
-            self._judge(node_id, NodeState.DOWN, f"silent for {silent_s:.1f} s")
+            self._judge(node_id, NodeState.DOWN, f"no heartbeat for {silent_s:.1f} s")
             self.dismissed.append(node_id)
 
     @property
@@ -228,7 +228,7 @@ class Health(Reconciler):
         if moment.now < unknown_at:
             self.look_again_at(node.id, unknown_at)
             return None
-        why = f"its session ended: {missing.reason}" if missing.reason else "not heard of since the leader changed"
+        why = f"its session ended: {missing.reason}" if missing.reason else "no heartbeat since the leader changed"
         status = NodeStatus(NodeState.UNKNOWN, why, node.status.address)
         return self._write(attrs.evolve(node, status=status), node)
 

@@ -1,4 +1,4 @@
-"""What agents report about their tasks, on its way into the store.
+"""Writes the task status reports of agents to the store.
 
 Reports of all nodes are gathered and written by one transaction every few milliseconds; while one is on its way the next
 fills. A report is acknowledged when everything in it is in the store, or needs not be: only a task's own node may report

@@ -1,4 +1,4 @@
-"""One session of one agent, and what is still to be told in it.
+"""One agent's session and the assignments still to be sent to it.
 
 The first orders of a session are the *complete* set of the node's tasks, and that is not sent before the quorum confirmed
 this leadership after the session was opened: a deposed leader that does not know it yet must not stop a task. From then on

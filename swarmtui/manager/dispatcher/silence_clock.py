@@ -1,4 +1,4 @@
-"""The clock of silence: which nodes have not been heard for longer than they may. Pure; told of time, never asks it.
+"""Tracks heartbeat deadlines. The caller supplies the time.
 
 Silence is weak evidence, for the listener may have been deaf: asleep, stopped, or busy. Two rules guard against it:
 

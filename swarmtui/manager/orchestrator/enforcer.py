@@ -1,4 +1,4 @@
-"""Sends away tasks that no longer fit their node after the node changed (swarmkit manager/orchestrator/constraintenforcer).
+"""Evicts tasks that no longer fit their node after it changed (swarmkit manager/orchestrator/constraintenforcer).
 
 Only on nodes that are active. A task whose service's constraints the node no longer meets, or whose reservation no longer
 fits into what the node has (the youngest go first; swarmkit takes any), is marked REJECTED with the reason; its
@@ -48,10 +48,10 @@ class Enforcer(Reconciler):
         says: list[Narration] = []
         for task, error in victims[:ENDS_MAX]:
             status = TaskStatus(
-                TaskState.REJECTED, timestamp=moment.wall, message="rejected by its manager", error=error
+                TaskState.REJECTED, timestamp=moment.wall, message="rejected by the manager", error=error
             )
             operations += end_task(task, status)
-            text = f"{task_name(task, node)} must leave {node.name}: {error}"
+            text = f"{task_name(task, node)} evicted from {node.name}: {error}"
             says.append(Narration("task", text, object=task.id, data={"name": task.name, "node": node.id}))
         return Decision((key,), tuple(operations), tuple(says), more=len(victims) > ENDS_MAX)
 

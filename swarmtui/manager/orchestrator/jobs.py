@@ -1,4 +1,4 @@
-"""Runs jobs to their end (swarmkit manager/orchestrator/jobs). `objects.jobs` says what orders a run, `timetable` when one is due.
+"""Runs jobs to completion (swarmkit manager/orchestrator/jobs). See `objects.jobs` for triggers, `timetable` for schedules.
 
 A run begins and ends by a write of the service's `JobStatus`. In between its tasks alone say how far it is, so the next leader
 goes on with it. A slot is done when its task has ended well, or the restart policy wants no other. Tasks of an earlier run are
@@ -61,9 +61,9 @@ class JobOrchestrator(Orchestrator):
         steps, is_busy = yield from self._steps(service, moment)
         if status.is_running and not is_busy:
             run = run_of(service, self.store.tasks(service_id=key))
-            return self._write(service, self._ended(service, moment), f"run {status.iteration} is over: {run}")
+            return self._write(service, self._ended(service, moment), f"run {status.iteration} finished: {run}")
         if is_busy and not status.is_running:
-            return self._write(service, attrs.evolve(status, ended_at=0.0), f"run {status.iteration} goes on")
+            return self._write(service, attrs.evolve(status, ended_at=0.0), f"run {status.iteration} resumed")
         return self._keep_time(service, mode, moment) or self.decision(service, steps, UpdatePlan())
 
     # ---- runs
@@ -73,7 +73,7 @@ class JobOrchestrator(Orchestrator):
         if timetable.is_due(status, mode, moment.wall):
             if not status.is_running:
                 return self._begin(service, mode, moment)
-            text = f"a time of its schedule is skipped, for run {status.iteration} is not over"
+            text = f"scheduled run skipped: run {status.iteration} has not finished"
         status = _up_to_date(service, mode, moment)
         if mode.schedule:
             self.look_again_at(service.id, moment.now + timetable.look_in_s(status, moment.wall))
@@ -84,9 +84,9 @@ class JobOrchestrator(Orchestrator):
         status = attrs.evolve(
             status, iteration=status.iteration + 1, started_at=moment.wall, ended_at=0.0, ordered_by=ordered_by
         )
-        how = "" if ordered_by else " by its schedule"
+        how = "" if ordered_by else " on schedule"
         is_update = status.iteration > 1 and not mode.schedule
-        return self._write(service, status, f"run {status.iteration} begins{how}", is_update=is_update)
+        return self._write(service, status, f"run {status.iteration} started{how}", is_update=is_update)
 
     def _ended(self, service: Service, moment: Moment) -> JobStatus:
         run = run_of(service, self.store.tasks(service_id=service.id))

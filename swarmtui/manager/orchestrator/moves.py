@@ -1,4 +1,4 @@
-"""Moves tasks that run well to other nodes: off a node that is drained start-first, and as `service rebalance` has planned.
+"""Replaces healthy tasks on other nodes, for a start-first drain or `service rebalance`.
 swarmkit has neither. Like an update, a move replaces a task whatever its restart condition is.
 
 Start-first, the old task is shut down only when its successor is healthy. In a drain it runs on for as long as the successor finds
@@ -81,7 +81,7 @@ def _begin(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: st
     old = slot.runnable[-1]
     start_first = order is UpdateOrder.START_FIRST and not fixed_port(slots.service.spec)
     new = attrs.evolve(slots.next_task(slot, at_once=start_first), node_hint=node_hint)
-    text = f"{old.name} moves: {subject} is {cause}" + ("; the new task starts first" if start_first else "")
+    text = f"{old.name} is being replaced: {subject} is {cause}" + ("; the new task starts first" if start_first else "")
     data = {"name": old.name, "service": old.service_id, "node": old.node_id, "cause": cause}
     stop = () if start_first else want(old, TaskState.SHUTDOWN)
     return Step((*stop, Create(new)), (Narration("task", text, object=old.id, data=data),))
@@ -116,7 +116,7 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
         if (slot := by_number.get(move.slot)) is None:
             continue
         if trouble := _trouble(slots, slot):
-            return Rebalance(ends=f"given up: {trouble}")
+            return Rebalance(ends=f"aborted: {trouble}")
         old, new = slot.runnable[0], slot.runnable[-1]
         if new.id == move.task_id:
             if (target := slots.node(move.node_id)) is not None and is_available(target):
@@ -130,13 +130,13 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
         slot.number: _begin(slots, slot, config.order, slots.service.name, REBALANCED, move.node_id)
         for slot, move in waiting[:free]
     }
-    return Rebalance(steps, "" if steps else "is over")
+    return Rebalance(steps, "" if steps else "finished")
 
 
 def _trouble(slots: Slots, slot: Slot) -> str:
     for task in slot.runnable:
         if slots.is_lost(task):
-            return f"{task.name} ended: {why_ended(task)}" if ended_by_itself(task) else f"{task.name} lost its node"
+            return f"{task.name} exited: {why_ended(task)}" if ended_by_itself(task) else f"{task.name} lost its node"
         if not slots.is_clean(task):
             return "the service was updated"
         if is_unhealthy(task) or (task.status.state is TaskState.PENDING and task.status.error):

@@ -1,4 +1,4 @@
-"""Starts the tasks that were made to wait (swarmkit manager/orchestrator/restart): desired READY -> RUNNING.
+"""Starts delayed tasks (swarmkit manager/orchestrator/restart): desired READY -> RUNNING.
 
 A replacement, and any task of a service that depends on others, is created READY: scheduled and prepared at once, but not
 started. It is released when its restart delay is over *and* every other task of its slot that is to stop has stopped, or lost

@@ -1,4 +1,4 @@
-"""Keeps every replicated service at its wanted number of slots (swarmkit manager/orchestrator/replicated).
+"""Keeps every replicated service at its desired number of slots (swarmkit manager/orchestrator/replicated).
 
 Too few: new tasks in stopped slots, then in the lowest free numbers. Too many: slots go that share their node with most others, of those
 the ones that do not run, of those the highest numbers. Slots in which nothing can run and nothing will be restarted by

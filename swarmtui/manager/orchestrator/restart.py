@@ -1,4 +1,4 @@
-"""When a task that ended is replaced, and after how long (swarmkit manager/orchestrator/restart). Pure functions of the slot's tasks.
+"""Decides from a slot's tasks whether and when to restart one that exited (swarmkit manager/orchestrator/restart).
 
 Nothing is counted in memory: the attempts are the retained tasks of the slot themselves (the reaper keeps as many as the
 policy needs), so that a new leader judges exactly as the old one did.

@@ -1,4 +1,4 @@
-"""Slots: the tasks of a service grouped by the place they take, and what each slot needs next (swarmkit manager/orchestrator).
+"""Groups a service's tasks by slot and decides what each slot needs next (swarmkit manager/orchestrator).
 
 The slot of a replicated service is its number, that of a global one its node. Both orchestrators ask here what to do with
 a slot's ended and lost tasks; they differ in which slots there should be.
@@ -240,16 +240,16 @@ class Slots:
             case Cause.STOPPED:
                 text = f"{name}: restart, {why_ended(task)}"
             case Cause.LOST:
-                text = f"{name} moves: {where} is down" if is_down(node) else f"{name}: restart, {where} was restarted"
+                text = f"{name} is being replaced: {where} {'is down' if is_down(node) else 'was restarted'}"
             case Cause.DRAINED:
-                text = f"{name} moves: {where} is drained"
+                text = f"{name} is being replaced: {where} is drained"
         return self._narration(text, task, cause)
 
     def _say_leaves(self, task: Task, cause: Cause) -> Narration:
         node = self.node(task.node_id)
         where = self._where(task)
         if cause is Cause.DRAINED:
-            how = f"stops: {where} is drained"
+            how = f"is stopping: {where} is drained"
         else:
             how = f"is lost: {where} {'is down' if is_down(node) else 'was restarted'}"
         return self._narration(f"{task_name(task, node)} {how}", task, cause)

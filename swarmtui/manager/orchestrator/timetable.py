@@ -1,4 +1,4 @@
-"""When a job on a schedule is due. The one place where the time of day decides something, so it reckons with any clock.
+"""Decides when a scheduled job is due, allowing for jumps of the wall clock.
 
 The next time is in the store (`JobStatus.next_at`), and is moved on by the very write that begins the run: whoever leads, a
 time gives one run at most.

@@ -1,4 +1,4 @@
-"""Replaces tasks that are not what their service's spec asks for now, slot by slot (swarmkit manager/orchestrator/update).
+"""Rolling updates and rollbacks: replaces outdated tasks slot by slot (swarmkit manager/orchestrator/update).
 
 The plan is made anew from the store at every look, so a new leader continues where the old one stopped:
 
@@ -204,7 +204,7 @@ def _after(failed: Task, slots: Slots, status: UpdateStatus, config: UpdateConfi
     if config.failure_action is FailureAction.ROLLBACK and status.state is UpdateState.UPDATING:
         if service.previous_spec is not None:
             return rolled_back(service, slots.moment.wall, f"update rolled back {why}")
-        why += "; there is no spec before it to go back to"
+        why += "; there is no previous spec to roll back to"
     state, words = PAUSED[status.state]
     return attrs.evolve(service, update_status=attrs.evolve(status, state=state, message=f"{words} {why}"))
 
@@ -337,8 +337,8 @@ def _replace(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
         Create(task),
     )
     node = slots.node(old[0].node_id)
-    how = "started before the old one stops" if start_first else "once the old one has stopped"
-    text = f"{task_name(old[0], node)}: replaced by a task of the new spec, {how}"
+    how = "the new task starts first" if start_first else "the old task stops first"
+    text = f"{task_name(old[0], node)}: updating to the new spec, {how}"
     data = {"name": task.name, "service": slots.service.id, "replaces": old[0].id}
     return Step(operations, (Narration("task", text, object=task.id, data=data),))
 
