@@ -1,26 +1,26 @@
-"""client: the typed client that everything outside a node uses: the command line, the console, and your own programs.
+"""The typed client used by the command line, the console and your own programs.
 
     async with swarmtui.connect() as cluster:
         version = await cluster.kv.put("color", "green")
 
-Each part is built on those before it:
+Each part builds on the ones above it:
 
-    discovery         finds the cluster that is meant
-    connections       the shared state: who leads, the nodes (roster), a connection to each (links), the silent ones (suspects)
-    hedged_requests   asks several managers; the first good answer counts
-    status            asks all nodes at once; quorum: who leads, and how many more may fail
-    writes            retries a write until its outcome is known, by way of sessions, leader_finder and write_watchdog
-    replicated_state  reads, writes and follows records through any manager
-    lookups           reads keys, confirmed by quorum_reads; coalescing: concurrent reads or writes share a call
-    kv, locks, services, nodes, tasks, secrets, events, backup   the methods that programs call
-    cluster           the façade over all of it
-    connection        `connect`; outside trio the cluster runs in a trio_thread, behind asyncio_bridge or blocking_bridge
+    discovery         finds the cluster
+    connections       the nodes (roster), a connection to each (links), the leader and unresponsive managers (suspects)
+    hedged_requests   queries several managers and uses the first acceptable response
+    status, quorum    query all nodes and determine the leader and the fault tolerance
+    writes            retries a write until its outcome is known, using sessions, leader_finder and write_watchdog
+    replicated_state  reads, writes and watches records through any manager
+    lookups           reads keys, confirmed by quorum_reads and batched by coalescing
+    kv, locks, services, nodes, tasks, secrets, host, events, backup   the methods that programs call
+    cluster           `Cluster`, the public interface to all of these
+    connection        `connect`; outside trio, asyncio_bridge or blocking_bridge passes calls to a trio_thread
 
-Every write ends as done, refused or unknown, and `errors` says which, each with the exit code of the command line. A write that was
-sent and not answered is sent again as the same request of this client's session, so it is applied once; it is Unknown only when its
-time is over. Nothing here waits beyond its named limit, knows a node's inside, or prints.
+A write succeeds, is refused, or has an unknown outcome; `errors` has the exceptions and their exit codes. A write that gets no
+response is retried within the client's session, so it is applied at most once. Unknown is raised when the retries time out.
+This package never prints and does not depend on a node's internals.
 
-The names below are imported when first used, so that `discovery` alone does not wait for TLS.
+The names below are imported on first use, so that importing `discovery` does not load TLS.
 """
 
 from __future__ import annotations

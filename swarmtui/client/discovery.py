@@ -139,9 +139,7 @@ def _selected(chosen: str, start: Path) -> Path:
     if running:
         where = ", ".join(str(found.directory.parent) for found in running)
         raise NoCluster(f"{len(running)} clusters are called {chosen}: specify a directory instead ({where})")
-    raise NoCluster(
-        f"no cluster {chosen!r}: expected a cluster's directory or a name from swarmtui ls"
-    )
+    raise NoCluster(f"no cluster {chosen!r}: expected a cluster's directory or a name from swarmtui ls")
 
 
 def _nearest(start: Path) -> Path | None:

@@ -42,8 +42,7 @@ class NoQuorum(ClientError):
             f"no quorum: {reachable} of {voters} managers reachable, {needed} needed; running tasks keep running"
             + (f", or {instead}" if instead else "")
             if known
-            else f"quorum unknown: {reachable} of {voters} managers responded in time, {needed} needed; "
-            "try again"
+            else f"quorum unknown: {reachable} of {voters} managers responded in time, {needed} needed; try again"
         )
         self.reachable, self.needed, self.voters = reachable, needed, voters
 

@@ -300,7 +300,9 @@ class Nodes:
         if force and is_off:
             return
         down = (
-            f"; it is down, so you can demote and remove it with: swarmtui node rm --force {manager.name}" if is_off else ""
+            f"; it is down, so you can demote and remove it with: swarmtui node rm --force {manager.name}"
+            if is_off
+            else ""
         )
         raise Refused(
             "manager",

@@ -78,7 +78,9 @@ class RecordingWriter:
         except OSError as error:
             with contextlib.suppress(OSError):
                 self._file.close()
-            raise RecordingError(f"cannot write {self.path}: {error.strerror}; the part already recorded can be replayed") from None
+            raise RecordingError(
+                f"cannot write {self.path}: {error.strerror}; the part already recorded can be replayed"
+            ) from None
 
 
 class RecordingReader:
@@ -109,7 +111,9 @@ class RecordingReader:
         except EOFError:
             self.damage = f"{self.path.name} is truncated; showing it up to the last complete event"
         except (MalformedObject, zlib.error):  # gzip has one checksum, at its end: the damage may lie anywhere before
-            self.damage = f"{self.path.name} is damaged; showing it up to the last complete event, and parts may be wrong"
+            self.damage = (
+                f"{self.path.name} is damaged; showing it up to the last complete event, and parts may be wrong"
+            )
         except OSError as error:
             raise RecordingError(f"cannot read {self.path}: {error.strerror}") from None
 

@@ -87,7 +87,9 @@ class ReplicatedState:
                 raise self.connections.unreachable_error(quorum.voters)
             raise NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
         if not found:
-            raise NoLeader(f"{quorum.reachable} of {quorum.voters} managers are running, but none responded in time; try again")
+            raise NoLeader(
+                f"{quorum.reachable} of {quorum.voters} managers are running, but none responded in time; try again"
+            )
         of_keys = isinstance(call, GetKey) or call.tables == (KeyValue.TABLE,)
         instead = "read with --stale" if of_keys else "read without --consistent"
         raise NoLeader(f"no leader yet ({found[0].refused}); try again, or {instead}")

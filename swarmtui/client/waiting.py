@@ -46,5 +46,5 @@ async def wait_until(
     raise Unknown(
         f"timed out after {timeout_s:g} s waiting for {said.removeprefix('waiting for ') or what}; "
         "the change continues in the background, see swarmtui raft state and "
-"swarmtui events --since 1m --no-follow --filter kind=node"
+        "swarmtui events --since 1m --no-follow --filter kind=node"
     )

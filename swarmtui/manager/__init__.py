@@ -1,22 +1,22 @@
-"""manager: what only the leader runs: orchestrators, updates, restarts, the scheduler, the dispatcher, the reaper.
+"""The control loops that run on the leader: orchestrators, scheduler, dispatcher and role manager.
 
-Every task goes through this chain, one link a file, none of which knows the next:
+Every task passes through these stages:
 
-    service's spec -> replicated/global/job orchestrator: task PENDING (allocator) -> scheduler: ASSIGNED to a node
-    -> dispatcher: sends it to that node's agent: ACCEPTED .. RUNNING -> dispatcher: writes the report -> orchestrator
+    service spec -> orchestrator creates the task: PENDING (allocator) -> scheduler: ASSIGNED to a node
+    -> dispatcher sends it to the node's agent: ACCEPTED .. RUNNING -> dispatcher stores the report -> orchestrator
 
-Every link but the dispatcher is a `Reconciler`: a plain class without clock, randomness, await or thread. It is told of changes
-of the store, is asked what to do now, and answers with `Decision`s (operations that happen together or not at all) and the time
-at which it wants to be asked again. `driver` steps one, `manager` all of them; `loop` alone runs in trio, and the simulator drives the
-same `Manager` in virtual time.
+Each stage except the dispatcher is a `Reconciler`: a plain class with no clock, randomness, await or thread. It receives store
+changes and returns `Decision`s (atomic groups of operations) and its next deadline. `driver` steps one reconciler and `manager`
+steps them all. Only `loop` uses trio; the simulator drives the same `Manager` in virtual time.
 
-- A reconciler remembers nothing that it could not read again from the store, so a new leader may lose all of it.
-- About one service, slot, node or task there is at most one undecided transaction. An unknown outcome is a reason to read again, never
-  to repeat.
-- Asked twice without a change, a reconciler proposes nothing the second time.
-- Reconcilers never call each other: they watch the store and write transactions.
+- A reconciler can rebuild all its state from the store, so nothing is lost when the leader changes.
+- At most one transaction is pending per service, slot, node or task. After an unknown outcome, the reconciler reads the store
+  again instead of retrying.
+- If nothing has changed, a second step proposes nothing.
+- Reconcilers communicate only through the store.
 
-Each file names the package of github.com/moby/swarmkit whose rules it follows, and says where it differs on purpose.
+Modules name the github.com/moby/swarmkit package whose rules they follow, and note deliberate differences.
 
-This package touches no socket, no disk and no raft, and judges a node's health by the node's own session and a dial of its address alone.
+This package does not access sockets, disks or Raft directly. A node's health depends only on its session and on whether its
+address accepts connections.
 """

@@ -1,4 +1,4 @@
-"""node: one node of the cluster is one process and one nursery; this package wires the others together.
+"""The node process, which connects the other packages and runs them in one nursery.
 
     bytes ──wire──▶ peers ──▶ consensus (owns the raft core) ──▶ disk thread ──▶ storage
                       │            │ apply
@@ -8,13 +8,13 @@
     clients ─────▶ answers ──▶ proposals                 ▼
                       └────────────────────────────── sessions ◀──▶ agent ──▶ launcher ──▶ tasks
 
-    run           from a directory to a running node; power_pipe ends it when the host does
-    node          the nursery of every node; manager_side: what managers have besides; role_switch opens and closes that
-    consensus     feeds the raft core, alone, and carries out its effects; disk: those that touch the log, on one thread
-    writes        a client's write: proposed here or forwarded to the leader; proposals: who waits for which entry; reads
-    leadership    opens the manager's nursery when the log is applied up to this leader's first entry, and closes it
-    answers       answers clients; observers: sends them events
+    run           starts a node from its directory; power_pipe kills it when the host exits
+    node          the parts of every node; manager_side adds a manager's parts, which role_switch starts and stops
+    consensus     drives the Raft core and carries out its effects; disk performs its writes on one thread
+    writes        proposes a client's write or forwards it to the leader; proposals and reads track the pending requests
+    leadership    runs the manager from the moment the leader's first entry is applied until it steps down
+    answers       handles client calls; observers streams events to clients
 
-Nothing here decides anything about consensus, scheduling or tasks: a decision found in this package is in the wrong one. A failed disk
-or a violated invariant ends the process: only a new process may open the directory again.
+Decisions about consensus, scheduling and tasks belong in other packages. A disk failure or a violated invariant terminates the
+process, and only a new process may reopen the directory.
 """

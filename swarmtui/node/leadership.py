@@ -1,5 +1,6 @@
-"""Leading is one nursery: opened when the log is applied up to the leader's own first entry, cancelled and *awaited* on
-stepping down. A new one on the same node opens only after the old one has ended, so two of them never overlap.
+"""Runs the manager in one nursery while this node is the leader.
+
+The nursery opens once the leader's first entry is applied, and is cancelled and awaited on stepping down, so two never overlap.
 """
 
 from __future__ import annotations

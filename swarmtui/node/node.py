@@ -62,7 +62,9 @@ class CannotListen(Exception):
     """The node's address cannot be listened on: another program has it."""
 
     def __init__(self, entry: NodeEntry, error: OSError) -> None:
-        reason = "another program is using the port" if error.errno == errno.EADDRINUSE else error.strerror or str(error)
+        reason = (
+            "another program is using the port" if error.errno == errno.EADDRINUSE else error.strerror or str(error)
+        )
         super().__init__(
             f"{entry.name} cannot listen on {entry.address}: {reason}; free the port or run swarmtui node update --address auto "
             f"{entry.name}, then swarmtui start {entry.name}"

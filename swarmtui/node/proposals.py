@@ -295,7 +295,7 @@ class Proposals:
         self._withdraw(asked)
         reason = (
             f"appended but not known to be committed after {asked.timeout_s:g} s; "
-"check whether it was applied before retrying"
+            "check whether it was applied before retrying"
         )
         self._settle_all(asked, Outcome(Fate.UNKNOWN, rule="timeout", reason=reason))
 

@@ -67,9 +67,7 @@ class _Line:
     untold: int
 
     def __str__(self) -> str:
-        return f"{self.what} refused: {self.why}" + (
-            f" ({self.untold} more since the last report)" * bool(self.untold)
-        )
+        return f"{self.what} refused: {self.why}" + (f" ({self.untold} more since the last report)" * bool(self.untold))
 
 
 class ConsensusRefusals:

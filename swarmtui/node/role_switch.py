@@ -64,7 +64,9 @@ class RoleSwitch:
         """This member was removed for ever."""
         if self.side is not None:
             self._expelled = self.side.node.member_id
-            text = f"{self.side.node.name} is no longer a manager: {reason}; it is now a worker and its tasks keep running"
+            text = (
+                f"{self.side.node.name} is no longer a manager: {reason}; it is now a worker and its tasks keep running"
+            )
             self._events.tell("node", text, object=self.side.node.id, data={"member": self._expelled, "reason": reason})
             self._look.ring()
 

@@ -115,7 +115,9 @@ class Writes:
             return str(error)
         except Lost as error:
             unknown = Outcome(
-                Fate.UNKNOWN, rule=LOST, reason=f"sent to the leader, but {error}; check whether it was applied before retrying"
+                Fate.UNKNOWN,
+                rule=LOST,
+                reason=f"sent to the leader, but {error}; check whether it was applied before retrying",
             )
             return (unknown,) * call.count
         return self._or_retry(answer.outcomes)

@@ -1,9 +1,9 @@
-"""placement: which node a task goes to, as pure functions of records.
+"""Pure functions that choose a node for a task.
 
-The leader's scheduler decides by them; `explain` and `service rebalance` ask the same functions, so what they say is what it does.
+The scheduler, `explain` and `service rebalance` all use them, so explanations match the scheduler's decisions.
 
-    node_usage    what each node holds
-    filters       which nodes may take a task
-    choice        which of those is taken, by way of `spread`
-    rebalance     which running tasks would be better off elsewhere
+    node_usage    counts each node's tasks and reservations
+    filters       finds the nodes that can run a task
+    choice        picks one of them, using `spread`
+    rebalance     plans which running tasks to replace on other nodes
 """

@@ -19,9 +19,13 @@ def main(arguments: list[str] | None = None) -> int:
     )
     parser.add_argument("--seed", type=int, help="run one seed and print every input and effect")
     parser.add_argument("--seeds", metavar="A..B", help="run seeds A to B and print one line each")
-    parser.add_argument("--trace", action="store_true", help="print every input and effect with --seeds and --quiet too")
+    parser.add_argument(
+        "--trace", action="store_true", help="print every input and effect with --seeds and --quiet too"
+    )
     parser.add_argument("--brief", action="store_true", help="with --seed, print only the result")
-    parser.add_argument("--quiet", metavar="N", type=int, help="run N managers without faults for ten simulated minutes")
+    parser.add_argument(
+        "--quiet", metavar="N", type=int, help="run N managers without faults for ten simulated minutes"
+    )
     parser.add_argument("--soak", action="store_true", help="run new seeds on all cores for --minutes")
     parser.add_argument("--minutes", type=float, default=1.0)
     parser.add_argument("--first", type=int, help="first seed for --soak (default: a new one)")

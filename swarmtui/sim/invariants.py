@@ -145,7 +145,9 @@ class Observer:
         known = core.members.at(commit)
         if known.removed:
             barred = core.own_membership.barred
-            require(barred == known.gone, "removed members are barred once the removal commits", node=node.id, commit=commit)
+            require(
+                barred == known.gone, "removed members are barred once the removal commits", node=node.id, commit=commit
+            )
 
     # ---- members ----
 

@@ -1,5 +1,4 @@
-"""A simulated network: messages take their time, get lost, come twice, overtake one another, wait before a clog, die with
-their connection, come again much later, or meet a cut."""
+"""A simulated network that delays, drops, duplicates and reorders messages, and can be congested or partitioned."""
 
 from __future__ import annotations
 

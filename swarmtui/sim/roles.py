@@ -1,5 +1,5 @@
-"""Managers that come and go in simulated clusters: an operator promotes and demotes nodes, the role manager of the leader
-adds and removes their members, and the host makes of each node what its record says.
+"""Simulates promotions and demotions: an operator requests them, the leader's role manager changes the membership, and the
+host gives each node the role in its record.
 
 A node that is demoted stops when its record says that it is a worker: its member of the consensus is gone for ever, with its
 log, and its tasks go elsewhere. One that is promoted again comes back with an empty disk, as a new member.

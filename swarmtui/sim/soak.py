@@ -1,5 +1,4 @@
-"""Fresh seeds for as long as asked or as many as asked, on as many cores as there are: one process a core, each with every n-th
-seed."""
+"""Runs new seeds for a given time or count, in one process per core."""
 
 from __future__ import annotations
 

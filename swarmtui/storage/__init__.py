@@ -1,29 +1,29 @@
-"""storage: what survives a crash: the log, the snapshots, and who this directory is.
+"""A node's durable state: the Raft log, snapshots and the directory's identity.
 
-The log (`log`) is a row of segment files. A segment (`segments`) is zero-filled when it is made, never used again, and
-holds frames one behind the other; a frame (`frames`) is everything that one call of `write_many` made durable: hard
-state, truncation and entries, whole or not at all under one checksum. Its zeros are written once more, some way ahead of the
-frames: a block that was only allocated costs a durable write a third of its time.
+The `log` is a sequence of segment files (`segments`), which are zero-filled on creation and never reused. A segment contains
+`frames`. Each frame holds the `records` of one `write_many` call (hard state, truncation and entries) under one checksum.
+Zeros are written again ahead of the frames, because syncing a block that is only allocated is slower.
 
-What is promised:
+Guarantees:
 
-- When `write` returns, what it was given survives the loss of power. When it raises, the disk can no longer be trusted:
-  `DiskFailure` is final, for the kernel may have dropped the pages that a failed fsync was about (fsync-gate). Only
-  `DiskRefuses` is none: no descriptor, no room or no permission now, and the very same may be asked again.
-- Only one frame is ever unsynced, the last. Recovery truncates it, with a note, if it is *torn*: one of its 512-byte
-  sectors is still zero. A written frame has no such sector (`frames` sees to that), so anything else that does not agree
-  with its checksum is damage, and a voter with a damaged log must not vote: `DamagedLog` says where, and how to go on.
-- Checksums are chained, seeded with the node's id and the number of the segment: frames of another node, another
-  segment or another place do not fit.
-- What recovery reads is on the disk, not in the page cache alone. A process that was killed may have left the last frame
-  there, which is made durable first; one whose sync failed may have left one there that never will be, and is not believed.
-- Formats that are newer than this version are refused, naming both numbers.
+- When `write` returns, the data survives power loss. `DiskFailure` is fatal, because the kernel may drop dirty pages after a
+  failed fsync. Only `DiskRefuses` (no file descriptor, space or permission) may be retried.
+- Only the last frame can be unsynced. Recovery truncates it if it is *torn*, meaning that one of its 512-byte sectors is still
+  zero, which `frames` ensures is never true of a complete frame. Any other checksum mismatch raises `DamagedLog`, because a
+  manager with a damaged log must not vote.
+- Checksums are chained and seeded with the node ID and segment number, so misplaced frames are detected.
+- Recovery does not trust the page cache. It syncs a frame left there by a killed process, and ignores one whose sync failed.
+- Newer formats are refused with an error that names both versions.
 
-Beside the log: snapshots (`snapshots`), whose directory this is and that it is used once (`directory`), whether it is as new as it
-ever was (`directory_age`), a new epoch when the majority is lost (`recovery`), the state in one file (`backup`); `records` is what a frame
-says, `deletion` frees what nobody needs, `errors` is what can be wrong with a disk, each with what to do.
+Other modules:
 
-Everything here is synchronous and belongs to one thread at a time (`worker`); snapshots may be written and read by
-another. What a vote or an acknowledgement may rely on (log, snapshots, `directory_age`) is touched through `files` alone, so that tests
-and the simulator can lose, tear, zero, flip and fail (`simulated`).
+    snapshots, backup  snapshot files, and the whole state in one file
+    directory          the directory's identity and lock; directory_age detects a restored older copy
+    recovery           starts a new epoch after permanent quorum loss
+    journal            recent events
+    secrets_key        the key that encrypts secrets
+    deletion, errors   removal of obsolete files, and the exceptions
+
+This code is synchronous and runs on one thread at a time (`worker`), except that another thread may read and write snapshots.
+Everything that votes and acknowledgements depend on goes through `files`, so that `swarmtui.sim.simulated_files` can inject faults.
 """

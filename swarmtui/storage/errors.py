@@ -33,7 +33,9 @@ class DiskFailure(StorageError):
 
     def __init__(self, what: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)
-        super().__init__(f"{what} of {path} failed: {reason}; this node is stopping, start it again once the disk is fixed")
+        super().__init__(
+            f"{what} of {path} failed: {reason}; this node is stopping, start it again once the disk is fixed"
+        )
         self.errno = error.errno
 
 

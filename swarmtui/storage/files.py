@@ -1,5 +1,5 @@
-"""Every file operation of this package, as one small interface: `REAL` is the disk, `simulated` a disk that can fail. And
-`replace_file`, for all who keep a small file.
+"""The file operations that storage uses, as an interface that tests and the simulator can replace. `REAL` is the real disk;
+`replace_file` replaces a small file atomically.
 
 Nothing is durable until `sync` or `write_durably_at` (bytes of a file) or `sync_directory` (names in it) returns. Errors
 are OSErrors.

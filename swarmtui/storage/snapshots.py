@@ -293,7 +293,9 @@ class SnapshotFiles:
         except (ValueError, InvalidConfiguration) as error:
             raise DamagedSnapshot(path, start, f"its trailer cannot be read: {error}") from None
         if size_bytes != start or self._path(mark) != path:
-            raise DamagedSnapshot(path, start, f"its trailer describes a different snapshot (index {index}, {size_bytes} bytes)")
+            raise DamagedSnapshot(
+                path, start, f"its trailer describes a different snapshot (index {index}, {size_bytes} bytes)"
+            )
         return mark
 
 

@@ -1,25 +1,26 @@
-"""store: the replicated state machine, the same on every manager after the same log.
+"""The replicated state machine. Managers that apply the same log have the same store.
 
-`Store` holds one table for each kind of object and is changed by `apply` only: an entry of the log in, one Result for
-each of its transactions out. Everything else reads: `get`, `all`, `tasks`, `keys`, `watch`.
+`Store` has one table per kind of object. Only `apply` changes it: it takes a log entry and returns one Result per transaction.
+`get`, `all`, `tasks`, `keys` and `watch` read it.
 
-What holds, always:
+Invariants:
 
-- Apply is a function of the store and the entry. Ids, times and random values are in the entry; this package asks no clock
-  and draws nothing. Two stores that applied the same entries have the same `digest`.
-- Apply is total: an entry that is malformed or refused is a Result, and leaves nothing behind (`apply` undoes what a
-  refused transaction had done).
-- An object's `version` is the index of the entry that last wrote it. So no two transactions of one entry write the same
-  object: `batching` keeps them apart, and `apply` refuses the second.
-- A client's request that names its session and serial is applied once, however often it is in the log (`sessions`).
-- Objects are frozen. Readers, watchers and snapshots share them; freezing the store copies no object.
-- Limits (`validation`) bind who *proposes*. Apply obeys what the log holds: replicas of different versions, each with its
-  own limits, must not part ways.
+- `apply` is deterministic. IDs, timestamps and random values come from the entry. Two stores that applied the same entries
+  have the same `digest`.
+- A malformed or refused transaction produces a Result and changes no object.
+- An object's `version` is the index of the entry that last wrote it. Two transactions in one entry therefore cannot write the
+  same object: `batching` separates them, and `apply` refuses the second.
+- A request with a session and serial number is applied once, however often it appears in the log (`sessions`).
+- Objects are immutable, so readers, watchers and snapshots share them without copying.
+- Limits (`validation`) are checked when proposing, never when applying, so versions with different limits cannot diverge.
 
-Tables and their indexes are in `tables` (of the keys in `shards` and `ordered`, for there may be a million), the operations'
-rules in `transaction_rules`, the stream of changes in `watch`, the byte form of the whole in `snapshot`, lines of text for
-people in `describe` and `differences`. The store never waits, sends, logs or locks: it belongs to one event loop, and only a
-`Frozen` copy may be read in another thread.
+    tables                 records and indexes; keys use shards and ordered, which scale to a million
+    transaction_rules      the rules of each operation
+    watch                  the change stream
+    snapshot               serialization
+    describe, differences  text for display
+
+The store never blocks, sends, logs or locks. It belongs to one event loop; other threads may only read a `Frozen` copy.
 """
 
 from swarmtui.store.snapshot import Frozen, MalformedSnapshot

@@ -4,6 +4,9 @@ A transaction happens whole or not at all. Its operations are carried out in ord
 the first that is refused ends it, and what was written is taken back. Published ports alone are free as soon as it begins: of
 several services that it updates, each may take what another one gives up, whichever comes first. `Ledger` is that bookkeeping,
 the functions under it are the rules, one an operation, and `transaction_rules` is the whole.
+
+Client sessions store the text of a refusal, so the messages here and those from `tables` and `differences` are replicated
+state. Rewording one changes the state that an existing log replays to.
 """
 
 from __future__ import annotations

@@ -1,31 +1,24 @@
-"""wire: bytes between nodes, and between clients and nodes.
+"""The network protocol between nodes, and between clients and nodes.
 
-What it is
-    certificates  identities, and TLS 1.3 contexts that check both sides; authority issues them, each for one of the roles
-    stream        the bytes of a socket; tls: encrypted, with its handshake; admin_socket: not encrypted, for the user's own
-                  commands; socket_watcher: one task that watches the sockets of all
-    channels      the six lanes of a connection, their priorities and limits, and which role may speak on which
-    frames        a length, a format, a channel, a body; nothing else is ever read from a socket
-    codec         every message as a small msgpack head by cattrs, and one raw blob where bytes are only passed on
-    admission     what a peer may say, by its certificate; rights: what a task may ask for, and an observer is shown
-    connection    one stream: a bounded queue a channel (queues, outgoing), one writer that coalesces, and a callback
-                  for every message that arrives (incoming)
-    listener,dial how connections begin; a refusal says why, and a dial tells *refused* from every other failure; connection_slots:
-                  who has a connection when there are more callers than slots
-    faults        links broken on purpose: silence, delay and loss between certified nodes
-    rpc           calls and streams over a connection, and responder, who answers them; answers: long lists of records
-                  travel in parts; messages: the envelopes
-    calls         the client protocol: what may be asked, and by whom; node_calls, key_calls, task_calls, host_calls: the calls
-                  themselves; rules: the names of refusals by which the other end decides
+    certificates    identities and mutual TLS 1.3 contexts; authority issues a certificate for each of the roles
+    stream          socket I/O, over tls or the local admin_socket; socket_watcher polls all sockets in one task
+    channels        a connection's six channels, with their priorities, limits and permitted roles
+    frames          framing: length, format, channel and body
+    codec           encodes a message as a msgpack header and an optional raw payload
+    admission       checks messages against the peer's certificate; rights restricts tasks and observers
+    connection      one stream, with bounded send queues (queues, outgoing) and a callback per message (incoming)
+    listener, dial  accept and open connections; connection_slots enforces the connection limit
+    faults          injected link faults: cuts, delay and loss
+    rpc, responder  the client and server sides of calls; messages has the envelopes, and answers splits long responses
+    calls           who may make which call; the types are in node_calls, key_calls, task_calls and host_calls
+    rules           machine-readable reasons for refusals
 
-Its contract
-    A message arrives whole, once and in order within its channel, or the connection ends. `send_soon` never waits. Every
-    queue, frame, answer and wait has a named limit; input beyond it closes that connection, and only that, with a reason.
-    No certificate has to be valid at the hour for its owner to be reached, and no number of callers keeps out a node, the
-    host or an admin.
-    Who speaks is what the certificate says, never what the message says.
+Guarantees:
 
-What it never does
-    It decides nothing about a message's meaning, keeps no state beyond a connection and retries nothing: what was handed
-    over and not delivered is lost, and the packages above are made for that.
+- A message arrives complete, once and in sequence within its channel, or the connection closes. `send_soon` never blocks.
+- Every queue, frame, response and wait has a named limit. Input that exceeds it closes only that connection, with a reason.
+- A peer stays reachable outside its certificate's validity period, and clients cannot crowd out a node, the host or an admin.
+- A sender is identified by its certificate, never by the message.
+
+This package does not interpret messages, keep state beyond a connection, or retry. Callers must handle lost messages.
 """

@@ -1,5 +1,5 @@
-"""A Unix socket beside each TLS port, for the commands of the cluster's own user: a handshake with each of seven nodes would
-take as long as all the rest of `status`.
+"""A Unix socket next to each TLS port, for the cluster owner's commands. TLS handshakes with seven nodes would double the
+time that `status` takes.
 
     digest of admin.pem -->                      both ends have checked the other's user (SO_PEERCRED)
                         <-- role and name        then frames, as over TLS

@@ -180,7 +180,10 @@ class _Acceptor:
     def _objection(self, peer: Identity) -> tuple[str, str]:
         own = self.credentials.identity
         if peer.cluster != own.cluster:
-            return "wrong-cluster", f"this is cluster {own.cluster}, but the certificate belongs to cluster {peer.cluster}"
+            return (
+                "wrong-cluster",
+                f"this is cluster {own.cluster}, but the certificate belongs to cluster {peer.cluster}",
+            )
         if peer.until <= self.wall():
             ended = time.strftime("%Y-%m-%d", time.gmtime(peer.until))
             return "ended", f"the certificate of {peer} expired on {ended}; the cluster's own directory has a newer one"

@@ -130,7 +130,9 @@ class Responder:
         elif request.id in self._running:
             self._fail(request.id, channel, "protocol", f"call {request.id} is already in progress")
         elif len(self._running) >= REQUESTS_MAX:
-            self._fail(request.id, channel, "overload", f"{REQUESTS_MAX} calls are already in progress on this connection")
+            self._fail(
+                request.id, channel, "overload", f"{REQUESTS_MAX} calls are already in progress on this connection"
+            )
         else:
             self._start(request, channel)
 

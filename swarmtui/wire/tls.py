@@ -111,7 +111,9 @@ def _explain(error: BaseException, dialled: str | None) -> HandshakeFailed:
     if isinstance(error, ssl.SSLCertVerificationError):
         if "Hostname mismatch" in str(error):
             return HandshakeFailed("wrong-node", f"its certificate does not belong to node {dialled}")
-        return HandshakeFailed("wrong-cluster", f"its certificate does not belong to this cluster: {error.verify_message}")
+        return HandshakeFailed(
+            "wrong-cluster", f"its certificate does not belong to this cluster: {error.verify_message}"
+        )
     if isinstance(error, ssl.SSLEOFError) or not isinstance(error, ssl.SSLError):
         return HandshakeFailed(HUNG_UP, "the peer disconnected during the TLS handshake")
     reason = error.reason or ""

@@ -236,7 +236,7 @@ class FakeNode:
         if self.refuse is not None:
             return (self.refuse,) * call.count
         if not any(node.leads for node in self.world.nodes.values()):
-            reason = f"no quorum: {len(self.heard)} of 5 managers answer, 3 are needed"
+            reason = f"no quorum: {len(self.heard)} of 5 managers reachable, 3 needed"
             refused = Outcome(Fate.REFUSED, None, "no-quorum", reason, len(self.heard), 3, 5)
             return (refused,) * call.count
         return tuple(self.world.apply(encoded) for encoded in call.bundle.parts())

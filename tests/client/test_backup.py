@@ -13,7 +13,7 @@ from swarmtui.wire.node_calls import GetStatus, StatePiece, StreamState
 from swarmtui.wire.rpc import CallRejected
 from tests.client.conftest import FakeNode
 
-VOUCHED = "the state cannot be saved, no quorum vouches for it"
+VOUCHED = "cannot save the state without confirmation from a quorum"
 
 
 @pytest.fixture
@@ -63,7 +63,7 @@ async def test_a_backup_without_a_quorum_says_so_whoever_is_asked_last(world, cl
 
 async def test_without_a_quorum_the_refusal_says_how_else(world, cluster, saving, tmp_path):
     await lose_majority(world)
-    with pytest.raises(NoQuorum, match=r"2 of 5 managers answer, 3 are needed.* or save .* with --stale$"):
+    with pytest.raises(NoQuorum, match=r"2 of 5 managers reachable, 3 needed.* or save .* with --stale$"):
         await cluster.save_backup(tmp_path / "b.swarm")
     assert not list(tmp_path.glob("*b.swarm*"))
 
@@ -114,7 +114,7 @@ async def test_a_manager_that_is_paused_on_the_way_is_named_and_leaves_no_file(
     monkeypatch.setattr("swarmtui.client.backup.StreamState", partial(StreamState, timeout_s=0.1))
     with (
         trio.fail_after(5),
-        pytest.raises(NotReached, match=r"^n3 does not answer: no more of its state came in 0\.[12] s"),
+        pytest.raises(NotReached, match=r"^n3 is unreachable: the state transfer stalled for 0\.[12] s"),
     ):
         await cluster.save_backup(tmp_path / "b.swarm", node="n3", stale=stale)
     assert not list(tmp_path.glob("*b.swarm*"))

@@ -43,7 +43,7 @@ def creation(**spec) -> Transaction:
         (SetPace(2.0), ["SetPace"]),
         (WatchRecords(("kv",), after=3, each=True), []),
         (PowerNode("n1", "kill"), []),
-        (PowerNode("n1", "restart"), ["starting a node once a newer version is installed"]),
+        (PowerNode("n1", "restart"), ["starting a node after a newer version is installed"]),
     ],
 )
 def test_what_the_first_release_lacks(asked, missing):

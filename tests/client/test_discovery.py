@@ -65,7 +65,7 @@ def test_a_nearer_cluster_file_without_a_cluster_does_not_mean_the_outer_one(tmp
     with pytest.raises(NoCluster) as refused:
         find_cluster(None, tree / "src")
     assert str(refused.value) == (
-        f"{tree}/cluster.toml has no cluster yet: start one with swarmtui up; that of {tmp_path} is reached with --cluster "
+        f"{tree}/cluster.toml has no cluster yet: start one with swarmtui up, or select the one in {tmp_path} with --cluster "
         f"{tmp_path}"
     )
     assert find_cluster(None, tmp_path) == find_cluster(tmp_path, tree) == outer
@@ -94,7 +94,7 @@ def test_a_directory_of_ours_that_may_not_be_looked_into_is_said(tmp_path, monke
     monkeypatch.setattr(Path, "is_file", asked)
     with pytest.raises(NoCluster) as refused:
         find_cluster(selector, tmp_path if selector else tmp_path / "dev")
-    assert str(refused.value) == f"{closed} cannot be read: Permission denied; swarmtui made it with chmod 700"
+    assert str(refused.value) == f"cannot read {closed}: Permission denied; swarmtui created it with chmod 700"
     if selector is None:
         monkeypatch.setattr(os, "getuid", lambda: os.geteuid() + 1)
         with pytest.raises(NoCluster, match="no cluster here"):  # somebody else's is none of ours
@@ -153,14 +153,14 @@ def test_where_there_is_no_cluster_it_says_which_run_elsewhere(tmp_path):
             find_cluster(None, here)
         return str(missing.value)
 
-    assert told() == "no cluster here, and none runs; start one with swarmtui up"
+    assert told() == "no cluster here, and none is running; start one with swarmtui up"
     shop = make(tmp_path / "a", "shop", running=True)
     register_cluster(shop)
-    assert told() == f"no cluster here; shop runs in {tmp_path / 'a'}: choose it with --cluster shop"
+    assert told() == f"no cluster here; shop is running in {tmp_path / 'a'}: select it with --cluster shop"
     register_cluster(make(tmp_path / "b", "dev", running=True))
-    assert told() == "no cluster here; dev, shop run: choose one with --cluster"
+    assert told() == "no cluster here; dev, shop are running: select one with --cluster"
     register_cluster(make(tmp_path / "c", "dev", running=True))
-    assert told() == f"no cluster here; {tmp_path / 'b'}, {tmp_path / 'c'}, shop run: choose one with --cluster"
+    assert told() == f"no cluster here; {tmp_path / 'b'}, {tmp_path / 'c'}, shop are running: select one with --cluster"
 
 
 def test_notes_of_what_is_gone_are_dropped(tmp_path, state):
@@ -181,7 +181,7 @@ def test_a_copy_leads_nowhere_however_it_is_named(tmp_path):
     deep = tmp_path / "two" / "src"
     deep.mkdir()
     for selector, start in ((None, deep), (tmp_path / "two", tmp_path), (tmp_path / "two" / ".swarmtui", tmp_path)):
-        with pytest.raises(CopiedCluster, match="swarmtui up makes a cluster of its own") as refused:
+        with pytest.raises(CopiedCluster, match="make it a separate cluster with swarmtui up") as refused:
             find_cluster(selector, start)
         assert (refused.value.directory, refused.value.original) == (tmp_path / "two" / ".swarmtui", original)
     assert find_cluster(None, tmp_path / "one") == find_cluster("dev", deep) == original
@@ -210,6 +210,6 @@ def test_a_cluster_of_a_newer_version_is_refused_and_not_forgotten(tmp_path, sta
 
 
 async def test_a_cluster_without_our_certificate_is_no_cluster_of_ours(tmp_path):
-    with pytest.raises(NoCluster, match="no certificate for observer"):
+    with pytest.raises(NoCluster, match="cannot read the observer certificate"):
         async with connect(make(tmp_path, "dev"), role="observer"):
             pytest.fail("connected")

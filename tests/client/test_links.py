@@ -42,7 +42,7 @@ async def test_a_dial_outlives_the_patience_of_who_asked_for_it(world, dials):
     await world.start()
     async with connect(world.directory) as cluster:
         for _ in range(3):
-            with pytest.raises(NotReached, match=r"no connection in 0(\.01)? s"):
+            with pytest.raises(NotReached, match=r"connection timed out after 0(\.01)? s"):
                 await cluster.ask("n1", GetStatus(), 0.01)
         dials.may_go_on.set()
         with trio.fail_after(5):

@@ -127,7 +127,7 @@ async def test_a_holder_whose_lease_was_ended_is_cancelled_and_told(world, clust
                 cancelled.set()
                 raise
 
-    with pytest.raises(LockLost, match="lock deploy was lost: its lease was ended"):
+    with pytest.raises(LockLost, match="lock deploy was lost: its lease was revoked"):
         await hold()
     assert cancelled.is_set()
 
@@ -186,7 +186,7 @@ async def test_an_error_of_the_body_releases_the_lock_and_is_raised_as_it_is(wor
 
 @pytest.mark.parametrize("name", ["", "a/b", "a b", "x" * 129])
 async def test_a_lock_has_a_plain_name(cluster, name: str):
-    with pytest.raises(Refused, match="a lock's name"):
+    with pytest.raises(Refused, match="invalid lock name"):
         async with cluster.kv.lock(name):
             pytest.fail("held")
 

@@ -56,7 +56,7 @@ async def test_a_service_from_its_birth_to_its_end(cluster):
     assert (await cluster.services.inspect(id)).mode.replicas == 2
     assert await cluster.services.tasks("web") == []
     await cluster.services.remove("web")
-    with pytest.raises(Refused, match="there is no service web"):
+    with pytest.raises(Refused, match="no such service: web"):
         await cluster.services.inspect("web")
 
 
@@ -114,7 +114,7 @@ async def test_a_node_is_drained_and_activated(world, cluster):
     assert (await cluster.nodes.inspect(world.nodes["n2"].entry.id)).spec.availability is Availability.DRAIN
     await cluster.nodes.update("n2", availability=Availability.ACTIVE)
     assert [node.name for node in await cluster.nodes.list()] == ["n1", "n2", "n3", "n4", "n5", "n6"]
-    with pytest.raises(Refused, match="there is no node n9"):
+    with pytest.raises(Refused, match="no such node: n9"):
         await cluster.nodes.update("n9", availability="drain")
 
 
@@ -129,11 +129,11 @@ async def test_tasks_are_found_by_name_and_heard_where_they_run(world, cluster):
     assert [task.id for task in await cluster.tasks.list(node="n2")] == ["t1"]
     said = [said async for said in cluster.tasks.output("web.1")]
     assert [(one.task.id, one.line.text) for one in said] == [("t2", "hello"), ("t2", "world")]
-    with pytest.raises(Refused, match="has no node yet"):
+    with pytest.raises(Refused, match="is not assigned to a node yet"):
         await cluster.tasks.signal("db.1", "kill")
     with pytest.raises(Refused, match="was not made for SignalTask"):
         await cluster.tasks.signal("t1", "kill")
-    with pytest.raises(Refused, match="there is no task nope"):
+    with pytest.raises(Refused, match="no such task: nope"):
         await cluster.tasks.inspect("nope")
 
 
@@ -149,7 +149,7 @@ async def test_a_host_that_was_stopped_is_no_reason_to_hang(world, cluster, monk
                 with pytest.raises(NotReached) as missing:
                     await order
                 assert str(missing.value) == (
-                    f"the host does not answer: no connection in 0.3 s (its pid is {os.getpid()}); see swarmtui status"
+                    f"the host is unreachable: connection timed out after 0.3 s (its pid is {os.getpid()}); see swarmtui status"
                 )
 
 

@@ -157,7 +157,7 @@ async def test_a_session_that_ended_in_doubt_leaves_the_outcome_unknown(world, c
     index = world.store.index
 
     async def write() -> None:
-        with pytest.raises(Unknown, match=r"sent again, but session .* is not known"):
+        with pytest.raises(Unknown, match=r"retried, but session .* is not known"):
             await cluster.kv.put("a", "1")
 
     async with trio.open_nursery() as nursery:

@@ -221,7 +221,7 @@ async def test_without_a_host_the_nodes_speak_for_themselves(world, cluster):
 
 async def test_nothing_at_all_answers(world):
     async with connected(world) as cluster:
-        with pytest.raises(NoHost, match="does not run"):
+        with pytest.raises(NoHost, match="is not running"):
             await cluster.status()
 
 

@@ -100,8 +100,8 @@ async def test_an_answer_that_does_not_come_in_time_is_unknown(world, cluster):
     world.nodes["n1"].deaf_to = (Propose,)
     (outcome,) = await cluster.propose(Transaction((Put("a", b"2"),)), timeout_s=-1.9)
     assert (outcome.fate, outcome.rule) == (Fate.UNKNOWN, "lost")
-    assert "read before you repeat" in outcome.reason
-    with pytest.raises(Unknown, match="read before you repeat") as caught:
+    assert "check whether it was applied before retrying" in outcome.reason
+    with pytest.raises(Unknown, match="check whether it was applied before retrying") as caught:
         await cluster.transact(Transaction((Put("a", b"2"),)), timeout_s=-1.9)
     assert caught.value.exit_code == 3
 
@@ -173,7 +173,7 @@ async def test_without_a_quorum_a_write_is_refused_with_the_count(world):
     for name in ("n1", "n2"):
         world.nodes[name].heard = ("n1", "n2")
     async with connected(world) as cluster:
-        with pytest.raises(NoQuorum, match=r"2 of 5 managers answer, 3 are needed") as caught:
+        with pytest.raises(NoQuorum, match=r"2 of 5 managers reachable, 3 needed") as caught:
             await cluster.kv.put("a", "1")
     assert (caught.value.reachable, caught.value.needed, caught.value.voters) == (2, 3, 5)
     assert caught.value.exit_code == 4
@@ -196,7 +196,7 @@ async def test_silence_of_all_is_no_lack_of_a_quorum(world, monkeypatch):
             sockets.enter_context(socket.create_server((host, int(port))))
         await world.start_host()
         async with connect(world.directory) as cluster:
-            with pytest.raises(NoQuorum, match="not known whether there is a quorum: 0 of 5 managers answer in time"):
+            with pytest.raises(NoQuorum, match="quorum unknown: 0 of 5 managers responded in time"):
                 await cluster.propose(Transaction((Put("a", b"1"),)), timeout_s=0.5)
 
 

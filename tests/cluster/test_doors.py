@@ -101,7 +101,7 @@ def test_a_stranger_without_a_certificate_is_refused(guarded: RealCluster):
         stranger.sendall(b"x" * 100)
         heard = stranger.recv(100)
     assert heard == b""
-    wait_for("the refusal", lambda: "no certificate was shown" in refusals(guarded))
+    wait_for("the refusal", lambda: "no certificate was presented" in refusals(guarded))
 
 
 def call_with(real: RealCluster, certificate: Path, call, node: str = "n1"):
@@ -141,7 +141,7 @@ def test_an_observer_may_look(guarded: RealCluster):
 
 def test_an_admin_of_another_cluster_is_refused(guarded: RealCluster, cluster: RealCluster):
     cluster.up(managers=1)
-    with pytest.raises(Exception, match="is of cluster"):
+    with pytest.raises(Exception, match="belongs to cluster"):
         call_with(guarded, cluster.data / "admin.pem", GetStatus())
 
 

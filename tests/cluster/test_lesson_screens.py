@@ -34,7 +34,7 @@ CLAIMS = {
         "a column for each manager": ["n1 LEADER", "entry +n1 +n2 +n3 +n4 +n5"],
         r"Entry (\d+) is committed": [" {0} t.*colour = blue.*committed"],
         r"(n\d) sent RequestVote": ["{0} LEADER", "n1 KILLED"],
-        ANSWER: ["LEADER +{0} ", "leader of term {0} begins"],
+        ANSWER: ["LEADER +{0} ", "new leader for term {0}"],
         r"n1 adopted term (\d+)": ["n1 follower +{0} ", "t{0} .*committed 5/5"],
     },
     "lose-quorum": {

@@ -267,7 +267,7 @@ def test_a_manager_whose_port_is_taken_finds_another_without_a_quorum(cluster: R
         file = f'[cluster]\nname = "taken"\nmanagers = 1\n[nodes.n1]\naddress = "{taken}"\n'
         (cluster.directory / "cluster.toml").write_text(file)
         refused = cluster.run("up", "-d", expect=1).stderr
-        assert f"n1 cannot listen on {taken}: another program listens there" in refused
+        assert f"n1 cannot listen on {taken}: another program is using the port" in refused
         assert "swarmtui node update --address auto n1" in refused
         cluster.run("node", "update", "--address", "auto", "n1")
         cluster.run("start", "n1")

@@ -110,7 +110,7 @@ def test_under_asyncio_a_lost_lock_cancels_its_body_alone(client, place) -> None
 
     async def main() -> int:
         async with swarmtui.connect(place) as cluster:
-            with pytest.raises(LockLost, match="its lease was ended"):
+            with pytest.raises(LockLost, match="its lease was revoked"):
                 await body(cluster)
         return asyncio.current_task().cancelling()
 

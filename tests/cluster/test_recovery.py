@@ -34,7 +34,7 @@ def test_a_survivor_begins_anew_twice_and_those_put_out_stay_out(cluster: RealCl
     shutil.rmtree(cluster.data / "nodes" / "n1")
     wait_for("no quorum", lambda: not cluster.status()["quorum"]["held"])
     unsaved = cluster.run("raft", "snapshot", "save", "left.swarm", expect=4).stderr
-    assert "1 of 3 managers answer" in unsaved
+    assert "1 of 3 managers reachable" in unsaved
     assert "--stale" in unsaved
     saved = cluster.run("raft", "snapshot", "save", "--stale", "left.swarm")
     assert "stale: saved without a quorum; this is what n3 had applied" in saved.stderr
@@ -73,7 +73,7 @@ def test_a_backup_becomes_a_new_cluster(cluster: RealCluster, tmp_path_factory: 
     try:
         (other.directory / "cut").write_bytes((cluster.directory / "my.swarm").read_bytes()[:-1])
         cut = other.run("up", "-d", "--restore", "cut", expect=1)
-        assert cut.stderr.endswith("cut is cut off or damaged: it does not agree with its checksum\n")
+        assert cut.stderr.endswith("cut is truncated or damaged: checksum mismatch\n")
         assert not other.data.exists()
         up = other.run("up", "-d", "--restore", backup)
         assert "created cluster saved: 3 managers, 0 workers, from the state of saved at index" in up.stdout

@@ -33,7 +33,7 @@ def test_a_task_reads_and_writes_kv_and_nothing_else(cluster: RealCluster):
     assert cluster.run("kv", "get", "from-task").stdout.strip() == "hello"
     assert cluster.run("kv", "get", "under-lock").stdout.strip() == "hello"
     refused = (cluster.directory / "refused").read_text()
-    assert refused.count("a task may read kv alone, not ") == 2
+    assert refused.count("a task can only read kv, not ") == 2
     assert refused.splitlines()[1::2] == ["1", "1"]
     events = [json.loads(line) for line in cluster.run("events", "--no-follow", "--format", "json").stdout.splitlines()]
     assert any(event["kind"] == "refused" and "a task on n" in event["text"] for event in events)

@@ -39,7 +39,7 @@ def test_a_lease_that_is_not_renewed_ends_and_takes_its_keys(cluster: MiniCluste
     assert is_held(cluster)
     cluster.run(0.2 + SECOND_LOOK_S)
     assert not is_held(cluster)
-    assert any("lease of ticker ended: not renewed for 5." in text for text in cluster.said)
+    assert any("lease of ticker expired: not renewed for 5." in text for text in cluster.said)
 
 
 def test_a_lease_that_is_renewed_lasts(cluster: MiniCluster) -> None:

@@ -140,7 +140,7 @@ def test_a_promoted_worker_becomes_a_new_member_when_it_speaks_as_a_manager(worl
     world.want("w", NodeRole.MANAGER)
     assert world.settle() == []
     assert (world.node("w").role, world.node("w").member_id) == (NodeRole.MANAGER, "w.1")
-    assert any("does not speak as a manager yet" in text for text in world.says())
+    assert any("to connect as a manager before it joins" in text for text in world.says())
     world.table.ready.add("w")
     world.roles.look_at_everything(world.moment)
     assert world.settle() == [AddMember(Membership("w.1", "w", "h:w", votes=False))]
@@ -224,9 +224,9 @@ def test_an_heir_that_never_takes_over_is_asked_later_and_later(world: World):
     assert pauses[:3] == pytest.approx([HANDOVER_PAUSE_FIRST_S * factor for factor in (1, 2, 4)], abs=step_s)
     assert pauses[3:] == pytest.approx([HANDOVER_PAUSE_MAX_S] * len(pauses[3:]), abs=step_s)
     said = world.says()
-    assert said[0].endswith("ask again there; tried again")
-    assert said[1].endswith("ask again there; no manager took over so far, tried again in 5 s")
-    assert said[2].endswith("ask again there; no manager took over so far, tried again in 10 s")
+    assert said[0].endswith("ask again there; retrying")
+    assert said[1].endswith("ask again there; no manager has taken over yet, retrying in 5 s")
+    assert said[2].endswith("ask again there; no manager has taken over yet, retrying in 10 s")
     assert len(said) == len(consensus.begun)
 
 
@@ -284,7 +284,9 @@ def test_who_was_put_out_is_not_taken_back_by_itself_but_by_demoting_and_promoti
     world.table.ready.add("n3")
     world.roles.look_at_everything(world.moment)
     assert world.settle() == []
-    assert any("was put out" in text and "swarmtui node demote n3" in text for text in world.says())
+    assert any(
+        "was removed from the Raft cluster" in text and "swarmtui node demote n3" in text for text in world.says()
+    )
     world.want("n3", NodeRole.WORKER)
     world.settle()
     assert world.node("n3").role is NodeRole.WORKER

@@ -85,7 +85,7 @@ def test_reservations_hold_tasks_back_until_capacity_frees(cluster: MiniCluster)
     cluster.run(0.1)
     cluster.service("other", 1, cpus=2)
     cluster.run(0.1)
-    assert errors(cluster, "other") == {"no suitable node (3 nodes have too little CPU or memory left)"}
+    assert errors(cluster, "other") == {"no suitable node (3 nodes have insufficient CPU or memory)"}
     cluster.scale("big", 2)
     cluster.run(0.1)
     assert len(cluster.running("other")) == 1
@@ -107,7 +107,7 @@ def test_max_replicas_per_node(cluster: MiniCluster) -> None:
     cluster.service(replicas=8, max_per_node=2)
     cluster.run(0.1)
     assert cluster.spread() == {"n1": 2, "n2": 2, "n3": 2}
-    assert errors(cluster) == {"no suitable node (3 nodes hold the maximum of replicas)"}
+    assert errors(cluster) == {"no suitable node (3 nodes are at the max replicas limit)"}
     cluster.add_node("n4")
     cluster.run(1.0)
     assert len(cluster.running()) == 8

@@ -236,7 +236,7 @@ MUTATIONS = (
         name="slow-watcher-misses-in-silence",
         rule="a watcher that cannot follow takes a resync",
         file="swarmtui/store/watch.py",
-        old='            self.miss(index, f"{self._count} changes waited, at most {self._limit} can")',
+        old='            self.miss(index, f"{self._count} changes were queued, the limit is {self._limit}")',
         new="            del self._waiting[: -self._limit]",
         tests=WATCH,
     ),

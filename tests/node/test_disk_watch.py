@@ -28,10 +28,10 @@ def gone() -> int:
     ("free", "may_change", "room", "said", "refuses"),
     [
         (RESERVE, True, 0, "", False),
-        (RESERVE - 1, True, PLENTY, "n1's disk has 999 bytes free, 1000 are kept in reserve; free some space", True),
-        (RESERVE, False, PLENTY, "n1 may not change /raft: give back the permission", False),
-        (RESERVE, False, 0.1, "n1 may not change /raft: give back the permission", True),
-        (None, False, PLENTY, "n1 cannot look at /raft: Permission denied", False),
+        (RESERVE - 1, True, PLENTY, "n1's disk has 999 bytes free, 1000 are reserved; free some space", True),
+        (RESERVE, False, PLENTY, "n1 cannot write to /raft: restore write permission", False),
+        (RESERVE, False, 0.1, "n1 cannot write to /raft: restore write permission", True),
+        (None, False, PLENTY, "n1 cannot access /raft: Permission denied", False),
     ],
     ids=["well", "full", "closed", "closed and nearly at its end", "hidden"],
 )
@@ -57,7 +57,7 @@ def test_writes_go_on_in_the_small_first_segment_of_a_closed_directory(tmp_path:
     monkeypatch.setattr(RaftStorage, "may_change", lambda _: False)
     with closing(RaftStorage.open(tmp_path, "n1")) as storage:
         text, refuses = look_at(storage)
-    assert "may not change" in text
+    assert "cannot write to" in text
     assert not refuses
 
 

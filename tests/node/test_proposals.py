@@ -181,6 +181,6 @@ async def test_what_no_bytes_can_hold_is_refused_alone(alone):
 
 async def test_a_full_disk_refuses_by_name(alone):
     consensus, _ = alone
-    consensus.proposals.closed = "n1's disk has 3 bytes free, 10 are kept in reserve; free some space"
+    consensus.proposals.closed = "n1's disk has 3 bytes free, 10 are reserved; free some space"
     (outcome,) = await consensus.proposals.submit([put("k", b"v")], consensus.status().term, 5)
     assert (outcome.fate, outcome.rule) == (Fate.REFUSED, "disk")

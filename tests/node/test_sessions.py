@@ -125,7 +125,7 @@ async def test_a_lost_connection_breaks_the_sessions_that_it_carried_and_no_othe
     wired.sessions.from_agent(HERE, register(HERE, "own"))
     received(port)
     wired.sessions.disconnected("n2")
-    assert received(port) == [(SessionKey("far", "relayed", "n2"), SessionBroken("its connection ended"))]
+    assert received(port) == [(SessionKey("far", "relayed", "n2"), SessionBroken("connection closed"))]
     wired.sessions.disconnected(WORKER)
     assert [key.session for key, _ in received(port)] == ["direct"]
 

@@ -122,7 +122,7 @@ async def test_without_a_quorum_it_is_refused_within_two_election_timeouts_with_
     (outcome,) = (await writes(FakeConsensus(leader=""), Peer(), reachable=("id2", "id3")).propose(CALL)).outcomes
     assert trio.current_time() - began <= 2 * 0.5 + 0.1
     assert (outcome.rule, outcome.reachable, outcome.needed, outcome.voters) == ("no-quorum", 2, 3, 5)
-    assert "2 of 5 managers answer, 3 are needed" in outcome.reason
+    assert "2 of 5 managers reachable, 3 needed" in outcome.reason
 
 
 async def test_with_a_quorum_but_no_leader_yet_it_says_so(autojump_clock):

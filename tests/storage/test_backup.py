@@ -70,14 +70,16 @@ def test_it_is_refused_with_any_bit_flipped(path: Path) -> None:
 
 def test_it_is_refused_with_anything_behind_it(path: Path) -> None:
     path.write_bytes(path.read_bytes() + b"\0")
-    with pytest.raises(BackupRefused, match="does not agree with its checksum"):
+    with pytest.raises(BackupRefused, match="checksum mismatch"):
         check_backup(path)
 
 
 @pytest.mark.parametrize("data", [b"", b"rubbish", b"PK\x03\x04" * 100, b"SWARMBA", bytes(1000)])
 def test_another_file_is_no_backup(path: Path, data: bytes) -> None:
     path.write_bytes(data)
-    with pytest.raises(BackupRefused, match="is no backup of a cluster; swarmtui raft snapshot save FILE makes one"):
+    with pytest.raises(
+        BackupRefused, match="is not a cluster backup; create one with swarmtui raft snapshot save FILE"
+    ):
         check_backup(path)
 
 
@@ -100,7 +102,7 @@ def test_a_missing_file_or_a_directory_is_said(tmp_path: Path) -> None:
 
 def test_nothing_is_overwritten_unasked(path: Path) -> None:
     before = path.read_bytes()
-    with pytest.raises(AlreadyThere, match="exists already; choose another name, or replace it with --force"):
+    with pytest.raises(AlreadyThere, match="already exists; choose another name, or replace it with --force"):
         save(path)
     assert path.read_bytes() == before
     save(path, [b"other"], replace=True, head=attrs.evolve(HEAD, index=500))
@@ -113,7 +115,7 @@ def test_what_is_no_file_is_never_replaced(tmp_path: Path, replace: bool) -> Non
     os.mkfifo(tmp_path / "pipe")
     (tmp_path / "link").symlink_to("pipe")
     for place in (tmp_path / "pipe", tmp_path / "link", tmp_path, Path("/"), Path()):
-        with pytest.raises(BackupRefused, match=r"is no file that could be replaced; choose another name$"):
+        with pytest.raises(BackupRefused, match=r"is not a regular file; choose another name$"):
             save(place, replace=replace)
     assert (tmp_path / "pipe").is_fifo()
     assert sorted(name.name for name in tmp_path.iterdir()) == ["link", "pipe"]

@@ -36,7 +36,7 @@ def test_a_node_knows_who_it_is(path: Path) -> None:
 
 
 def test_a_directory_is_used_once_at_a_time(path: Path) -> None:
-    with open_node_directory(path), pytest.raises(DirectoryInUse, match="this node runs already"):
+    with open_node_directory(path), pytest.raises(DirectoryInUse, match="this node is already running"):
         open_node_directory(path)
     open_node_directory(path).close()
 
@@ -65,7 +65,7 @@ def test_a_missing_directory_says_what_to_do(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("change", "reason"),
     [
-        ({"node_id": "xyz"}, "names no node xyz"),
+        ({"node_id": "xyz"}, "does not list node xyz"),
         ({"node_id": 5}, r"str expected, not int \(at \$.node_id\)"),
         ({"manifest": {}}, "is missing"),
     ],
@@ -80,7 +80,7 @@ def test_what_was_not_made_for_a_node_is_refused(path: Path, change: dict[str, o
 
 def test_rubbish_is_refused(path: Path) -> None:
     (path / "node.json").write_bytes(b"\xff{")
-    with pytest.raises(ForeignDirectory, match=f"or a new node in its place: swarmtui node rm --force {path.name} && "):
+    with pytest.raises(ForeignDirectory, match=f"or replace the node: swarmtui node rm --force {path.name} && "):
         open_node_directory(path)
 
 

@@ -141,7 +141,7 @@ def test_a_zeroed_sector_before_a_whole_frame_is_damage() -> None:
         copy[sector : sector + SECTOR] = bytes(SECTOR)
         _, end = read_all(copy)
         assert isinstance(end, Bad), sector
-        assert "another stands behind it" in end.reason or "without a head" in end.reason
+        assert "follows at" in end.reason or "missing frame header" in end.reason
 
 
 def test_a_frame_of_another_place_or_seed_does_not_fit() -> None:

@@ -219,7 +219,7 @@ def test_a_log_whose_snapshot_is_gone_is_refused(node: Node) -> None:
     mark = node.storage.snapshots.save(100, 1, node.configuration, [b"state"])
     node.storage.compact(100)
     node.disk.unlink(node.directory / f"{mark.index:016d}-{mark.term}.snap")
-    with pytest.raises(DamagedLog, match=r"the log begins behind index .* and its snapshot is missing"):
+    with pytest.raises(DamagedLog, match=r"the log starts after index .* and its snapshot is missing"):
         node.open()
 
 
@@ -251,7 +251,7 @@ def test_an_installation_that_was_cut_off_is_finished_by_recovery(node: Node, in
     node.storage.snapshots.save(index, term, node.configuration, [b"state"])
     storage = node.open()
     assert storage.restored.entries == ()
-    assert "the log was put behind the received snapshot" in storage.notes[0]
+    assert "the log was reset to follow the received snapshot" in storage.notes[0]
     node.write(node.run(index + 1, index + 1, term=term))
     again = node.open()
     assert [entry.index for entry in again.restored.entries] == [index + 1]
@@ -328,12 +328,12 @@ def test_a_segment_that_lost_its_end_is_noticed_by_the_next_one(node: Node) -> N
     data = node.disk.read(first)
     end = len(data.rstrip(b"\0"))
     node.disk.damage(first, end - 700, bytes(700))
-    with pytest.raises(DamagedLog, match=r"frames are missing at its end, yet 00000002\.log follows it"):
+    with pytest.raises(DamagedLog, match=r"frames are missing at its end, but 00000002\.log follows it"):
         node.open()
 
 
 def test_the_log_of_another_node_is_refused(node: Node) -> None:
-    with pytest.raises(DamagedLog, match="is of another node than n2"):
+    with pytest.raises(DamagedLog, match="belongs to a node other than n2"):
         RaftStorage.open(node.directory, "n2", file_ops=node.disk)
 
 
@@ -344,7 +344,7 @@ def test_a_directory_without_a_log_is_refused(node: Node) -> None:
 
 
 def test_a_log_is_never_begun_twice(node: Node) -> None:
-    with pytest.raises(ForeignDirectory, match="it holds a log already"):
+    with pytest.raises(ForeignDirectory, match="it already contains a log"):
         RaftStorage.create(node.directory, "n1", node.configuration, file_ops=node.disk)
 
 

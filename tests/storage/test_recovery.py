@@ -165,7 +165,9 @@ def test_who_was_removed_or_never_was_a_member_cannot_begin(survivor: Node) -> N
     holding = holding_of(survivor.storage.restored)
     with pytest.raises(NoSurvivor, match="n0 was removed from the cluster"):
         epoch_of(holding, Member("n0", "n0", "127.0.0.1:9"))
-    with pytest.raises(NoSurvivor, match="n9 is no member of what its own log knows: voters n1 n2 n3 learners n4"):
+    with pytest.raises(
+        NoSurvivor, match="n9 is not a member of the configuration in its own log: voters n1 n2 n3 learners n4"
+    ):
         epoch_of(holding, Member("n9", "n9", "127.0.0.1:9"))
 
 

@@ -65,7 +65,7 @@ def test_S53_disk_that_failed_once_is_never_written_again(node: Node, any_node: 
     """The kernel may have dropped the pages that the failed sync was about: a second sync that succeeds proves nothing."""
     node.write(node.run(2, 4), HardState(2, "n1", 1))
     fail_once(node.disk, what)
-    with pytest.raises(DiskFailure, match="this node stops, start it again when the disk is well"):
+    with pytest.raises(DiskFailure, match="this node is stopping, start it again once the disk is fixed"):
         node.write(node.run(5, 6))
     before = node.disk.steps
     for attempt in (
@@ -173,20 +173,20 @@ def test_S54_torn_last_frame_is_cut_off_and_damage_before_a_whole_one_is_refused
     survivor = any_node(torn)
     assert survivor.open().restored.entries[-1].index == 4
     assert survivor.storage.notes == [
-        f"00000001.log: truncated at byte {middle} a frame of which the sector at {sector} was never written; it was "
+        f"00000001.log: truncated at byte {middle} a frame whose sector at {sector} was never written; it was "
         "never acknowledged"
     ]
 
     flipped = node.disk.copy()  # also the last frame, if no sector of it is missing: it may have been acknowledged
     flipped.flip(path, sector + 3, 2)
-    with pytest.raises(DamagedLog, match="was written whole and does not agree with its checksum"):
+    with pytest.raises(DamagedLog, match="checksum mismatch in a fully written frame"):
         any_node(flipped).open()
 
     node.write(node.run(10, 10))  # a whole frame behind: what is wrong before it was acknowledged
     for damage in (lambda disk: disk.damage(path, sector, bytes(512)), lambda disk: disk.flip(path, sector + 3, 2)):
         disk = node.disk.copy()
         damage(disk)
-        with pytest.raises(DamagedLog, match=r"00000001.log is damaged at byte .* a voter must not vote") as refused:
+        with pytest.raises(DamagedLog, match=r"00000001.log is damaged at byte .* a manager cannot vote") as refused:
             any_node(disk).open()
         assert refused.value.offset == middle
 
@@ -357,9 +357,9 @@ def test_S57_copy_from_before_the_last_start_is_refused(node: Node) -> None:
     with pytest.raises(OlderDirectory) as refused:
         started(disk)
     assert str(refused.value) == (
-        "/node is older than when node last ran (it was started 1 times, and had been 4 times): a copy of it was put back, "
-        "and it has forgotten entries and votes that others rely on; keep the other managers running and make a new "
-        "manager of it: swarmtui node demote node && swarmtui start node && swarmtui node promote node"
+        "/node is older than when node last ran (its start count is 1, but was 4): it was restored from a copy "
+        "and is missing entries and votes that others rely on; keep the other managers running and rejoin it as a new "
+        "manager: swarmtui node demote node && swarmtui start node && swarmtui node promote node"
     )
     with pytest.raises(OlderDirectory):  # nor at the next attempt
         started(disk)
@@ -367,7 +367,7 @@ def test_S57_copy_from_before_the_last_start_is_refused(node: Node) -> None:
 
 @pytest.mark.parametrize(
     ("term", "last", "reason"),
-    [(3, 20, "its term is 3, and had been 5"), (5, 19, "its log ends at index 19, and 20 had been committed")],
+    [(3, 20, "its term is 3, but was 5"), (5, 19, "its log ends at index 19, but 20 was committed")],
 )
 def test_S57_copy_from_this_very_start_is_refused_by_what_was_noted_since(
     node: Node, term: int, last: int, reason: str
@@ -443,7 +443,7 @@ def test_full_disk_refuses_a_new_segment_and_keeps_what_was_promised(node: Node,
             written += 4
         except DiskRefuses as error:
             refusal = str(error)
-    assert refusal.endswith("is refused: No space left on device; free some space")
+    assert refusal.endswith("was refused: No space left on device; free some space")
     assert written > 4  # the segment's own blocks were reserved when it was made
     assert any_node(node.disk.copy()).open().restored.entries[-1].index == written
     node.disk.capacity_bytes += 100_000
@@ -454,10 +454,13 @@ def test_full_disk_refuses_a_new_segment_and_keeps_what_was_promised(node: Node,
 def test_directory_started_twice_or_of_another_node_is_refused(tmp_path: Path, node: Node) -> None:
     (tmp_path / "n1").mkdir()
     (tmp_path / "n1" / BIRTH_FILE).write_text(encode_json(BIRTH))
-    with open_node_directory(tmp_path / "n1"), pytest.raises(DirectoryInUse, match="is in use: this node runs already"):
+    with (
+        open_node_directory(tmp_path / "n1"),
+        pytest.raises(DirectoryInUse, match="is in use: this node is already running"),
+    ):
         open_node_directory(tmp_path / "n1")
     (tmp_path / "n1" / "node.json").write_text('{"node_id": "other"}')
-    with pytest.raises(ForeignDirectory, match="belongs to no node that can run here"):
+    with pytest.raises(ForeignDirectory, match="is not a usable node directory"):
         open_node_directory(tmp_path / "n1")
-    with pytest.raises(DamagedLog, match="is of another node than n2"):
+    with pytest.raises(DamagedLog, match="belongs to a node other than n2"):
         RaftStorage.open(node.directory, "n2", file_ops=node.disk)

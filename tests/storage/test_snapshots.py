@@ -184,7 +184,7 @@ def test_damage_is_told_at_the_end_of_reading(node: Node, files: SnapshotFiles) 
     mark = files.save(7, 2, node.configuration, [STATE])
     path = node.directory / f"{mark.index:016d}-{mark.term}.snap"
     node.disk.flip(path, 100, 1)
-    with pytest.raises(DamagedSnapshot, match="its bytes do not agree with its SHA-256"):
+    with pytest.raises(DamagedSnapshot, match="SHA-256 mismatch"):
         list(files.open_chunks(mark))
     node.disk.create(path, 3)
     with pytest.raises(DamagedSnapshot, match="and no trailer"):

@@ -89,7 +89,7 @@ async def test_too_much_work_is_refused(monkeypatch: pytest.MonkeyPatch) -> None
         nursery.start_soon(disk.run, release.wait)
         while disk.waiting < 2:
             await trio.lowlevel.checkpoint()
-        with pytest.raises(DiskOverloaded, match="2 jobs wait for the disk"):
+        with pytest.raises(DiskOverloaded, match="2 jobs are waiting for the disk"):
             await disk.run(release.wait)
         release.set()
 

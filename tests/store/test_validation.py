@@ -55,19 +55,19 @@ def test_what_may_be_proposed(operation: Operation) -> None:
 @pytest.mark.parametrize(
     ("operation", "sentence"),
     [
-        (Put("", b""), "a key has at least one character"),
-        (Put("k" * 1025, b""), "a key has at most 1024 bytes, not 1025"),
-        (Put("\N{SNOWMAN}" * 342, b""), "a key has at most 1024 bytes, not 1026"),
-        (Put("k", bytes(1024 * 1024 + 1)), "a value has at most 1048576 bytes, not 1048577"),
-        (Put("k", b"", expected=-1), "version -1 of key k cannot be: 0 is `absent`, versions begin at 1"),
+        (Put("", b""), "a key cannot be empty"),
+        (Put("k" * 1025, b""), "a key can be at most 1024 bytes, not 1025"),
+        (Put("\N{SNOWMAN}" * 342, b""), "a key can be at most 1024 bytes, not 1026"),
+        (Put("k", bytes(1024 * 1024 + 1)), "a value can be at most 1048576 bytes, not 1048577"),
+        (Put("k", b"", expected=-1), "invalid version -1 for key k: expected 0 (absent) or higher"),
         (Put("\udcff", b""), "cannot encode Transaction"),
-        (Create(KeyValue("", 0, 0.0, 0.0, b"")), "a key has at least one character"),
-        (Create(service("-web")), "a service's name has letters, digits and inner dashes, not '-web'"),
+        (Create(KeyValue("", 0, 0.0, 0.0, b"")), "a key cannot be empty"),
+        (Create(service("-web")), "a service's name must consist of letters, digits and inner dashes, not '-web'"),
         (Create(service("a/b")), "a service's name has"),
-        (Create(service("w" * 64)), "a service's name has at most 63 characters, not 64"),
+        (Create(service("w" * 64)), "a service's name can be at most 63 characters, not 64"),
         (Create(service(mode=ReplicatedMode(-1))), "service web has 0 to 10000 replicas, not -1"),
         (Create(service(labels={str(n): "" for n in range(257)})), "at most 256 labels, not 257"),
-        (published(PortConfig(0)), "service web publishes ports 1 to 65535, not 0"),
+        (published(PortConfig(0)), "service web can only publish ports 1 to 65535, not 0"),
         (published(PortConfig(1, 65536)), "target ports 1 to 65535 or 0 .auto., not 65536"),
         (published(PortConfig(1, protocol="sctp")), "publishes tcp or udp, not 'sctp'"),
         (published(PortConfig(1), PortConfig(1, 2)), "service web publishes port 1 twice"),
@@ -75,18 +75,18 @@ def test_what_may_be_proposed(operation: Operation) -> None:
             Create(service(task_template=TaskSpec(restart_policy=RestartPolicy(delay_ns=-1)))),
             "the restart delay of service web cannot be negative: -1",
         ),
-        (Create(attrs.evolve(TASK, slot=-1)), "a task's slot is 1 or more"),
+        (Create(attrs.evolve(TASK, slot=-1)), "a task's slot must be 1 or more"),
         (Create(attrs.evolve(TASK, service_id="")), "belongs to no service"),
         (Create(attrs.evolve(TASK, id="a b")), "an id has 1 to 64 letters and digits, not 'a b'"),
-        (Create(Secret(id="x", name="")), "a secret's name has letters"),
-        (Create(Config(id="x", name="a/b")), "a config's name has letters"),
-        (Create(Node(id="n", spec=NodeSpec("n 1"))), "a node's name has letters"),
+        (Create(Secret(id="x", name="")), "a secret's name must consist of letters"),
+        (Create(Config(id="x", name="a/b")), "a config's name must consist of letters"),
+        (Create(Node(id="n", spec=NodeSpec("n 1"))), "a node's name must consist of letters"),
         (Update(service()), "must name the version that it replaces"),
-        (Remove("network", "x"), "there is no table 'network', only node, service"),
-        (Require("network", "x"), "there is no table 'network'"),
+        (Remove("network", "x"), "unknown table 'network': expected one of node, service"),
+        (Require("network", "x"), "unknown table 'network'"),
         (Advance("t1"), "must name a status or a desired state"),
-        (Advance("t1", desired_state=TaskState.RUNNING, node_id="n1"), "is given a node together with a status only"),
-        (Advance("t1", TaskStatus(TaskState.REMOVE)), "`remove` is a desired state only"),
+        (Advance("t1", desired_state=TaskState.RUNNING, node_id="n1"), "to a node requires a status"),
+        (Advance("t1", TaskStatus(TaskState.REMOVE)), "`remove` is only valid as a desired state"),
     ],
 )
 def test_what_may_not_be_proposed(operation: Operation, sentence: str) -> None:
@@ -97,13 +97,13 @@ def test_what_may_not_be_proposed(operation: Operation, sentence: str) -> None:
 
 
 def test_a_transaction_has_operations_and_not_too_many() -> None:
-    assert check(Transaction(())) == "a transaction has 1 to 200 operations, not 0"
-    assert check(Transaction((Put("k", b""),) * 201)) == "a transaction has 1 to 200 operations, not 201"
+    assert check(Transaction(())) == "a transaction must have 1 to 200 operations, not 0"
+    assert check(Transaction((Put("k", b""),) * 201)) == "a transaction must have 1 to 200 operations, not 201"
 
 
 def test_a_transaction_is_not_too_large() -> None:
     large = Transaction((Put("a", bytes(1024 * 1024)), Put("b", bytes(1024 * 1024))))
     fault = check(large)
     assert fault is not None
-    assert "a transaction has at most 1572864 bytes, not 2097" in fault
+    assert "a transaction can be at most 1572864 bytes, not 2097" in fault
     assert check(large, encoded_bytes=10) is None

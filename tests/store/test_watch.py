@@ -97,7 +97,7 @@ def test_a_watch_from_a_forgotten_index_begins_with_a_resync(log: Log, monkeypat
     monkeypatch.setattr(watch_module, "HISTORY_CHANGES_MAX", 2)
     for key in "abcd":
         log.do(Put(key, b"1"))
-    assert log.store.watch(after=1).take() == Resync(4, "changes are remembered from index 3 on")
+    assert log.store.watch(after=1).take() == Resync(4, "the change history starts at index 3")
     assert [change.id for change in taken(log.store.watch(after=2))] == ["c", "d"]
 
 
@@ -107,7 +107,7 @@ def test_the_history_holds_a_bounded_number_of_changes_however_they_came(
     monkeypatch.setattr(watch_module, "HISTORY_CHANGES_MAX", 4)
     for keys in ("ab", "cd", "ef"):
         log.entry(*[Transaction((Put(key, b"1"),)) for key in keys])
-    assert log.store.watch(after=0).take() == Resync(3, "changes are remembered from index 2 on")
+    assert log.store.watch(after=0).take() == Resync(3, "the change history starts at index 2")
     assert [change.id for change in taken(log.store.watch(after=1))] == ["c", "d", "e", "f"]
 
 
@@ -144,7 +144,7 @@ def test_a_reader_that_cannot_follow_takes_one_resync_and_goes_on(log: Log) -> N
     watch.wake = lambda: woken.append("now")
     for key in "abcde":
         log.do(Put(key, b"1"))
-    assert watch.take() == Resync(5, "4 changes waited, at most 3 can")
+    assert watch.take() == Resync(5, "4 changes were queued, the limit is 3")
     assert woken == ["now"]
     log.do(Put("f", b"1"))
     assert [change.id for change in taken(watch)] == ["f"]

@@ -221,7 +221,7 @@ async def test_a_torn_connection_is_an_end_and_no_exception(certified):
         left._stream.close()
         with trio.fail_after(5):
             assert await receive_all(right) == []
-        assert right.ended == "the other side hung up"
+        assert right.ended == "the peer closed the connection"
 
 
 async def test_what_must_not_be_said_is_answered_also_in_one_piece_with_the_hello():

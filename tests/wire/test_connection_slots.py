@@ -48,7 +48,7 @@ async def test_who_leaks_connections_loses_its_own_and_everybody_else_comes_in(s
         (admin,) = await leak(small, certified.credentials(PeerRole.ADMIN), 1, stack)
         with trio.fail_after(5):
             await leaked[0].hear(lambda messages: None)
-        assert leaked[0].ended == "too many connections: 4 stand, 4 of them of tasks on w1"
+        assert leaked[0].ended == "too many connections: 4 open, 4 of them from tasks on w1"
         (observer,) = await leak(small, certified.credentials(PeerRole.OBSERVER), 1, stack)
         await leak(small, certified.credentials(PeerRole.TASK, W1), 3, stack)
         assert [one.ended for one in (admin, observer)] == [None, None]
@@ -63,7 +63,7 @@ async def test_a_task_whose_connections_are_all_at_work_gets_no_more_and_hears_w
         busy = await leak(small, task, 4, stack)
         await served(small, 4)
         put_to_work(small)
-        with pytest.raises(TooManyConnections, match="too many connections: 4 stand, 4 of them of tasks on w1"):
+        with pytest.raises(TooManyConnections, match="too many connections: 4 open, 4 of them from tasks on w1"):
             await dial(small.address, task, N2)
         assert [one.ended for one in busy] == [None] * 4
         await leak(small, certified.credentials(PeerRole.TASK, N1), 1, stack)  # another node's tasks have their share

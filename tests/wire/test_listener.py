@@ -151,7 +151,7 @@ async def test_tls_1_2_is_refused(server, certified):
 
 
 async def test_another_cluster_is_refused_on_both_sides(server, certified, stranger):
-    with pytest.raises(DialFailed, match="not of this cluster"):
+    with pytest.raises(DialFailed, match="does not belong to this cluster"):
         await dial(server.address, stranger.credentials(PeerRole.MANAGER, N1), N2)
     credentials = stranger.credentials(PeerRole.MANAGER, N1)
     credentials.client.check_hostname = False
@@ -170,7 +170,7 @@ async def test_another_cluster_is_refused_on_both_sides(server, certified, stran
 
 
 async def test_a_dial_reaches_the_node_that_was_meant_or_none(server, certified):
-    with pytest.raises(DialFailed, match=f"not that of node {W1}"):
+    with pytest.raises(DialFailed, match=f"does not belong to node {W1}"):
         await dial(server.address, certified.credentials(PeerRole.MANAGER, N1), W1)
 
 
@@ -183,7 +183,7 @@ async def test_refused_means_that_nobody_listens_and_nothing_else(certified, nur
         await dial(address, n1, N2)
     assert await probe(address)
     listening.listen()
-    with trio.fail_after(DIAL_TIMEOUT_S), pytest.raises(DialFailed, match=r"no answer in 0\.2 s") as caught:
+    with trio.fail_after(DIAL_TIMEOUT_S), pytest.raises(DialFailed, match=r"timed out after 0\.2 s") as caught:
         await dial(address, n1, N2, timeout_s=0.2)
     assert not isinstance(caught.value, Refused)
     assert not await probe(address)
@@ -298,6 +298,6 @@ async def test_while_no_descriptor_is_left_callers_wait_and_it_is_told_once(serv
     await assert_unharmed(server, certified)
     assert not refusals
     assert [str(refusal) for refusal in server.refused] == [
-        f"a stranger at {server.address} refused (no-room): the system refuses: Too many open files"
+        f"an unknown peer at {server.address} refused (no-room): cannot accept the connection: Too many open files"
     ]
     assert not caplog.records

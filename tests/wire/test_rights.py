@@ -62,14 +62,14 @@ def test_what_a_task_may(call: object) -> None:
 @pytest.mark.parametrize(
     ("call", "reason"),
     [
-        (ListRecords(("kv", "secret")), "may read kv alone, not secret"),
-        (WatchRecords(("service", "task")), "may read kv alone, not service, task"),
-        (write(Put("a", b""), Remove("node", "n1")), "may write kv alone, not node"),
+        (ListRecords(("kv", "secret")), "can only read kv, not secret"),
+        (WatchRecords(("service", "task")), "can only read kv, not service, task"),
+        (write(Put("a", b""), Remove("node", "n1")), "can only write kv, not node"),
         (write(Create(Secret(id="s", name="s"))), "not secret"),
         (write(Update(Node(id="n", spec=NodeSpec("n")), version=1)), "not node"),
         (write(Require("service", "web")), "not service"),
         (write(Advance("t1")), "not task"),
-        (Propose(Bundle.of([encode(Transaction((Put("a", b""),)))]), forwarded=True), "only managers forward"),
+        (Propose(Bundle.of([encode(Transaction((Put("a", b""),)))]), forwarded=True), "only managers can forward"),
         (Propose(Bundle.of([b"\xc0"])), "not a Transaction"),
         (Propose(Bundle.of([b"\xc1"])), "cannot split the transaction array"),
     ],

@@ -95,7 +95,7 @@ async def calling(role=ADMIN, refusals=None, node=None):
 async def test_a_call_without_time_is_not_sent():
     async with calling() as (caller, node):
         for timeout_s in (0.0, -1.0):
-            with pytest.raises(NotSent, match="no answer in 0 s"):
+            with pytest.raises(NotSent, match="timed out after 0 s"):
                 await caller.call(TaskOutput("t"), timeout_s)
         assert (await caller.call(GetStatus())).text == "GetStatus"
         assert not node.cancelled
@@ -152,7 +152,7 @@ async def test_a_refusal_arrives_by_name_and_a_fault_costs_one_call():
 
 async def test_a_call_that_takes_too_long_is_given_up_at_both_ends():
     async with calling() as (caller, node):
-        with pytest.raises(Broken, match=r"no answer in 0\.05 s"):
+        with pytest.raises(Broken, match=r"timed out after 0\.05 s"):
             await caller.call(StopNode(), timeout_s=0.05)
         await trio.testing.wait_all_tasks_blocked()
         assert node.cancelled == [StopNode()]

@@ -124,7 +124,7 @@ async def test_an_answer_that_nobody_reads_is_given_up(store, nursery, monkeypat
     monkeypatch.setitem(QUEUES, Channel.CLIENT, QueueLimits(4096, MIB))
     await nursery.start(store.ask_and_do_not_read)
     await store.until(lambda: store.answers and store.answers[0]() is None)
-    assert store.connections[0].ended == "an answer was not read for 0.05 s"
+    assert store.connections[0].ended == "a response was not read for 0.05 s"
     nursery.cancel_scope.cancel()
 
 

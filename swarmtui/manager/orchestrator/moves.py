@@ -81,7 +81,9 @@ def _begin(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: st
     old = slot.runnable[-1]
     start_first = order is UpdateOrder.START_FIRST and not fixed_port(slots.service.spec)
     new = attrs.evolve(slots.next_task(slot, at_once=start_first), node_hint=node_hint)
-    text = f"{old.name} is being replaced: {subject} is {cause}" + ("; the new task starts first" if start_first else "")
+    text = f"{old.name} is being replaced: {subject} is {cause}" + (
+        "; the new task starts first" if start_first else ""
+    )
     data = {"name": old.name, "service": old.service_id, "node": old.node_id, "cause": cause}
     stop = () if start_first else want(old, TaskState.SHUTDOWN)
     return Step((*stop, Create(new)), (Narration("task", text, object=old.id, data=data),))

@@ -708,8 +708,8 @@ async def test_a_copy_is_deleted_alone_and_otherwise_left_as_it_is(order, machin
     with pytest.raises(CopiedCluster) as refused:
         await order("down")
     assert str(refused.value) == (
-        f"{copy.parent} holds a copy of the cluster in {original.parent}; swarmtui up makes a cluster of its own of it; the "
-        f"original is reached with --cluster '{original.parent}'"
+        f"{copy.parent} holds a copy of the cluster in {original.parent}; make it a separate cluster with swarmtui up, "
+        f"or select the original with --cluster '{original.parent}'"
     )
     assert not machine.removed
     out = await order("down --volumes")

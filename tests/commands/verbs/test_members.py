@@ -62,13 +62,16 @@ async def test_a_demotion_that_would_cost_the_quorum_is_refused_with_the_arithme
 
 async def test_without_a_leader_nobody_judges_a_demotion(order, kept, autojump_clock):
     kept.leader = None
-    with pytest.raises(FailedWith, match="no leader now") as refused:
+    with pytest.raises(FailedWith, match="no leader is available") as refused:
         await order("node demote n2")
     assert refused.value.exit_code == NoLeader.exit_code
 
 
 async def test_what_takes_too_long_is_unknown_and_said_how_to_look(order, cluster, autojump_clock):
-    with pytest.raises(FailedWith, match="waited 5 s for n2 to be a worker; it goes on by itself") as late:
+    with pytest.raises(
+        FailedWith,
+        match="timed out after 5 s waiting for n2 to become a worker; the change continues in the background",
+    ) as late:
         await order("node demote --timeout 5s n2")
     assert late.value.exit_code == Unknown.exit_code
     assert lines(await order("node demote -d n3")) == ["Manager n3 demoted in the swarm."]
@@ -76,19 +79,24 @@ async def test_what_takes_too_long_is_unknown_and_said_how_to_look(order, cluste
 
 async def test_what_is_waited_for_is_said_soon(order, cluster, autojump_clock):
     cluster.states["n4"] = "unknown"
-    with pytest.raises(FailedWith, match="waited 5 s for n4 to vote: it does not answer; it goes on by itself"):
+    with pytest.raises(
+        FailedWith,
+        match="timed out after 5 s waiting for n4 to become a voter: it is unreachable; the change continues in the background",
+    ):
         await order("node promote --timeout 5s n4")
     assert [item.text for item in order.out.items if isinstance(item, Note)] == [
-        "waiting for n4 to vote: it does not answer"
+        "waiting for n4 to become a voter: it is unreachable"
     ]
     cluster.states.clear()
     cluster.faults = ["partition n4"]
-    with pytest.raises(FailedWith, match="for n4 to vote: there are faults: partition n4; swarmtui heal ends them;"):
+    with pytest.raises(
+        FailedWith, match="for n4 to become a voter: active faults: partition n4; clear them with swarmtui heal;"
+    ):
         await order("node promote --timeout 5s n4")
     cluster.play = lambda cluster: setattr(cluster, "may_not_leave", ARITHMETIC)
-    with pytest.raises(FailedWith, match="waited 5 s for n2 to be a worker"):
+    with pytest.raises(FailedWith, match="timed out after 5 s waiting for n2 to become a worker"):
         await order("node demote --timeout 5s n2")
-    assert f"waiting for n2 to be a worker: {ARITHMETIC}" in [
+    assert f"waiting for n2 to become a worker: {ARITHMETIC}" in [
         item.text for item in order.out.items if isinstance(item, Note)
     ]
 
@@ -97,18 +105,21 @@ async def test_what_is_waited_for_is_said_soon(order, cluster, autojump_clock):
 async def test_a_node_that_does_not_run_is_not_waited_for(order, cluster, state, verb):
     cluster.states["n4"] = state
     with pytest.raises(
-        FailedWith, match=f"n4 is {state}: .* only when it runs: swarmtui {verb} n4; or .* promote -d n4"
+        FailedWith,
+        match=f"n4 is {state}; it must be running to become a manager: swarmtui {verb} n4; or .* promote -d n4",
     ):
         await order("node promote n4")
     assert not cluster.transactions
     assert lines(await order("node promote -d n4")) == ["Node n4 promoted to a manager in the swarm."]
-    with pytest.raises(FailedWith, match=f"n4 is {state}: it is to be a manager already, .* runs: swarmtui {verb} n4$"):
+    with pytest.raises(
+        FailedWith, match=f"n4 is {state}; its promotion is pending until it is running: swarmtui {verb} n4$"
+    ):
         await order("node promote n4")
 
 
 async def test_too_few_managers_are_said_sooner_than_that_there_is_no_leader(order, kept, autojump_clock):
     kept.leader, kept.states = None, {"n1": "down", "n3": "down"}
-    with pytest.raises(FailedWith, match="no quorum: 1 of 3 managers answer, 2 are needed") as refused:
+    with pytest.raises(FailedWith, match="no quorum: 1 of 3 managers reachable, 2 needed") as refused:
         await order("node demote n3")
     assert refused.value.exit_code == NoLeader.exit_code
     assert autojump_clock.current_time() < 1.5
@@ -116,7 +127,7 @@ async def test_too_few_managers_are_said_sooner_than_that_there_is_no_leader(ord
 
 async def test_a_node_that_is_being_demoted_is_promoted_when_that_is_over(order, cluster):
     await order("node demote -d n2")
-    with pytest.raises(FailedWith, match="n2 is being demoted just now"):
+    with pytest.raises(FailedWith, match="n2 is being demoted; try again"):
         await order("node promote n2")
 
 
@@ -181,7 +192,7 @@ async def test_join_makes_the_next_name_and_a_replacement_takes_the_old_one(orde
 
 
 async def test_join_refuses_a_name_that_is_taken_and_leaves_nothing_behind_when_the_host_refuses(order, kept):
-    with pytest.raises(Refused, match="there is a node n1 already"):
+    with pytest.raises(Refused, match="node n1 already exists"):
         await order("swarm join --name n1")
     kept.host.refuses["n9"] = "no free port"
     with pytest.raises(Refused, match="no free port"):
@@ -212,7 +223,7 @@ async def test_an_address_changes_while_the_node_is_stopped(order, kept):
 
 async def test_an_address_changes_though_no_manager_answers(order, kept, monkeypatch):
     async def nobody(*tables, **how):
-        raise FakeNoQuorum("no quorum: 0 of 3 managers answer, 2 are needed")
+        raise FakeNoQuorum("no quorum: 0 of 3 managers reachable, 2 needed")
 
     monkeypatch.setattr(kept, "records", nobody)
     assert lines(await order("node update --address auto n2")) == ["n2"]

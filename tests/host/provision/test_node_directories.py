@@ -139,7 +139,7 @@ def test_a_role_for_a_node_whose_directory_is_lost_is_noted_and_its_start_says_t
 def test_a_full_disk_or_a_broken_authority_is_a_reason_and_not_the_end_of_the_host(born: tuple[Layout, Manifest]):
     layout, manifest = born
     layout.authority_key.write_text("no key")
-    with pytest.raises(NodeChangeRefused, match="n3 cannot become a manager: not an authority's certificate and key"):
+    with pytest.raises(NodeChangeRefused, match="n3 cannot become a manager: invalid CA certificate or key"):
         change_role(layout, manifest, manifest.nodes[2], NodeRole.MANAGER, 1, 10)
     with pytest.raises(NodeChangeRefused, match="cannot create n9"):
         make_node(layout, manifest, entry("n9"))

@@ -135,8 +135,8 @@ def test_who_was_put_out_is_not_started_and_cannot_begin_anew(cluster: Cluster, 
 @pytest.mark.parametrize("what", ["running", "lost", "damaged", "worker", "nobody"])
 def test_what_cannot_begin_anew_is_refused_and_nothing_changes(cluster: Cluster, what: str) -> None:
     name, reason = {
-        "running": ("n1", "this node runs already"),
-        "lost": ("n1", "is not there"),
+        "running": ("n1", "this node is already running"),
+        "lost": ("n1", "does not exist"),
         "damaged": ("n1", "is damaged at byte"),
         "worker": ("n4", "n4 is not a manager of test"),
         "nobody": ("n9", "n9 is not a manager of test"),

@@ -195,7 +195,7 @@ def test_a_state_that_is_none_is_refused(backup: Path, tmp_path: Path) -> None:
         with pytest.raises(CreationFailed, match="cannot read the state in"):
             read_backup(tmp_path / name)
     (tmp_path / "text").write_text("a long text that is no backup")
-    with pytest.raises(CreationFailed, match="is no backup of a cluster"):
+    with pytest.raises(CreationFailed, match="is not a cluster backup"):
         read_backup(tmp_path / "text")
 
 

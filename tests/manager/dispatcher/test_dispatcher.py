@@ -182,8 +182,8 @@ def test_overlong_texts_are_cut() -> None:
 @pytest.mark.parametrize(
     ("register", "reason"),
     [
-        (Register("n2", "mine", NodeDescription(), "a"), "a node can register under its own id only"),
-        (Register("n1", "other", NodeDescription(), "a"), "a node can register under its own id only"),
+        (Register("n2", "mine", NodeDescription(), "a"), "a node can only register under its own ID"),
+        (Register("n1", "other", NodeDescription(), "a"), "a node can only register under its own ID"),
     ],
 )
 def test_refused_registrations(register: Register, reason: str) -> None:
@@ -213,7 +213,7 @@ def test_unknown_sessions_are_told_to_begin_again() -> None:
     talker = Talker()
     talker.say(Beat("mine"))
     effects = talker.cluster.manager.effects(talker.cluster.moment)
-    assert talker.heard(effects, SessionEnded) == [SessionEnded("mine", "this leader does not know the session")]
+    assert talker.heard(effects, SessionEnded) == [SessionEnded("mine", "the session is unknown to this leader")]
 
 
 def test_beats_are_answered_and_wake_nobody() -> None:

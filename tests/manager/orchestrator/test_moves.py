@@ -138,7 +138,7 @@ def test_a_rebalance_ends_at_the_first_task_that_fails(cluster):
     cluster.programs["web"] = Program(ends=0.3, code=1)
     cluster.rebalance("web")
     assert fewest_running(cluster, 3) == 5
-    assert "rebalance of web given up: web.6 ended: exit status 1" in cluster.said
+    assert "rebalance of web aborted: web.6 exited: exit status 1" in cluster.said
 
 
 def test_a_rebalance_respects_constraints_and_paused_nodes(cluster):

@@ -275,7 +275,7 @@ def test_paused_node_is_down_after_silence_and_its_processes_are_stopped_when_it
     cluster.pause("n2")
     took = cluster.run_until(lambda: cluster.store.get(Node, "n2").status.state is NodeState.DOWN)
     assert 1.9 <= took <= 3.3
-    assert any("n2 down: silent for 3" in text for text in cluster.said)
+    assert any("n2 down: no heartbeat for 3" in text for text in cluster.said)
     cluster.run(0.1)
     assert len(cluster.running()) == 3
     cluster.resume("n2")

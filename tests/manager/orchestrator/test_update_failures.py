@@ -129,7 +129,7 @@ def test_without_a_spec_before_there_is_no_way_back(cluster: MiniCluster) -> Non
     cluster.respec(replicas=3, args=("bad",), update=BACK)
     cluster.run(5.0)
     assert status_of(cluster).state is UpdateState.PAUSED
-    assert status_of(cluster).message.endswith("there is no spec before it to go back to")
+    assert status_of(cluster).message.endswith("there is no previous spec to roll back to")
 
 
 def test_continue_replaces_every_task_whatever_becomes_of_it(cluster: MiniCluster) -> None:
