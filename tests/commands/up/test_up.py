@@ -294,7 +294,7 @@ async def test_a_named_file_is_used_and_a_missing_one_refused(order, empty, tmp_
     assert (tmp_path / "sub" / ".swarmtui").is_dir()
     await order("up -f sub")
     (tmp_path / "empty").mkdir()
-    with pytest.raises(CommandFailed, match=r"^there is no cluster\.toml, Compose file or Procfile in empty$"):
+    with pytest.raises(CommandFailed, match=r"^no cluster\.toml, Compose file or Procfile in empty$"):
         await order("up -f empty -d")
     with pytest.raises(CommandFailed, match=r"no such file: nope\.toml"):
         await order("up -f nope.toml")
