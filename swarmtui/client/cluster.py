@@ -26,7 +26,7 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.records import Config, Secret
-from swarmtui.wire.calls import Answer, Call, PeerRole
+from swarmtui.wire.calls import Call, PeerRole
 from swarmtui.wire.certificates import Credentials, NotCertified
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Consistency, GetKey, ListRecords, NodeReport, Outcome, Records, RecordsChanged
@@ -166,13 +166,13 @@ class Cluster:
         """Return `status` with the records and the host report it is based on (None where unavailable)."""
         return await self._state.status_with_sources()
 
-    async def ask(self, node: str, call: Call, timeout_s: float | None = None) -> Answer:
+    async def ask(self, node: str, call: Call, timeout_s: float | None = None) -> Any:
         """Send one call to a node, by name or ID. Raises NotReached, Refused or Unknown."""
         return await self._connections.ask(node, call, timeout_s)
 
     def stream(
         self, node: str, call: Call, *, when_quiet: Callable[[], Awaitable[None]] | None = None
-    ) -> AsyncIterator[Answer]:
+    ) -> AsyncIterator[Any]:
         """Yield a node's responses to a streaming call. Raises NotReached or Refused."""
         return self._connections.stream(node, call, when_quiet=when_quiet)
 

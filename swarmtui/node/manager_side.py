@@ -321,7 +321,7 @@ class ManagerSide:
     async def _lead(self, leadership: NodeLeadership) -> None:
         self.events.tell(
             "raft",
-            f"{self.node.name} accepts writes: the first entry of term {leadership.term} is applied",
+            f"{self.node.name} takes writes: the first entry of term {leadership.term} is applied",
             term=leadership.term,
             index=self.store.index,
             data={"milestone": "leading"},

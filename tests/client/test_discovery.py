@@ -190,7 +190,7 @@ def test_a_copy_leads_nowhere_however_it_is_named(tmp_path):
 def test_what_is_not_there_is_named(tmp_path):
     with pytest.raises(NoCluster, match=r"'nope'.*swarmtui ls"):
         find_cluster("nope", tmp_path)
-    with pytest.raises(NoCluster, match="create one with swarmtui up") as caught:
+    with pytest.raises(NoCluster, match="create a cluster with swarmtui up") as caught:
         read_manifest(tmp_path)
     assert caught.value.exit_code == 4
     (tmp_path / "cluster.json").write_text('{"id": 7}')

@@ -85,7 +85,7 @@ def test_a_recording_is_replayed_without_its_cluster(cluster: RealCluster, endin
     cluster.run("down", "--volumes")
     frame = cluster.run("replay", "a.rec", "--at", "fault kill n3")
     assert "n3 KILLED" in frame.stdout
-    assert ("cut off" in frame.stderr) == (ending == signal.SIGKILL)
+    assert ("truncated" in frame.stderr) == (ending == signal.SIGKILL)
     if ending == signal.SIGINT:
         assert recorder.returncode == 0
         assert b"hunter2" not in gzip.decompress(file.read_bytes())

@@ -182,7 +182,7 @@ def test_what_raft_refuses_is_told_once_and_tried_again_later_and_later(world: W
             asked.append(world.now)
             world.roles.answered(QUORUM, world.moment)
         world.now += RETRY_FIRST_S
-    said = [text for text in world.says() if "not yet" in text]
+    said = [text for text in world.says() if "postponed" in text]
     assert len(said) == 1
     assert "after this change 2 voters decide, 2 of them are needed" in said[0]
     pauses = [later - earlier for earlier, later in itertools.pairwise(asked)]

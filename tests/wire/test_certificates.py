@@ -47,7 +47,7 @@ def test_an_authority_survives_its_files():
     read = Authority.from_pem(made.certificate_pem, made.key_pem)
     assert read == made
     assert identity_of_pem(read.issue(PeerRole.ADMIN).pem).cluster == "c1"
-    with pytest.raises(NotCertified, match="authority"):
+    with pytest.raises(NotCertified, match="invalid CA certificate"):
         Authority.from_pem(b"", b"")
 
 

@@ -215,11 +215,11 @@ async def test_a_cut_link_is_not_dialled_and_not_answered(certified, nursery):
     faults = LinkFaults()
     server = await Server(certified.credentials(PeerRole.MANAGER, N2), nursery, faults=faults).start()
     n1 = certified.credentials(PeerRole.MANAGER, N1)
-    with pytest.raises(DialFailed, match="no answer"):
+    with pytest.raises(DialFailed, match="timed out"):
         await dial(server.address, n1, N2, faults=cut_here, timeout_s=0.1)
     assert not await probe("127.0.0.1:1", node_id=N2, faults=cut_here, timeout_s=0.1)
     faults.set([LinkFault(N1, cut_in=True)])
-    with pytest.raises(DialFailed, match="no answer"):
+    with pytest.raises(DialFailed, match="timed out"):
         await dial(server.address, n1, N2, timeout_s=0.2)
     async with await dial(server.address, certified.credentials(PeerRole.ADMIN), N2):
         faults.set([])

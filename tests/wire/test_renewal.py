@@ -58,7 +58,7 @@ async def test_who_dials_in_with_a_certificate_that_has_ended_is_told(tmp_path, 
     server = await Server(listener, nursery, wall=lambda: clock[0]).start()
     async with await dial(server.address, admin, N2):
         clock[0] = now
-        with pytest.raises(DialFailed, match="the certificate of the admin ended on 2027-01-15"):
+        with pytest.raises(DialFailed, match="the certificate of the admin expired on 2027-01-15"):
             await dial(server.address, admin, N2)
     issuer.issue(PeerRole.ADMIN, "", now)
     async with await dial(server.address, admin, N2) as connection:

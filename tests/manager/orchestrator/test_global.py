@@ -66,7 +66,7 @@ def test_a_task_that_does_without_its_node_says_why_once(cluster: MiniCluster) -
     cluster.run(1.0)
     assert [text for text in cluster.said if text.startswith("agent on")] == [
         "agent on n2 is lost: n2 is down",
-        "agent on n3 stops: n3 is drained",
+        "agent on n3 is stopping: n3 is drained",
     ]
 
 
