@@ -305,11 +305,11 @@ async def test_a_named_file_is_used_and_a_missing_one_refused(order, empty, tmp_
 async def test_a_bad_file_is_one_sentence_and_nothing_is_made(order, empty, tmp_path):
     write(tmp_path, "[cluster]\nmanager = 3\n")
     with pytest.raises(
-        CommandFailed, match=r"cluster\.toml: line 2: cluster\.manager: is no known key; did you mean managers\?"
+        CommandFailed, match=r"cluster\.toml: line 2: cluster\.manager: unknown key; did you mean managers\?"
     ):
         await order("up")
     write(tmp_path).write_bytes(b"\n[cluster]\nname = 'caf\xe9'\n")
-    with pytest.raises(CommandFailed, match=r"line 3: cluster.name: has a byte that is no UTF-8 \(0xe9\)"):
+    with pytest.raises(CommandFailed, match=r"line 3: cluster.name: contains invalid UTF-8 \(0xe9\)"):
         await order("up")
     assert not (tmp_path / ".swarmtui").exists()
 
@@ -319,10 +319,10 @@ async def test_variables_come_from_the_env_file_beside(order, empty, tmp_path, a
     (tmp_path / ".env").write_text("HOW_LONG=7\n")
     out = await order("up -d")
     assert empty.created[0].services["web"].task_template.container_spec.args == ("sleep", "7")
-    assert "variable NOT_SET is not set and counts as empty" in texts(out)
+    assert "variable NOT_SET is not set and defaults to an empty string" in texts(out)
     (tmp_path / ".env").write_text("HOW_LONG=7\nmy notes = here\n")
     said = texts(await order("up -d"))
-    assert f"{tmp_path / '.env'}: line 2: 'my notes =' is no variable; write KEY=value; ignored" in said
+    assert f"{tmp_path / '.env'}: line 2: 'my notes =' is not a valid variable; expected KEY=value; ignored" in said
 
 
 async def test_what_is_missing_is_listed_after_the_limit(order, empty, tmp_path, autojump_clock):

@@ -132,7 +132,7 @@ async def test_a_program_that_listens_on_its_published_port_itself_is_not_scaled
     await order("service create -d --name own -p 8000:8000 -- serve")
     for line in ("service scale own=2", "service update --replicas 2 own"):
         with pytest.raises(
-            CommandFailed, match=r"^own: its program listens on port 8000 itself, which one task alone can"
+            CommandFailed, match=r"^own: its program listens on port 8000 itself, so only one task can run"
         ):
             await order(line)
     await order("service update -d --replicas 2 --publish-rm 8000 own")
@@ -330,7 +330,7 @@ async def test_ports_are_added_replaced_and_removed(order, cluster):
     assert the_service(cluster).spec.endpoint_spec.ports == (PortConfig(8080, 0), PortConfig(8081, 80))
     await order("service update -d --publish-rm 80 --publish-rm 8080 web")
     assert the_service(cluster).spec.endpoint_spec.ports == ()
-    with pytest.raises(Exception, match="'web' is no port; write one from 1 to 65535"):
+    with pytest.raises(Exception, match="invalid port 'web': expected a number from 1 to 65535"):
         await order("service update -d --publish-rm web web")
 
 
