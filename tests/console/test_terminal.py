@@ -18,7 +18,7 @@ def test_a_shell_ends_with_its_task(tmp_path):
             terminal.type("E", "exit returns to the console")
             terminal.type("trap '' TERM; stty raw; echo in=$SWARMTUI_SERVICE\r", "in=idle")
             cluster.run("kill", "idle.1")
-            terminal.type("", "idle.1 has ended", "\nenter returns")
+            terminal.type("", "idle.1 exited", "\nenter returns")
             terminal.type("\r", "no faults")
     finally:
         ended(cluster)

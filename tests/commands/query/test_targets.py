@@ -74,7 +74,7 @@ async def test_what_is_ambiguous_is_refused_with_the_matches(busy):
         resolve("svc", await view_of(busy))
     busy.write(Create(Service(id="x" * 25, spec=ServiceSpec("n2"))))
     view = await view_of(busy)
-    with pytest.raises(AmbiguousTarget, match=r"node n2 .*service n2 .*; write node/n2 or service/n2$"):
+    with pytest.raises(AmbiguousTarget, match=r"node n2 .*service n2 .*; use node/n2 or service/n2$"):
         resolve("n2", view)
     assert isinstance(resolve("n2", view, (Kind.NODE,)), NodeTarget)
     assert isinstance(resolve("node/n2", view), NodeTarget)
@@ -96,9 +96,9 @@ async def test_what_is_unknown_is_refused_with_the_nearest(busy):
     view = await view_of(busy)
     with pytest.raises(UnknownTarget, match=r"no such node, task or service: wbe; did you mean web\?"):
         resolve("wbe", view)
-    with pytest.raises(UnknownTarget, match=r"no such node: zzz; there are n1, n2, n3, n4"):
+    with pytest.raises(UnknownTarget, match=r"no such node: zzz; available: n1, n2, n3, n4"):
         resolve("zzz", view, (Kind.NODE,))
-    with pytest.raises(UnknownTarget, match=r"no such node, task or service: zzz; there are .*n1, n2, n3, n4, .*web"):
+    with pytest.raises(UnknownTarget, match=r"no such node, task or service: zzz; available: .*n1, n2, n3, n4, .*web"):
         resolve("zzz", view)
     with pytest.raises(UnknownTarget):
         resolve("", view)
@@ -111,7 +111,7 @@ async def test_roles_that_nobody_has(busy):
     with pytest.raises(UnknownTarget, match="there is no leader"):
         resolve("leader", view)
     for role in ("follower", "worker"):
-        with pytest.raises(UnknownTarget, match=f"no {role} runs now"):
+        with pytest.raises(UnknownTarget, match=f"no {role} is running"):
             resolve(role, view)
 
 
@@ -125,7 +125,7 @@ async def test_services_and_nodes_alone(busy):
         find_node("node", nodes)
     with pytest.raises(UnknownTarget, match="no such service: webb; did you mean web"):
         find_service("webb", services)
-    with pytest.raises(UnknownTarget, match="no such service: ''; there are "):
+    with pytest.raises(UnknownTarget, match="no such service: ''; available: "):
         find_service("", services)
     with pytest.raises(UnknownTarget, match="no such node: n9; did you mean n"):
         find_node("n9", nodes)

@@ -45,7 +45,7 @@ async def web(order, cluster, machine, monkeypatch) -> list[tuple[object, ...]]:
 async def test_exec_ends_with_its_task(order, machine, web):
     machine.run_program = never
     machine.process_ended = AsyncMock()
-    with pytest.raises(FailedWith, match=r"web\.1 has ended") as failed:
+    with pytest.raises(FailedWith, match=r"web\.1 exited") as failed:
         await order("exec web sh")
     assert failed.value.exit_code == 137
 

@@ -48,7 +48,7 @@ async def test_a_node_by_name_is_switched_even_if_nothing_else_answers(order, cl
 
 async def test_a_node_is_not_killed_by_a_name_that_a_service_has_too(order, cluster):
     await order("service create -d --name n1 -- sleep 1")
-    with pytest.raises(CommandFailed, match="write node/n1 or service/n1"):
+    with pytest.raises(CommandFailed, match="use node/n1 or service/n1"):
         await order("kill n1")
     assert cluster.host.orders == []
     await order("kill node/n1")

@@ -91,7 +91,7 @@ async def test_watch_shows_each_change(order, cluster):
         (12, True),
         (12, True),
     ]
-    assert "left out" in note.text
+    assert "skipped" in note.text
     (_, *after) = (await order("kv watch --after 9")).items
     assert after == others
 
