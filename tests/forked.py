@@ -27,7 +27,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.host.forking import early
 from swarmtui.program import command
 
-LAZY = ("cli.start", "commands.bring_up", "host.main", "host.start", "host.create", "host.forced_end", "wire.authority")
+LAZY = ("cli.start", "commands.machine.start_host", "host.main", "host.provision.create")
 FORKS_HOSTS = sys.platform == "linux"  # a host is known by its command line, which a copy must write over
 
 

@@ -235,7 +235,7 @@ def probe(test: tuple[str, ...], port: int = 0, directory: Path = Path()) -> Cal
         (b"HTTP/1.1 200 OK\r\n\r\n", ""),
         (b"HTTP/1.0 302 Found\r\n\r\n", ""),
         (b"HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n", ""),
-        (b"HTTP/1.1 503 Service Unavailable\r\n\r\n", "/health answers 503"),
+        (b"HTTP/1.1 503 Service Unavailable\r\n\r\n", "/health returned 503"),
         (b"+PONG\r\n", "port {port} does not speak HTTP"),
         (b"", "port {port} does not speak HTTP"),
     ],

@@ -127,6 +127,6 @@ async def test_a_containers_check_goes_only_to_ports_that_lead_into_it(tmp_path:
 
     async with server(OK) as other, server(b"HTTP/1.1 503 Busy\r\n\r\n") as own:
         bound, address = PortConfig(own, 80, publish_mode=PublishMode.HOST), f"http://localhost:{other}/"
-        assert await check(address, PortConfig(other, 80), bound) == "/ answers 503"
-        assert await check("http://localhost/", bound) == await check("/", bound) == "/ answers 503"
+        assert await check(address, PortConfig(other, 80), bound) == "/ returned 503"
+        assert await check("http://localhost/", bound) == await check("/", bound) == "/ returned 503"
         assert await check(address, bound) == f"container port {other} is not published; add it to `ports`"

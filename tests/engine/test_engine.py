@@ -56,7 +56,7 @@ def test_podmans_socket_is_taken_where_there_is_no_docker(tmp_path: Path) -> Non
             "DOCKER_HOST points to tcp://10.0.0.1:2375, but only a local engine",
         ),
         ({"DOCKER_HOST": "ssh://me@there"}, "only a local engine"),
-        ({"DOCKER_HOST": "tcp://localhost:port"}, "write unix:///PATH"),
+        ({"DOCKER_HOST": "tcp://localhost:port"}, "use unix:///PATH"),
         ({"DOCKER_CONTEXT": "gone"}, "the docker context gone does not exist"),
     ],
 )
@@ -156,7 +156,7 @@ async def test_only_what_has_the_cluster_label_is_removed(tmp_path: Path) -> Non
         assert await remove_containers(address, {"swarmtui.cluster": "x"}) == 2
         assert "swarmtui.cluster%3Dx" in fake.asked[0]
         assert sorted(fake.asked[1:]) == [f"DELETE /containers/{id}?force=1&v=0" for id in ("c1", "c2")]
-        with pytest.raises(ValueError, match="of which cluster"):
+        with pytest.raises(ValueError, match="the cluster label is required"):
             await remove_containers(address, {"swarmtui.cluster": ""})
         assert len(fake.asked) == 3
 

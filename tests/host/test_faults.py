@@ -96,8 +96,8 @@ def test_a_cut_and_a_delay_add_up_and_last_as_long_as_the_longer() -> None:
         (lambda: EMPTY.cut("n1", "n1", 0.0), "no link to itself"),
         (lambda: EMPTY.cut("n1", "n7", 0.0), "no such node: n7"),
         (lambda: EMPTY.link("n1", "n2", 0.0), "needs a delay, a jitter or a loss"),
-        (lambda: EMPTY.link("n1", "n2", 0.0, loss=1.5), "loss is 150%"),
-        (lambda: EMPTY.link("n1", "n2", 0.0, delay_ms=-1), "delay is -1 ms"),
+        (lambda: EMPTY.link("n1", "n2", 0.0, loss=1.5), "invalid loss 150%"),
+        (lambda: EMPTY.link("n1", "n2", 0.0, delay_ms=-1), "invalid delay -1 ms"),
         (lambda: EMPTY.cut("n1", "n2", 0.0, for_s=0), "invalid time limit 0 s"),
     ],
 )

@@ -36,7 +36,7 @@ async def test_kill_takes_every_process_of_the_node_and_start_brings_it_back(sha
         ("n3", "running", True),
     ]
     assert [fault.text for fault in report.faults] == ["kill n1"]
-    assert await shared.order(PowerNode("n1", "kill")) == "n1 is killed already"
+    assert await shared.order(PowerNode("n1", "kill")) == "n1 is already killed"
     await shared.order(PowerNode("n1", "start"))
     await shared.until_power("running", "n1")
     assert (await shared.report()).faults == ()

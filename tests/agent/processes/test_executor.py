@@ -120,7 +120,7 @@ async def test_what_cannot_be_prepared_is_rejected_and_holds_no_port(tmp_path: P
         with pytest.raises(TaskRejected, match="executable file not found"):
             await runner.prepare(bad, {})
         assert not runner._ports._taken
-        with pytest.raises(TaskRejected, match="is no id of a task"):
+        with pytest.raises(TaskRejected, match="invalid task id"):
             await runner.prepare(shell("true", "../../etc"), {})
 
 
