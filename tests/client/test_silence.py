@@ -95,6 +95,6 @@ async def test_a_silent_node_is_sent_no_signal_for_its_task(world, names):
     async with connected(world) as cluster:
         await cluster.tasks.signal("s.1", "resume")
         world.nodes["n6"].fall_silent()
-        with pytest.raises(NotReached, match="silent"):
+        with pytest.raises(NotReached, match="not responding"):
             await cluster.tasks.signal("s.1", "kill")
         assert world.nodes["n6"].calls["SignalTask"] == 1

@@ -65,7 +65,7 @@ def test_the_table_of_transitions_holds_and_every_row_is_met(monkeypatch: pytest
 @pytest.mark.parametrize(
     ("name", "wrong"),
     [
-        ("reaper.is_removable", lambda task: task.desired_state is TaskState.REMOVE),
+        ("orchestrator.reaper.is_removable", lambda task: task.desired_state is TaskState.REMOVE),
         ("scheduler.Scheduler.name", "enforcer"),
     ],
     ids=["deleted while it runs", "assigned by another loop"],
