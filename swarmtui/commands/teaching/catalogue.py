@@ -6,6 +6,7 @@ from pathlib import Path
 
 import attrs
 
+from swarmtui import lessons
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.lessons.lesson import Lesson
 from swarmtui.lessons.lesson_file import CheckCommand, parse_lesson
@@ -17,7 +18,10 @@ from swarmtui.parsing.user_files import read_user_file
 
 def packaged() -> dict[str, Path]:
     """By name, in their order."""
-    return {path.stem.partition("-")[2]: path for path in sorted(Path(__file__).with_name("packaged").glob("*.toml"))}
+    return {
+        path.stem.partition("-")[2]: path
+        for path in sorted(Path(lessons.__file__).with_name("packaged").glob("*.toml"))
+    }
 
 
 def lesson_text(word: str, start: Path) -> tuple[int, str, str]:
