@@ -27,7 +27,14 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.host.forking import early
 from swarmtui.program import command
 
-LAZY = ("cli.start", "commands.machine.start_host", "host.main", "host.provision.create")
+LAZY = (
+    "cli.start",
+    "commands.up.bring_up",
+    "commands.machine.start_host",
+    "commands.machine.force_down",
+    "host.main",
+    "host.provision.create",
+)
 FORKS_HOSTS = sys.platform == "linux"  # a host is known by its command line, which a copy must write over
 
 

@@ -312,7 +312,7 @@ async def test_idle_connections_to_one_port_leave_the_others_alone_and_are_told_
         for stream in idle:
             await stream.aclose()
         await until(lambda: not some.published(busy).trouble, "nobody waits any more")
-        assert sum(text.startswith(f"chat: port {busy}: 10") for text in some.told) == 1
+        assert sum(text.startswith(f"chat: port {busy}: connection limit reached (10") for text in some.told) == 1
 
 
 # ------------------------------------------------------------------------------------------------------------- listening

@@ -47,7 +47,9 @@ def is_free(port: int) -> bool:
     they do not for servers: SO_REUSEADDR."""
     try:
         _try_bind(socket.AF_INET, loopback.IPV4, port)
-    except OSError:
+    except OSError as error:
+        if error.errno in (errno.EMFILE, errno.ENFILE):
+            raise  # says nothing about the port
         return False
     try:
         _try_bind(socket.AF_INET6, loopback.IPV6, port)
