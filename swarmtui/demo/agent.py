@@ -1,4 +1,4 @@
-"""agent: one on every node; now and then it says how busy the machine is."""
+"""Prints the machine's load average periodically. Runs on every node."""
 
 import os
 import time

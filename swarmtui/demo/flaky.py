@@ -1,4 +1,4 @@
-"""flaky: works for a while, then fails and says why. There to be restarted."""
+"""Runs for a while and then exits with an error, to demonstrate restarts."""
 
 import os
 import random

@@ -1,5 +1,5 @@
-"""ticker: counts in kv twice a second and says how long each write took, so that a failover's gap is a number in its log.
-It writes by compare-and-swap: a write that was not answered may be done later, and would turn the count back."""
+"""Increments a key twice a second and logs each write's latency, which shows how long a failover takes.
+It uses compare-and-swap, because a write that timed out may still be applied later and would set the count back."""
 
 import trio
 
@@ -8,7 +8,7 @@ from swarmtui.client.errors import ClientError
 
 KEY = "ticker"
 PERIOD_S = 0.5
-ATTEMPT_S = 1.0  # then another manager may know more
+ATTEMPT_S = 1.0  # then retry, possibly on another manager
 RETRY_S = 0.02
 
 
@@ -18,7 +18,7 @@ async def main() -> None:
         while True:
             try:
                 with trio.fail_after(ATTEMPT_S):
-                    if version < 0:  # at the start, and when it is unknown what became of the last write
+                    if version < 0:  # at startup, or when the last write's outcome is unknown
                         record = await cluster.kv.get(KEY)
                         count, version = (int(record.value), record.version) if record else (0, 0)
                     version = await cluster.kv.cas(KEY, version, str(count + 1))

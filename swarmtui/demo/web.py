@@ -1,5 +1,5 @@
-"""web: says who answers, `web.2 on n3, term 7`; the term is that of the last leader whose orders its node obeyed.
-HTTP by hand: http.server takes three times as long to start, and five of these start at once."""
+"""Answers HTTP requests with `web.2 on n3, term 7`, the term being that of its node's latest assignments.
+It avoids http.server, which takes three times as long to start, because five replicas start at once."""
 
 import contextlib
 import json
@@ -9,7 +9,7 @@ import signal
 import socket
 
 NAME = "{SWARMTUI_SERVICE}.{SWARMTUI_SLOT} on {SWARMTUI_NODE}".format_map(os.environ)
-WAITING_MAX = 100  # connections that have not asked yet: browsers open some in advance
+WAITING_MAX = 100  # idle connections: browsers open some in advance
 
 
 def answer(connection: socket.socket) -> None:
@@ -26,12 +26,12 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: stopper.close())
     print(f"{NAME}: listening on port {os.environ['PORT']}")
     waiting: list[socket.socket] = []
-    while (ready := select.select([listener, stop, *waiting], [], [])[0]) != [stop]:  # stopped: first serve who waits
+    while (ready := select.select([listener, stop, *waiting], [], [])[0]) != [stop]:  # finish requests on SIGTERM
         if listener in ready:
             waiting = [*waiting, listener.accept()[0]][-WAITING_MAX:]
         for connection in [one for one in ready if one in waiting]:
             waiting.remove(connection)
-            with contextlib.suppress(OSError):  # it hung up
+            with contextlib.suppress(OSError):  # the client disconnected
                 answer(connection)
 
 

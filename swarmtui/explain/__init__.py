@@ -1,10 +1,12 @@
-"""explain: why something is so, in words for a student. The one source of what `swarmtui explain`, the console's `e` and its banner say.
+"""Explains the cluster's behaviour, for `swarmtui explain`, the console's `e` key and its banner.
 
-Pure functions from `Facts`, which is what is known at one moment, to an `Explanation`. The command gathers facts from the nodes; the
-console takes them from the picture it shows, which may be a past one or a recording. What is no longer known is said to be so.
+Pure functions turn `Facts`, what is known at one moment, into an `Explanation`. The command gathers facts from the
+nodes. The console takes them from the state on screen, which may be in the past or recorded.
 
-    rules                              each rule once, with its section of the Raft paper
-    elections, entries                 terms, votes and the log
-    services, tasks                    where tasks run, and what they wait for
-    nodes, events, cluster             one node, one event, and everything since the last fault
+    facts, explanation         the input and output types
+    rules                      the rules that explanations cite, with their sections in the Raft paper
+    elections, entries         terms, votes and the log
+    services, tasks, updates   where tasks run, what they wait for and why an update fails
+    nodes, events, cluster     one node, one event, or everything since the last fault
+    faults                     which fault made a node unreachable
 """

@@ -1,4 +1,4 @@
-"""The cluster as a whole: may it write, who leads and why, and what came of the last fault or drain. The banner at length."""
+"""Explains the whole cluster: its quorum, its leader and the effects of the last fault or drain."""
 
 from __future__ import annotations
 
@@ -44,16 +44,16 @@ def _is_drain(event: Event) -> bool:
 def _quorum(facts: Facts) -> str:
     silent = [name for name in facts.voters if name not in facts.standings]
     needs = f"{facts.needed} of {len(facts.voters)} managers"
-    missing = f" There is no answer from {listed(silent)}." if silent else ""
+    missing = f" There is no response from {listed(silent)}." if silent else ""
     if facts.leader:
-        return f"{facts.leader} leads term {facts.standings[facts.leader].term} and takes writes, which need {needs}.{missing}"
+        return f"{facts.leader} leads term {facts.standings[facts.leader].term} and accepts writes, which need {needs}.{missing}"
     claims = [name for name, standing in facts.standings.items() if standing.role == "leader"]
-    doubted = f" {listed(claims)} has not stepped down yet, but can commit nothing." if claims else ""
+    doubted = f" {listed(claims)} has not stepped down yet, but cannot commit anything." if claims else ""
     return f"Nothing can be written or scheduled until {needs} reach one another and have a leader.{missing}{doubted}"
 
 
 def _displaced(facts: Facts, recent: list[Event]) -> str:
-    """Where the tasks of lost and drained nodes went, or what they wait for."""
+    """Describe where the tasks of lost and drained nodes were replaced, or what they are waiting for."""
     left = {event.object for event in recent if event.data.get("cause") in ("lost", "drained")}
     away = {
         node.id
@@ -74,5 +74,5 @@ def _whereabouts(task: Task, facts: Facts) -> str:
     if not task.slot:
         return f"{name} belongs to its node and is not replaced elsewhere."
     if why := why_not_moved(task, facts):
-        return f"{name} of {source} has not been replaced: {why}."
+        return f"{name} on {source} has not been replaced: {why}."
     return f"{name} ran on {source} and was replaced on {facts.node_name(slot_of(task, facts)[-1].node_id)}."

@@ -1,4 +1,4 @@
-"""Who won a term and by what, and each vote and refusal as a sentence."""
+"""Explains elections: who won a term and why, and each vote and refusal."""
 
 from __future__ import annotations
 
@@ -19,28 +19,28 @@ BECAUSE: Mapping[str, str] = {
     "timer": "its {timer} timer ran out",
     "only-voter": "it is the only voter",
     "dial-refused": "it found the leader's port closed",
-    "transfer-asked": "{by} handed over to it",
+    "transfer-asked": "{by} transferred leadership to it",
     "leader-heard": "it heard from {leader}",
     "newer-term": "it learned of term {seen} from {of}",
     "election-lost": "{refused} of {voters} voters refused it",
     "contact-lost": "for {patience} it reached only {heard} voters, itself included; it needs {needed}",
-    "living-leader": "it heard its leader {leader} only {age} ago",
-    "living-leader/itself": "it leads, and heard a majority only {age} ago",
+    "living-leader": "it heard from its leader {leader} only {age} ago",
+    "living-leader/itself": "it is the leader and heard from a majority only {age} ago",
     "rival": "{rival} is already a candidate in term {mine}",
-    "old-term": "{other} asked in term {asked}, and it is in term {mine} already",
+    "old-term": "{other}'s term {asked} is older than its own term {mine}",
     "old-term/pre-vote": "term {asked} has already begun",
     "voted": "it already voted for {vote} in term {mine}",
     "log-behind": "its log ends at {my_last}, {other}'s at {its_last}",
     "log-behind/term": "its log ends at {my_last} in term {my_term}, {other}'s at {its_last} in the older term {its_term}",
-    "conflict": "its entry {index} is of term {here}, {other}'s of term {asked}; their logs may agree at {go_on_at}",
-    "conflict/missing": "it has no entry {index} for them to follow; {other} goes back to {go_on_at}",
+    "conflict": "its entry {index} has term {here}, {other}'s has term {asked}; their logs may match at {go_on_at}",
+    "conflict/missing": "it has no entry {index}; {other} retries after entry {go_on_at}",
     "no-quorum": "it reaches {answering} managers, itself included; it needs {needed}",
 }
-"""The reasons that students meet, as said of the node that has them. Others are given as the event has them."""
+"""Common reasons, phrased from the reporting node's point of view. Others use the event's own text."""
 
 
 def because(event: Event, other: str = "") -> str:
-    """The reason of an event with its numbers; `other` is the node that was answered."""
+    """Return the reason for an event. `other` is the node whose request was answered."""
     name = str(event.data.get("rule"))
     try:
         operands = dict(event.data["operands"])
@@ -54,17 +54,17 @@ def because(event: Event, other: str = "") -> str:
             name += "/missing"
         spans = {key[:-3]: measured(_seconds(event, key)) for key in operands if key.endswith("_ms")}
         return BECAUSE[name].format_map({**operands, **spans, "other": other})
-    except (KeyError, TypeError):  # also of another version, whose operands are others
+    except (KeyError, TypeError):  # another version may send different operands
         return event.text.partition(": ")[2] or event.text
 
 
 def _seconds(event: Event, operand: str) -> float:
-    """As long as it took for who watched: in slow motion a node's own milliseconds are longer."""
+    """Convert a duration operand to wall-clock seconds, allowing for slow motion."""
     return float(event.data["operands"][operand] / 1000 * event.data.get("pace", 1))
 
 
 def role_of(event: Event) -> str:
-    """The role that its node took with it, "" if it is no such event."""
+    """Return the role that the node entered, or "" if the event is not a role change."""
     return str(event.data.get("role", "")) if event.kind == "election" else ""
 
 
@@ -73,7 +73,7 @@ def win_of(events: Sequence[Event], term: int) -> Event | None:
 
 
 def votes_in(events: Sequence[Event], term: int) -> dict[str, str]:
-    """Whom each node is known to have voted for."""
+    """Return each node's known vote in `term`."""
     votes: dict[str, str] = {}
     for event in events:
         if event.term != term:
@@ -86,7 +86,7 @@ def votes_in(events: Sequence[Event], term: int) -> dict[str, str]:
 
 
 def who_won(events: Sequence[Event], term: int) -> str:
-    """`n5 won: its 3.2 s timer ran out first; n2, n3 and n4 voted for it`; "" if nobody is known to have."""
+    """Describe who won `term` and why, or return "" if no winner is known."""
     win = win_of(events, term)
     if win is None:
         return ""
@@ -98,7 +98,7 @@ def who_won(events: Sequence[Event], term: int) -> str:
 
 
 def _was_first(win: Event, events: Sequence[Event]) -> bool:
-    """Nobody else's timer ran out while the winner's was running."""
+    """Return whether no other timer expired while the winner's was running."""
     timeouts = [
         event
         for event in events
@@ -110,7 +110,7 @@ def _was_first(win: Event, events: Sequence[Event]) -> bool:
 
 
 def lost_terms(won: int, facts: Facts) -> str:
-    """`term 3 had no winner: n2 and n3 split the votes`, of the terms just before this one; "" if none was lost."""
+    """Describe the terms without a winner just before term `won`, or return "" if there were none."""
     first = won
     while votes_in(facts.events, first - 1) and not _leader_of(first - 1, facts):
         first -= 1
@@ -123,7 +123,7 @@ def lost_terms(won: int, facts: Facts) -> str:
 
 
 def _why_lost(term: int, facts: Facts) -> tuple[str, rules.Rule]:
-    """Of a term that is over, had a candidate and no leader."""
+    """Return why a past term had a candidate but no leader, and the rule to cite."""
     counts = Counter(_known_votes(term, facts).values())
     best, count = counts.most_common(1)[0]
     if len(counts) > 1 and count < facts.needed:
@@ -148,7 +148,7 @@ def _known_votes(term: int, facts: Facts) -> dict[str, str]:
 
 
 def _leader_of(term: int, facts: Facts) -> str:
-    """By its own account or a follower's; "" if the term is not known to have had one."""
+    """Return the leader of `term` as reported by itself or a follower, or "" if unknown."""
     if win := win_of(facts.events, term):
         return win.node
     leaders = [one.follows for one in facts.standings.values() if one.term == term]
@@ -159,7 +159,7 @@ def _leader_of(term: int, facts: Facts) -> str:
 
 
 def sentence(event: Event, events: Sequence[Event]) -> str:
-    """One event of an election."""
+    """Describe an election event in one sentence."""
     node, term, data = event.node, event.term, event.data
     match role_of(event) or data.get("what"):
         case "leader":
@@ -187,7 +187,7 @@ def sentence(event: Event, events: Sequence[Event]) -> str:
 
 
 def _role_before(event: Event, events: Sequence[Event]) -> str:
-    """In the same life of its node, in which `seq` rises by one."""
+    """Return the node's previous role, or "" if it has restarted since (which resets `seq`)."""
     seq = event.seq
     for one in reversed(events):
         if one.node == event.node and one.time <= event.time and one != event:
@@ -211,7 +211,7 @@ def explain_term(term: int, facts: Facts) -> Explanation:
     events = [event for event in facts.events if event.kind == "election"]
     votes, win = _known_votes(term, facts), win_of(events, term)
     if facts.standings and term > facts.term and not votes:
-        return Explanation(title, [f"Term {term} has not begun: the newest is {facts.term}."], [rules.ELECTION])
+        return Explanation(title, [f"Term {term} has not begun: the current term is {facts.term}."], [rules.ELECTION])
     refusals = _refusals(events, term, win)
     rows = [
         (
@@ -226,7 +226,7 @@ def explain_term(term: int, facts: Facts) -> Explanation:
         answer, cited = [text], [rule]
     else:
         own = sum(vote == win.node for vote in votes.values())
-        count = f"With its own that is {own} of {len(rows)} votes; it needed {majority(len(rows))}."
+        count = f"Including its own, that is {own} of {len(rows)} votes; it needed {majority(len(rows))}."
         if lost := lost_terms(term, facts):
             count += f" Before that, {lost}."
         answer = [f"{who_won(events, term)}. {count}", f"It was elected at {facts.clock(win.time)}. {_end(win, facts)}"]
@@ -236,7 +236,7 @@ def explain_term(term: int, facts: Facts) -> Explanation:
 
 
 def _refusals(events: Sequence[Event], term: int, win: Event | None) -> list[Event]:
-    """The last one of each voter to each candidate. A pre-vote for a term is asked in the term before."""
+    """Return each voter's last refusal of each candidate. Pre-votes take place in the previous term."""
     last: dict[tuple[str, str], Event] = {}
     for event in events:
         what = event.data.get("what")
@@ -254,7 +254,7 @@ def _part_of(name: str, vote: str, refusals: Sequence[Event], events: Sequence[E
 
 
 def _why_no_vote(name: str, term: int, facts: Facts) -> str:
-    """Of a voter of which neither a vote nor a refusal is known."""
+    """Explain why neither a vote nor a refusal is known for a voter."""
     of_term = [event for event in facts.events if event.term == term]
     asked = win_of(of_term, term) or next((event for event in of_term if role_of(event) == "candidate"), None)
     if asked is not None:
@@ -265,7 +265,7 @@ def _why_no_vote(name: str, term: int, facts: Facts) -> str:
     if any(event.node == name and event.data.get("rule") == "leader-heard" for event in of_term):
         return "it heard from the winner before any request for its vote"
     if name not in facts.standings:
-        return "no vote is known: it does not answer now"
+        return "no vote is known: it is not responding"
     return "no vote is known: its events show no request"
 
 
@@ -273,9 +273,9 @@ def _without_win(term: int, votes: Mapping[str, str], facts: Facts) -> tuple[str
     if leader := _leader_of(term, facts):
         return f"{leader} won term {term}. The events of that election are no longer kept.", rules.ELECTION
     if not votes and term == 1:
-        return "Term 1 had no election: a new cluster begins in it, with an entry that names its voters.", rules.FIRST
+        return "Term 1 had no election: a new cluster begins in it, with an entry that lists its voters.", rules.FIRST
     if not votes:
-        return f"No election of term {term} is among the events that are kept.", rules.ELECTION
+        return f"The retained events include no election for term {term}.", rules.ELECTION
     counts = Counter(votes.values())
     got = ", ".join(f"{name} got {counts[name]}" for name in in_order(counts))
     tally = f"{facts.needed} of {len(facts.voters)} votes are needed, and {got}"
@@ -288,11 +288,11 @@ def _without_win(term: int, votes: Mapping[str, str], facts: Facts) -> tuple[str
 
 def _end(win: Event, facts: Facts) -> str:
     if facts.leader == win.node and facts.standings[win.node].term == win.term:
-        return "It still leads."
+        return "It is still the leader."
     later = [event for event in facts.events if event.time > win.time and role_of(event)]
     own = next((event for event in later if event.node == win.node), None)
     if own is not None and _role_before(own, facts.events) == "leader":
         return f"At {facts.clock(own.time)} {sentence(own, facts.events)}."
     if (heir := next((event for event in later if role_of(event) == "leader"), None)) is not None:
         return f"At {facts.clock(heir.time)} {heir.node} took over, in term {heir.term}."
-    return "It reaches no majority now." if win.node in facts.standings else "It does not answer now."
+    return "It cannot reach a majority now." if win.node in facts.standings else "It is not responding."

@@ -1,4 +1,4 @@
-"""One entry of the log: what it changed, who had it when it was committed, who has it now, and what was given up in its place."""
+"""Explains a log entry: what it changed, how it was committed, who has it and what it overwrote."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ def is_truncation(event: Event) -> bool:
 
 
 def given_up(events: Iterable[Event]) -> str:
-    """`n1 and n2 gave up entries 41 to 43: never committed`; "" if none were."""
+    """Describe truncations, as in `n1 discarded entries 41 to 43: never committed`, or return ""."""
     spans: dict[tuple[int, int], list[str]] = {}
     for event in filter(is_truncation, events):
         spans.setdefault((event.data["after"] + 1, event.data["last"]), []).append(event.node)
     parts = [
-        f"{listed(nodes)} gave up {f'entry {first}' if first == last else f'entries {first} to {last}'}"
+        f"{listed(nodes)} discarded {f'entry {first}' if first == last else f'entries {first} to {last}'}"
         for (first, last), nodes in spans.items()
     ]
     return f"{', '.join(parts)}: never committed" if parts else ""
@@ -51,11 +51,11 @@ def explain_truncation(event: Event) -> Explanation:
     if rows and (more := event.data["last"] - event.data["after"] - len(rows)):
         rows.append(("", "", f"and {more} more"))
     answer = f"{given_up([event])}. The leader of term {event.term} has a different log after {event.data['after']}."
-    return Explanation("entries given up", [answer], [rules.REPAIR], ("INDEX", "TERM", "GIVEN UP"), rows)
+    return Explanation("discarded entries", [answer], [rules.REPAIR], ("INDEX", "TERM", "DISCARDED"), rows)
 
 
 def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Explanation:
-    """`copies` by the name of the manager that told it."""
+    """Explain the entry at `index`. `copies` holds each manager's version of it, by name."""
     title = f"entry {index}"
     managers = {name: one for name, one in facts.standings.items() if one.role}
     certain = [name for name, one in managers.items() if one.commit >= index]
@@ -90,7 +90,7 @@ def _not_held(index: int, managers: Iterable[Standing]) -> tuple[str, rules.Rule
         return f"There is no entry {index} yet: the longest log ends at {last}.", rules.COMMIT
     if spans and index < (first := min(first for first, _ in spans)):
         return f"Entry {index} was committed and is part of a snapshot now: the logs begin at {first}.", rules.SNAPSHOT
-    return f"No manager has told what entry {index} holds.", rules.COMMIT
+    return f"No manager has reported the contents of entry {index}.", rules.COMMIT
 
 
 def _committed(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> tuple[str, list[rules.Rule]]:
@@ -108,7 +108,7 @@ def _committed(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> tuple[s
                 f"{copy.counted_term}, when entry {copy.counted_index} was {majority}"
             ), [rules.OWN_TERM]
     cited = [rules.COMMIT, rules.OWN_TERM] if entry.term < facts.term else [rules.COMMIT]
-    return "It is committed. How is no longer known: a leader keeps that in memory only.", cited
+    return "It is committed. The details are no longer known: a leader keeps them only in memory.", cited
 
 
 def _uncommitted(entry: Copy, having: int, facts: Facts) -> tuple[str, list[rules.Rule]]:
@@ -117,7 +117,7 @@ def _uncommitted(entry: Copy, having: int, facts: Facts) -> tuple[str, list[rule
         f"It is known to be on {having} of {len(facts.voters)} managers"
     )
     if entry.term >= facts.term:
-        return f"{text}; the leader must hear that from {facts.needed}.", [rules.COMMIT]
+        return f"{text}; the leader needs acknowledgements from {facts.needed}.", [rules.COMMIT]
     return (
         f"{text}, but a leader of term {facts.term} does not count copies of an entry from term {entry.term}. "
         "If that leader has the entry, it commits it with the first entry of its own term."
@@ -128,7 +128,7 @@ def _changes(index: int, entry: Copy, facts: Facts) -> str:
     if entry.kind == "noop":
         return "It is empty and changed nothing."
     if entry.text.startswith("no change: "):
-        return "It changed nothing: when it was applied, it was a repeat or its condition no longer held."
+        return "It changed nothing: when it was applied, it was a duplicate or its condition no longer held."
     told = [event.text for event in facts.events if event.index == index and event.data.keys() == {"name"}]
     more = f"; and {len(told) - CHANGES_SHOWN} more" if len(told) > CHANGES_SHOWN else ""
     return f"What it changed: {'; '.join(told[:CHANGES_SHOWN])}{more}." if told else ""
@@ -140,12 +140,12 @@ def _lost_here(index: int, facts: Facts) -> str:
         return ""
     was = [f" (term {term}: {text})" for at, term, text in events[0].data.get("entries", ()) if at == index]
     nodes = listed(event.node for event in events)
-    return f"{nodes} had another entry {index}{''.join(was)} and gave it up at {facts.clock(events[0].time)}."
+    return f"{nodes} had a different entry {index}{''.join(was)} and discarded it at {facts.clock(events[0].time)}."
 
 
 def _holds(index: int, entry: Copy, copy: Copy | None, standing: Standing | None) -> str:
     if standing is None:
-        return "does not answer"
+        return "not responding"
     if index > standing.last:
         return f"does not have it: its log ends at {standing.last}"
     if index < standing.first:
@@ -153,7 +153,7 @@ def _holds(index: int, entry: Copy, copy: Copy | None, standing: Standing | None
     if index <= standing.commit:
         return "has it, and knows that it is committed"
     if copy is None:
-        return "has not told what it holds there"
+        return "has not reported its entry"
     if copy.term != entry.term:
-        return f"has another, of term {copy.term} ({copy.text}), until a leader with this one reaches it"
-    return f"has it, and knows of commits up to {standing.commit}"
+        return f"has a different entry from term {copy.term} ({copy.text}), until the leader overwrites it"
+    return f"has it, but its commitIndex is {standing.commit}"

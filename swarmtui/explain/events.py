@@ -1,4 +1,4 @@
-"""Any one event: what it means, and the rule behind it."""
+"""Explains an event and the rule behind it."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ OF_WORD = {
     "promoted": rules.MEMBERS,
     "gap": rules.GAP,
 }
-"""For milestones of the consensus, which have no reason."""
+"""Rules for Raft events that carry no reason, by a keyword in their text."""
 
 
 def explain_event(event: Event, facts: Facts) -> Explanation:
@@ -52,7 +52,7 @@ def _explain(event: Event, facts: Facts) -> Explanation:
         return explain_truncation(event)
     said = f"{_said(event)}."
     if event.kind == "fault":
-        answer = [said, f"Writes go on while {facts.needed} of {len(facts.voters)} managers reach one another."]
+        answer = [said, f"Writes continue while {facts.needed} of {len(facts.voters)} managers reach one another."]
         return Explanation(
             "", answer, [rules.HOST, rules.MAJORITY], ("AFTER", "WHAT FOLLOWED"), _followed(event, facts)
         )
@@ -84,9 +84,9 @@ def _said(event: Event) -> str:
     node, data = event.node, event.data
     match data.get("what"):
         case "append refused":
-            return f"{node} refused entries from {data['to']}: {elections.because(event, data['to'])}"
+            return f"{node} rejected AppendEntries from {data['to']}: {elections.because(event, data['to'])}"
         case "hears no majority":
-            return f"{node} still leads, but {elections.because(event)}"
+            return f"{node} is still the leader, but {elections.because(event)}"
         case "snapshot begun":
             return f"{data['to']} needs entry {data['needs']}, which {node} no longer has: it gets snapshot {data['index']}"
         case "write" | "read" | "transfer" as what:
@@ -107,7 +107,7 @@ def _rule(event: Event) -> rules.Rule:
 
 
 def _followed(fault: Event, facts: Facts) -> list[tuple[str, str]]:
-    """Until the next fault: changes of leader, entries given up, and tasks that had to move."""
+    """List the leader changes, truncations and replaced tasks between this fault and the next."""
     rows = []
     for event in facts.events:
         after_s = event.time - fault.time

@@ -1,4 +1,4 @@
-"""An answer to "why?", and how it is laid out as lines of text."""
+"""The `Explanation` type and its layout as text."""
 
 from __future__ import annotations
 
@@ -16,8 +16,11 @@ LAST_COLUMN_MIN = 24  # characters
 
 @attrs.frozen
 class Explanation:
-    """`answer`: paragraphs with the names and numbers, the most important first; empty ones are left out. `rows` under
-    `headings` are the evidence, and `rules` say why it has to be so."""
+    """An answer with its evidence.
+
+    `answer` holds paragraphs, most important first; empty ones are skipped. `headings` and `rows` form a table of
+    evidence, and `rules` are cited after it.
+    """
 
     title: str
     answer: Sequence[str]
@@ -39,7 +42,7 @@ class Explanation:
         return [line for block in blocks for line in ("", *block)][1:]
 
     def _table(self, width: int) -> list[str]:
-        """The last column is a sentence, and is broken under itself."""
+        """Lay out the table, wrapping its last column."""
         rows = [self.headings, *([one_line(cell) for cell in row] for row in self.rows[:ROWS_MAX])]
         widths = [max(len(row[column]) for row in rows) + 2 for column in range(len(self.headings) - 1)]
         lines = []
@@ -56,11 +59,11 @@ def _wrapped(text: str, width: int) -> list[str]:
 
 
 def in_order(names: Iterable[str]) -> list[str]:
-    """Each once, n2 before n10."""
+    """Return the unique names in natural order: n2 before n10."""
     return sorted(set(names), key=lambda name: (len(name), name))
 
 
 def listed(names: Iterable[str]) -> str:
-    """`n2, n3 and n4`."""
+    """Join names as `n2, n3 and n4`."""
     *others, last = in_order(names) or ["nobody"]
     return f"{', '.join(others)} and {last}" if others else last

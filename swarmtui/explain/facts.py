@@ -1,4 +1,4 @@
-"""What is known of a cluster at one moment: all that an explanation may draw on."""
+"""The input to every explanation: what is known about a cluster at one moment."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarmtui.util.durations import clock_text
 
 @attrs.frozen
 class Standing:
-    """What a node says of itself. `role` is its role in Raft, "" on a worker; `vote` and `follows` are names."""
+    """A node's self-reported Raft state. `role` is "" on a worker; `vote` and `follows` are node names."""
 
     role: str = ""
     term: int = 0
@@ -28,7 +28,11 @@ class Standing:
 
 @attrs.frozen(slots=False)
 class Facts:
-    """`events` oldest first. `standings` by name, of the nodes that answer. `leader`: who leads with a majority, else ""."""
+    """A cluster at one moment.
+
+    `events` are oldest first. `standings` holds the responding nodes by name. `leader` is "" unless a leader has a
+    quorum.
+    """
 
     now: float
     records: Sequence[Record] = ()

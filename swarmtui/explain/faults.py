@@ -1,4 +1,4 @@
-"""Which fault kept a node out of reach at some moment, read from the host's events."""
+"""Finds the fault that made a node unreachable, from the host's events."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from collections.abc import Sequence
 
 from swarmtui.objects.events import Event
 
-TOLD_LATE_S = 0.3  # the host tells of a fault when it is made, and nodes may have noticed it before
+TOLD_LATE_S = 0.3  # nodes may notice a fault this long before the host reports it
 POWER_STATES = {"kill": "killed", "stop": "stopped", "pause": "paused"}
 
 
 def fault_between(node: str, peer: str, moment: float, events: Sequence[Event]) -> Event | None:
-    """The fault in force at `moment` that kept `node` from answering `peer`. One of its process comes before one of links."""
+    """Return the fault that kept `node` from answering `peer` at `moment`, preferring process to network faults."""
     in_force: dict[int, Event] = {}
     for event in events:
         if event.kind != "fault" or "id" not in event.data:
@@ -38,6 +38,6 @@ def _separates(fault: Event, node: str, peer: str) -> bool:
 
 
 def absence(node: str, peer: str, moment: float, events: Sequence[Event]) -> str:
-    """`killed`, `cut off from n3`; "" if no fault is known."""
+    """Return why `node` was unreachable (`killed`, `cut off from n3`), or "" if no fault is known."""
     fault = fault_between(node, peer, moment, events)
     return "" if fault is None else POWER_STATES.get(fault.data["kind"], f"cut off from {peer}")

@@ -1,4 +1,4 @@
-"""One node: whom it follows, what it voted, how far its log is, and whether it gets tasks."""
+"""Explains a node: its role, vote and log, and whether it can receive tasks."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ def explain_node(name: str, facts: Facts) -> Explanation:
     if standing is None:
         said = [event for event in facts.events if node and event.kind == "host" and event.object == node.id]
         last = f" At {facts.clock(said[-1].time)}: {said[-1].text}." if said else ""
-        answer, cited = [f"{name} does not answer.{last}"], [rules.NODE_DOWN]
+        answer, cited = [f"{name} is not responding.{last}"], [rules.NODE_DOWN]
     elif standing.role:
         role, rule = _role(name, standing, facts)
-        log = f"Its log ends at {standing.last}, and it knows of commits up to {standing.commit}."
+        log = f"Its log ends at {standing.last}, and its commitIndex is {standing.commit}."
         answer, cited = [f"{role} {_vote(name, standing)} {log}"], [rule]
     else:
         answer, cited = [f"{name} is a worker: it runs tasks, and has no log and no vote."], [rules.PLACEMENT]
@@ -42,11 +42,11 @@ def explain_node(name: str, facts: Facts) -> Explanation:
     steps = [one for one in facts.events if one.node == name and (one.kind == "election" or is_truncation(one))]
     runs = [list(run) for _, run in itertools.groupby(steps, key=lambda one: one.term if _asks(one) else one)]
     rows = [_row(run[-1], len(run), facts) for run in runs[-STEPS_SHOWN:]]
-    return Explanation(f"node {name}", answer, cited, ("TIME", "LATELY"), rows)
+    return Explanation(f"node {name}", answer, cited, ("TIME", "RECENT STEPS"), rows)
 
 
 def _asks(event: Event) -> bool:
-    """A node that is cut off does so at every timeout."""
+    """Return whether the event starts a pre-vote, which an isolated node does on every timeout."""
     return elections.role_of(event) == "pre-candidate" or event.data.get("what") == "pre-vote asked again"
 
 
@@ -62,18 +62,18 @@ def _role(name: str, standing: Standing, facts: Facts) -> tuple[str, rules.Rule]
             won = elections.who_won(facts.events, term)
             return f"{name} leads term {term}." + (f" {won}." if won else ""), rules.HEARTBEAT
         case "leader":
-            return f"{name} believes that it leads term {term}, but does not reach {needs} managers.", rules.STEP_DOWN
+            return f"{name} believes that it leads term {term}, but cannot reach {needs} managers.", rules.STEP_DOWN
         case "pre-candidate":
             return (
-                f"{name} hears no leader, and stands for term {term + 1} once {needs} would vote for it.",
+                f"{name} has no leader, and becomes a candidate in term {term + 1} once {needs} would vote for it.",
                 rules.PRE_VOTE,
             )
         case "candidate":
-            return f"{name} stands for term {term} and needs {needs} votes.", rules.ELECTION
+            return f"{name} is a candidate in term {term} and needs {needs} votes.", rules.ELECTION
         case "learner":
-            return f"{name} copies the log of {standing.follows or 'the leader'} and is no voter yet.", rules.MEMBERS
+            return f"{name} replicates the log from {standing.follows or 'the leader'} and is not a voter yet.", rules.MEMBERS
     if not standing.follows:
-        return f"{name} knows no leader of term {term}, and waits for one or for its timer.", rules.ELECTION
+        return f"{name} has no leader in term {term}, and waits for a heartbeat or its election timeout.", rules.ELECTION
     return f"{name} follows {standing.follows} in term {term}.", rules.HEARTBEAT
 
 

@@ -1,7 +1,7 @@
-"""Every rule that an explanation cites, once, and which reason of the consensus (`raft/reasons.py`) comes from which.
+"""The rules that explanations cite, and the rule behind each reason in `raft/reasons.py`.
 
 "Raft paper" is the extended version of "In Search of an Understandable Consensus Algorithm" by Ongaro and Ousterhout;
-"dissertation" is Ongaro's "Consensus: Bridging Theory and Practice". Rules without a source are not Raft's.
+"dissertation" is Ongaro's "Consensus: Bridging Theory and Practice". Rules without a source are not part of Raft.
 """
 
 from __future__ import annotations
@@ -18,17 +18,17 @@ class Rule:
 
 
 ELECTION = Rule(
-    "A follower that hears no leader until its timer runs out becomes a candidate in a new term, sends RequestVote, and "
-    "leads if a majority votes for it. Timers are random, so that one is usually first.",
+    "A follower that hears from no leader before its timer runs out becomes a candidate in a new term, sends RequestVote, and "
+    "wins if a majority votes for it. Timeouts are randomized to make split votes rare.",
     "Raft paper, section 5.2",
 )
 ONE_VOTE = Rule(
-    "A manager has one vote in a term and gives it to the first suitable candidate that asks. So no two can have a majority. "
-    "If the votes are split nobody wins, and a new term is tried.",
+    "A manager has one vote in a term and gives it to the first suitable candidate that asks. So at most one can win. "
+    "If the votes are split nobody wins, and a new term begins.",
     "Raft paper, section 5.2",
 )
 UP_TO_DATE = Rule(
-    "Nobody votes for a candidate whose log is behind its own: the term of the last entry decides, then the length. So the "
+    "A manager never votes for a candidate whose log is behind its own: the term of the last entry decides, then the length. So the "
     "winner has every committed entry.",
     "Raft paper, section 5.4.1",
 )
@@ -38,8 +38,8 @@ TERMS = Rule(
     "Raft paper, section 5.1",
 )
 PRE_VOTE = Rule(
-    "Before an election, a manager asks whether it would win. This pre-vote changes no term and binds nobody, so a manager "
-    "that cannot win disturbs no one.",
+    "Before an election, a manager asks whether it would win. This pre-vote changes no term and is not binding, so a manager "
+    "that cannot win does not disrupt the cluster.",
     "Raft dissertation, section 9.6",
 )
 EARLY = Rule(
@@ -55,22 +55,23 @@ RIVAL = Rule(
     "finish. This rule is swarmtui's own."
 )
 LIVING_LEADER = Rule(
-    "A manager that has heard a leader within the last election timeout votes for nobody. So one with a bad connection "
-    "cannot unseat a leader that works.",
+    "A manager that has heard from a leader within the last election timeout refuses to vote. So one with a bad connection "
+    "cannot depose a healthy leader.",
     "Raft paper, section 6",
 )
 HEARTBEAT = Rule(
-    "The leader sends heartbeats (empty AppendEntries). A manager that hears one of its own term or a higher one follows "
-    "the sender and starts its election timer again.",
+    "The leader sends heartbeats (empty AppendEntries). A manager that receives one from its own term or a higher one follows "
+    "the sender and resets its election timer.",
     "Raft paper, section 5.2",
 )
 STEP_DOWN = Rule(
-    "A leader that hears no majority for an election timeout steps down: it can commit nothing, and its clients should look "
+    "A leader that cannot reach a majority for an election timeout steps down: it cannot commit, and its clients should look "
     "for another.",
     "Raft dissertation, section 6.2",
 )
 TRANSFER = Rule(
-    "A leader hands over by taking no more writes, bringing its successor's log up to date and telling it to stand at once.",
+    "To transfer leadership, the leader stops accepting writes, brings its successor's log up to date and tells it to "
+    "start an election immediately (TimeoutNow).",
     "Raft dissertation, section 3.10",
 )
 MAJORITY = Rule(
@@ -90,43 +91,44 @@ OWN_TERM = Rule(
 )
 REPAIR = Rule(
     "A follower accepts AppendEntries only if its log matches the leader's up to there. The leader lowers nextIndex to "
-    "where they agree, and overwrites what follows. That was never committed, so no client was told it is done.",
+    "where they match and overwrites the rest. Those entries were never committed or acknowledged to a client.",
     "Raft paper, section 5.3",
 )
 DURABLE = Rule(
-    "A manager writes its term, vote and entries to disk before it answers for them. One whose disk hangs or forgets "
+    "A manager writes its term, vote and entries to disk before it responds. One whose disk hangs or loses data "
     "cannot be counted on.",
     "Raft paper, figure 2",
 )
 LEADER_ONLY = Rule(
-    "Only the leader of the current term adds to the log. Clients ask again until they have found it.",
+    "Only the leader of the current term appends to the log. Clients retry until they find it.",
     "Raft paper, section 8",
 )
 READS = Rule(
-    "A read is answered only after a majority has confirmed who leads; otherwise it might miss a newer leader's writes.",
+    "A read is answered only after a majority has confirmed the leader; otherwise it might miss a newer leader's writes.",
     "Raft paper, section 8",
 )
 MEMBERS = Rule(
-    "Who votes is itself an entry of the log. It changes one step at a time, so that old and new majorities overlap, and a "
+    "The set of voters is stored in the log. It changes one step at a time, so that old and new majorities overlap, and a "
     "new manager copies the log before it may vote.",
     "Raft paper, section 6; dissertation, chapter 4",
 )
 SNAPSHOT = Rule(
-    "A snapshot of the state takes the place of old committed entries. A follower that needs those is sent the snapshot.",
+    "A snapshot of the state replaces old committed entries. A follower that still needs them is sent the snapshot "
+    "(InstallSnapshot).",
     "Raft paper, section 7",
 )
 DROPPED = Rule(
-    "A message that is damaged, or not meant for this manager, is treated as lost. Raft sends again until it has an answer.",
+    "A message that is damaged, or not meant for this manager, is treated as lost. Raft retries until it gets a reply.",
     "Raft paper, section 5.5",
 )
-LIMITS = Rule("Every queue has a limit. What exceeds it is refused at once, changes nothing, and may be sent again.")
+LIMITS = Rule("Every queue has a limit. A request over the limit is refused, changes nothing, and can be retried.")
 ADMISSION = Rule(
-    "A node serves only those who show a certificate of this cluster, as far as their role allows and within its limits, "
-    "and takes no orders older than the ones it has."
+    "A node serves only clients with a certificate from this cluster, subject to their role and its own limits, "
+    "and ignores assignments older than the ones it has."
 )
 PLACEMENT = Rule(
     "A task needs a node that is ready and active, has room for its reservations, meets its constraints and is below its "
-    "maximum per node. Of those, the one with the fewest tasks of the service is taken, then the one with the fewest in all."
+    "maximum per node. Of those, the one with the fewest tasks of the service is chosen, then the one with the fewest in total."
 )
 DESIRED_STATE = Rule(
     "A service says what should run. The leader compares that with what does run, and starts or stops tasks. A task never "
@@ -148,14 +150,15 @@ DRAIN = Rule(
     "manager still votes. Tasks do not come back by themselves."
 )
 LEASE = Rule(
-    "A lock is held as long as its holder renews its lease. The leader ends a lease that was not renewed in time."
+    "A lock is held as long as its holder renews its lease. The leader expires a lease that was not renewed in time."
 )
 GAP = Rule(
-    "Time in which a node was paused or its machine slept counts as nobody's silence. Events that come faster than they are read are left out "
+    "Time during which a node was paused or its machine was asleep does not count towards timeouts. "
+    "Events that arrive faster than they are read are dropped "
     "rather than slowing the cluster."
 )
 HOST = Rule(
-    "The host is the nodes' power supply and network: it starts them, publishes ports and makes faults. It does not tell "
+    "The host is the nodes' power supply and network: it starts them, publishes ports and injects faults. It does not tell "
     "the managers who has failed; they have to find out."
 )
 

@@ -1,4 +1,4 @@
-"""Where a service runs and why there: every node, judged by the scheduler's own filters and ranking."""
+"""Explains a service's placement by running the scheduler's filters and ranking on every node."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ Choices = Mapping[str, tuple[int, int]]
 
 
 def choices(facts: Facts, service_id: str) -> Choices:
-    """By task: how many of this service, and how many in all, its node had when the scheduler chose it."""
+    """Return, by task id, its node's task counts (this service, total) when the scheduler chose it."""
     found: dict[str, tuple[int, int]] = {}
     for event in facts.events:
         if event.object == service_id and (had := event.data.get("had")):
@@ -50,15 +50,15 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
     answer += [f"{count} cannot be placed: {error}." for error, count in pending.items() if error]
     behind = [task for task in own if is_active(task) and TaskState.PENDING < task.status.state < TaskState.RUNNING]
     if behind:
-        answer.append(f"{facts.task_name(behind[0])} has a node but does not run yet.")
+        answer.append(f"{facts.task_name(behind[0])} has a node but is not running yet.")
     if not facts.leader:
-        answer.append("No manager leads, so nothing is placed or replaced now.")
+        answer.append("There is no leader, so nothing is placed or replaced now.")
     update = bad_update(service, own, running < wanted)
     if update and not any(pending):
         return Explanation(f"service {name}", [" ".join(answer), *update], [rules.UPDATE])
     answer += update
     if isinstance(service.mode, GlobalMode):
-        answer.append("It is global: every node that fits gets one.")
+        answer.append("It is global: every eligible node runs one task.")
     if keys := spread_keys(sample_of(service)):
         answer.append(f"It is spread evenly by {', then by '.join(keys)} before nodes are compared.")
     if service.moves:
@@ -74,7 +74,7 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
 
 
 def _outcome(service: Service, own: Sequence[Task], is_short: bool, now: float) -> list[str]:
-    """What came of its last run or update, and why tasks are missing where that is not for want of a node."""
+    """Describe the last run or update, and any failures that explain missing tasks."""
     said = []
     update, ends = service.update_status, ends_of(service, own)
     if service.is_job:
@@ -90,7 +90,7 @@ def _outcome(service: Service, own: Sequence[Task], is_short: bool, now: float) 
 
 
 def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
-    """For each node why it was taken, and why it would or would not be for one more task."""
+    """Return a row per node: why it was chosen, and whether it would get another task."""
     sample, had = sample_of(service), choices(facts, service.id)
     pages = list(ledger_of(facts.nodes.values(), facts.tasks.values()).pages.values())
     best = best_node(sample, pages, facts.now)
@@ -101,15 +101,15 @@ def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
         placed = sorted((task for task in own if task.status.state > TaskState.PENDING), key=lambda task: task.slot)
         counts = (str(len(own)), str(page.active))
         if is_global:
-            for task in own:  # its own reservation is not in its way
+            for task in own:  # do not count the task's own reservation against it
                 page.drop(task.id)
         refused = _why_refused(page, sample)
         if is_global:
-            why = "taken: it fits" if placed else f"not taken: {refused}" if refused else "fits"
+            why = "chosen: eligible" if placed else f"not eligible: {refused}" if refused else "eligible"
         elif refused or best is None:
-            why = f"{_taken(placed, had)}; no more: {refused}" if placed else f"not taken: {refused}"
+            why = f"{_taken(placed, had)}; no more: {refused}" if placed else f"not eligible: {refused}"
         else:
-            why = f"{_taken(placed, had) if placed else 'fits'}; {_rank(page, best, sample, pages, facts.now)}"
+            why = f"{_taken(placed, had) if placed else 'eligible'}; {_rank(page, best, sample, pages, facts.now)}"
         rows.append((page.node.name, *counts, why))
     return rows
 
@@ -117,20 +117,20 @@ def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
 def _taken(tasks: Sequence[Task], had: Choices) -> str:
     def one(task: Task) -> str:
         if task.id in had:
-            return f"{task.name} (it had {had[task.id][0]} own, {had[task.id][1]} in all)"
+            return f"{task.name} (it had {had[task.id][0]} own, {had[task.id][1]} in total)"
         return f"{task.name} (rebalanced)" if task.node_hint == task.node_id else task.name
 
     more = f" and {len(tasks) - TASKS_NAMED} more" if len(tasks) > TASKS_NAMED else ""
-    return f"taken for {', '.join(map(one, tasks[:TASKS_NAMED]))}{more}"
+    return f"chosen for {', '.join(map(one, tasks[:TASKS_NAMED]))}{more}"
 
 
 def _rank(page: NodeUsage, best: NodeUsage, sample: Task, pages: Sequence[NodeUsage], now: float) -> str:
-    """The first number by which it comes after the best node, in the order in which the scheduler compares."""
+    """Describe the first scheduling criterion on which this node ranks below the best one."""
     mine, theirs = _numbers(page, sample, pages, now), _numbers(best, sample, pages, now)
     for (count, what), (fewer, _) in zip(mine, theirs, strict=True):
         if count > fewer:
-            return f"after {best.node.name}: {count} {what}, against {fewer}"
-    return "first choice for the next"
+            return f"after {best.node.name}: {count} {what} versus {fewer}"
+    return "first choice for the next task"
 
 
 def _numbers(page: NodeUsage, sample: Task, pages: Sequence[NodeUsage], now: float) -> list[tuple[int, str]]:
@@ -144,7 +144,7 @@ def _numbers(page: NodeUsage, sample: Task, pages: Sequence[NodeUsage], now: flo
         *numbers,
         (page.penalty(version_of(sample), now), "recent failures"),
         (page.active_of(sample.service_id), "own"),
-        (page.active, "in all"),
+        (page.active, "in total"),
     ]
 
 
@@ -171,9 +171,9 @@ def _why_refused(page: NodeUsage, task: Task) -> str:
 
 
 def why_unavailable(node: Node) -> str:
-    """Why it gets no new tasks; "" if it does."""
+    """Return why a node cannot receive new tasks, or "" if it can."""
     if node.status.state is not NodeState.READY:
-        return f"it counts as {node.status.state}" + (f" ({node.status.message})" if node.status.message else "")
+        return f"it is marked {node.status.state}" + (f" ({node.status.message})" if node.status.message else "")
     words = {Availability.DRAIN: "it is drained", Availability.PAUSE: "its availability is pause"}
     return words.get(node.spec.availability, "")
 

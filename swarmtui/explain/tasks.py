@@ -1,4 +1,4 @@
-"""One task: why it exists, why on that node, and what it waits for."""
+"""Explains a task: why it was created, why on that node, and what it is waiting for."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from swarmtui.placement.node_usage import has_failed
 
 
 def slot_of(task: Task, facts: Facts) -> list[Task]:
-    """All tasks of its slot, the oldest first; but what is still wanted comes after a successor that was called off."""
+    """Return the tasks in this task's slot, oldest first, with those that should still run last."""
     tasks = [
         other
         for other in facts.tasks.values()
@@ -29,12 +29,12 @@ def slot_of(task: Task, facts: Facts) -> list[Task]:
 
 
 def why_not_moved(old: Task, facts: Facts) -> str:
-    """Why no other task runs in the place of this one, whose node is lost or drained; "" if one does."""
+    """Return why a task on a lost or drained node has no running replacement, or "" if it has one."""
     slot, node = slot_of(old, facts), facts.nodes.get(old.node_id)
     if slot[-1].id != old.id:
         return _waits_for(slot[-1], slot, facts)
     if not facts.leader:
-        return "no manager leads"
+        return "there is no leader"
     if old.desired_state > TaskState.RUNNING and old.spec.restart_policy.condition is RestartCondition.NONE:
         return "its restart condition is none"
     if (
@@ -49,28 +49,28 @@ def why_not_moved(old: Task, facts: Facts) -> str:
 
 
 def _patience(name: str, facts: Facts) -> str:
-    """Which wait of `manager/dispatcher/node_health.py` applies to this node."""
+    """Describe the timeout in `manager/dispatcher/node_health.py` that applies to this node."""
     timeout_s = facts.settings.node_timeout_s * facts.pace
     win = win_of(facts.events, facts.standings[facts.leader].term)
     fault = fault_between(name, facts.leader, facts.now, facts.events)
     if fault is not None and fault.data["kind"] in ("kill", "stop") and facts.settings.death_is_down:
-        return f"{name} counts as down once the leader finds its port closed"
+        return f"{name} is marked down once the leader finds its port closed"
     # A node that has never reported to this leader gets longer. Without a known fault, only a recent win suggests that.
     missing_since = facts.now - NEW_LEADER_PATIENCE * timeout_s if fault is None else fault.time
     if win is not None and missing_since < win.time:
         return f"a new leader gives {name} {NEW_LEADER_PATIENCE * timeout_s:g} s to report"
-    return f"{name} counts as down after {timeout_s:g} s of silence"
+    return f"{name} is marked down after {timeout_s:g} s of silence"
 
 
 def _waits_for(task: Task, slot: Sequence[Task], facts: Facts) -> str:
-    """Why the newest task of a slot does not run; "" if it does."""
+    """Return why the newest task in a slot is not running, or "" if it is."""
     state = task.status.state
     if state is TaskState.RUNNING:
         return ""
     if state.is_terminal:
         return f"the new task ended: {task.status.error or state.word.lower()}"
     if not facts.leader:
-        return "no manager leads"
+        return "there is no leader"
     if state <= TaskState.PENDING:
         return task.status.error or "a node is being chosen"
     known = known_from(facts.services.values(), facts.tasks.values(), facts.nodes.values(), facts.now)
@@ -83,7 +83,7 @@ def _waits_for(task: Task, slot: Sequence[Task], facts: Facts) -> str:
         is_up = node is not None and node.status.state is not NodeState.DOWN
         if is_up and old.desired_state > TaskState.RUNNING >= old.status.state >= TaskState.ASSIGNED:
             return f"the old task on {facts.node_name(old.node_id)} has to stop first"
-    return "the restart delay is not over"
+    return "the restart delay has not elapsed"
 
 
 def explain_task(task: Task, facts: Facts) -> Explanation:
@@ -107,23 +107,23 @@ def _standing(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rule
         stays = f" It has not been replaced: {why}." if why else ""
         if node.status.state is not NodeState.READY or where not in facts.standings:
             text = (
-                f"{name} was last seen {status.state.word.lower()} on {where}, which the managers do not hear.{stays}"
+                f"{name} was last seen {status.state.word.lower()} on {where}, which the managers cannot reach.{stays}"
             )
             return text, rules.NODE_DOWN if facts.leader else rules.MAJORITY
         if node.spec.availability is Availability.DRAIN and task.desired_state <= TaskState.RUNNING:
             return f"{name} stays on {where}, which is drained, until its successor is healthy.{stays}", rules.DRAIN
     if task.desired_state > TaskState.RUNNING:
-        return f"{name} is no longer wanted and was told to stop.", rules.DESIRED_STATE
+        return f"{name} is no longer needed and was told to stop.", rules.DESIRED_STATE
     if status.state is TaskState.RUNNING:
         return f"{name} has been running on {where} since {at}{error}.", rules.PLACEMENT
     rule = rules.DESIRED_STATE if facts.leader else rules.MAJORITY
-    return f"{name} does not run yet: {_waits_for(task, slot, facts)}.", rule
+    return f"{name} is not running yet: {_waits_for(task, slot, facts)}.", rule
 
 
 def _decision(task: Task, facts: Facts) -> str:
-    """What the leader said when it replaced this task, or did not."""
+    """Quote the leader's decision on whether to replace this task."""
     said = [event for event in facts.events if event.object == task.id and "cause" in event.data]
-    return f' The leader said: "{said[-1].text}".' if said else ""
+    return f' The leader reported: "{said[-1].text}".' if said else ""
 
 
 def _origin(task: Task, slot: Sequence[Task], facts: Facts) -> str:
@@ -143,10 +143,10 @@ def _place(task: Task, facts: Facts) -> str:
     if not task.node_id or not task.slot:
         return ""
     if had := choices(facts, task.service_id).get(task.id):
-        return f"{where} was the best node that fitted: it had {had[0]} of {task.service_name}'s tasks and {had[1]} in all."
+        return f"{where} was the best eligible node: it had {had[0]} of {task.service_name}'s tasks and {had[1]} in total."
     if task.node_hint == task.node_id:
         return f"{where} was chosen by a rebalance."
-    return f"{where} was the best node that fitted; the numbers of that moment are no longer kept."
+    return f"{where} was the best eligible node; the task counts from that time are no longer kept."
 
 
 def _fate(task: Task, slot: Sequence[Task], facts: Facts) -> str:

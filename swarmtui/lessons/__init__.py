@@ -1,9 +1,10 @@
-"""Lessons: a TOML file of texts, commands and conditions, played on a cluster of its own.
+"""Interactive lessons: TOML files of text, commands and conditions, each played on a temporary cluster.
 
-    lesson        what a lesson is                     lesson_file   reading one, with the line of each mistake
-    catalogue     the packaged ones, and finding one   figures       what conditions and texts can name
-    player        carries out steps                    own_cluster   made for one lesson, and deleted after it
-    course        the pages of a lesson, and which of them is open
+    lesson        the data model
+    lesson_file   parses and validates a lesson file
+    figures       the cluster values that text and conditions can refer to
+    course        a lesson's pages and the student's position
+    packaged/     the built-in lessons
 
-`cli/lesson.py` puts these together; `console/lesson_app.py` shows a course under the live cluster.
+`cli/lesson.py` runs a lesson, and `console/lesson_app.py` shows it below the live cluster.
 """

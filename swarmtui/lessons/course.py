@@ -1,4 +1,4 @@
-"""The way through a lesson: its pages so far, and which one is open. Going back only reads; nothing is run twice."""
+"""Tracks a student's progress through a lesson's pages. Going back never reruns a step."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from swarmtui.lessons.lesson import Lesson, Step
 
 @attrs.frozen
 class Page:
-    """`asks`: what is to be typed here. `plays`: what is carried out when the page is left. `verdict` stands before the text.
+    """One page of a lesson.
 
-    `leads_to` is the next step, whose requirements must hold before the page is turned.
+    `asks` is the input prompt, and `verdict` is shown above the text. `plays` runs when the page is turned. `leads_to`
+    is the next step, whose requirements must hold first.
     """
 
     place: str
@@ -45,7 +46,7 @@ class Page:
 
 @attrs.frozen
 class Turn:
-    """How a page was left: what was typed, why its step failed, and the figures after it."""
+    """The result of turning a page: the student's input, any failure, and the figures afterwards."""
 
     figures: Figures
     typed: str = ""
@@ -69,11 +70,11 @@ class Course:
         return self._at == len(self._seen) - 1
 
     def leaf(self, pages: int) -> None:
-        """Among those that were seen."""
+        """Move forwards or backwards among the pages already seen."""
         self._at = max(0, min(len(self._seen) - 1, self._at + pages))
 
     def turn(self, turn: Turn) -> None:
-        """The newest page is done, and is not the last. A failure ends the lesson: later pages would not be true."""
+        """Advance past the newest page. A failure ends the lesson, since later pages would not match the cluster."""
         self._figures = turn.figures
         if turn.failure:
             self._seen.append(_off_course(self._seen[-1].place, turn.failure))
@@ -104,7 +105,7 @@ class Course:
         yield _judged(answer, said, prediction.answers[0], prediction.is_right(said))
         free = (
             "That was the lesson. Now experiment: K kills the selected node, X partitions the network, H heals, - slows "
-            "everything down, space and [ go back in time, e explains. q leaves and deletes this cluster."
+            "everything down, space and [ go back in time, e explains. q quits and deletes this cluster."
         )
         yield Page("end", free, is_last=True)
 

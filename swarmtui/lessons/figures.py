@@ -1,4 +1,4 @@
-"""What a lesson can name of its cluster (`leader`, `n2.term`, `web.running`, `kv.colour`), and conditions on it."""
+"""The cluster values that a lesson can refer to (`leader`, `n2.term`, `web.running`), and conditions on them."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import NodeReport
 
-NONE = "none"  # what is not there, or is of a node that does not answer
+NONE = "none"  # the value is missing, or its node is not responding
 KEYS = "kv."
 OF_CLUSTER = ("leader", "leaders", "term", "commit", "faults")
 OF_LOG = ("term", "first", "last", "commit", "snapshot")
@@ -29,7 +29,7 @@ Figures = Mapping[str, str]
 
 
 def figure_names(cluster: ClusterFile) -> list[str]:
-    """All but those of keys."""
+    """Return the names of all figures except those under `kv.`."""
     return [
         *OF_CLUSTER,
         *(f"{node.name}.{what}" for node in cluster.nodes for what in OF_NODE),
@@ -81,14 +81,14 @@ class Condition:
         words = text.split(maxsplit=2)
         if len(words) != 3 or words[1] not in ("==", "!=", *_ORDERS):
             raise ValueError(
-                f'{text!r} is no condition; write a figure, one of == != < <= > >=, and a value: "term > 2"'
+                f'invalid condition {text!r}: expected a figure, one of == != < <= > >=, and a value: "term > 2"'
             )
         if words[1] in _ORDERS and not PLACEHOLDER.sub("0", words[2]).isdecimal():
             raise ValueError(f"{words[1]} compares numbers; for a figure write {{{words[2]}}}")
         return cls(*words)
 
     def holds(self, figures: Figures) -> bool:
-        """What is missing equals `none` and meets no other condition: `leader != n1` needs a leader."""
+        """Evaluate the condition. A missing value matches only `none`, so `leader != n1` requires a leader."""
         found, wanted = figures.get(self.figure, NONE), filled(self.value, figures)
         if NONE in (found, wanted) and self.value != NONE:
             return False

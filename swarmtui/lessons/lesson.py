@@ -1,4 +1,4 @@
-"""A lesson as plain data. Texts, commands and conditions may hold `{names}`, which are filled in as it is played."""
+"""The data model of a lesson. Text, commands and conditions may contain `{name}` placeholders."""
 
 from __future__ import annotations
 
@@ -13,8 +13,10 @@ WITHIN_S = 30.0
 
 @attrs.frozen(kw_only=True)
 class Step:
-    """`text` is shown, figures are remembered, commands run, conditions awaited, `then` is shown. With `read`, the text asks
-    for that figure instead. `requires` is what the text takes for granted: without it the lesson is off course."""
+    """One step: show `text`, save `remember`, execute `run`, wait for `until`, then show `then`.
+
+    With `read`, the student is asked for that figure instead. The lesson ends if `requires` does not hold.
+    """
 
     text: str = ""
     requires: tuple[Condition, ...] = ()

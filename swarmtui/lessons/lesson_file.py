@@ -1,4 +1,4 @@
-"""Reading a lesson's TOML: all mistakes are told at once, each with its line."""
+"""Parses a lesson file and reports all errors together, with line numbers."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from swarmtui.util.screen_text import one_line
 
 T = TypeVar("T")
 CheckCommand = Callable[[Sequence[str]], None]
-"""Raises ValueError for words that are no command of a lesson."""
+"""Raises ValueError if the arguments are not a command that a lesson may run."""
 
 STEPS_MAX = 50
 TEXT_LETTERS_MAX = 400  # more leaves no room for the cluster at 80x24
@@ -66,7 +66,7 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
 
 
 def _cluster(top: Table) -> ClusterFile:
-    """The tables of a cluster file, with the timings of a classroom unless they name a profile."""
+    """Parse the lesson's cluster tables. The profile defaults to `classroom`."""
     tables = {key: top.raw(key) for key in CLUSTER_KEYS if key in top}
     if isinstance(own := tables.get("cluster", {}), dict):
         tables["cluster"] = {"profile": "classroom", **own}
@@ -74,12 +74,12 @@ def _cluster(top: Table) -> ClusterFile:
 
 
 class _Reader:
-    """Knows which names there are by the step that is being read."""
+    """Reads a lesson, tracking which names are defined at each step."""
 
     def __init__(self, cluster: ClusterFile, numbered: str, check_command: CheckCommand) -> None:
         self._cluster, self._numbered, self._check_command = cluster, numbered, check_command
         self._names = figure_names(cluster)
-        self._has_grown = False  # then it has nodes that the file does not name
+        self._has_grown = False  # after `swarm join`, there are nodes that the file does not list
 
     def lesson(self, top: Table, name: str) -> Lesson:
         asked = top.table("prediction", ("question", "answer", "because"))
@@ -107,13 +107,13 @@ class _Reader:
     def _steps(self, top: Table) -> tuple[Step, ...]:
         steps = top.raw("step")
         if not isinstance(steps, list) or not 1 <= len(steps) <= STEPS_MAX:
-            raise InvalidClusterFile("step", f"a lesson has 1 to {STEPS_MAX} steps, each under [[step]]")
+            raise InvalidClusterFile("step", f"expected 1 to {STEPS_MAX} steps, each under [[step]]")
         return tuple(self._step(Table(one, f"step.{at}", STEP_KEYS, top.problems)) for at, one in enumerate(steps, 1))
 
     def _step(self, table: Table) -> Step:
         _require(table, "text")
         if "read" in table and ("run" in table or "until" in table):
-            table.refuse("read", "a step that asks for a number has no run and no until; give it a step of its own")
+            table.refuse("read", "a step that asks for a number cannot have run or until; use a separate step")
         return Step(
             text=table.read("text", self._text, ""),
             notes=table.read("notes", self._text, ""),
@@ -134,14 +134,14 @@ class _Reader:
         if name not in self._names and not name.startswith(KEYS):
             kin = [known for known in self._names if known.rpartition(".")[0] == name.rpartition(".")[0]]
             raise ValueError(
-                f"{name!r} is no figure; {nearest(name, kin) if kin else 'the lesson has no such node or service'}"
+                f"unknown figure {name!r}; {nearest(name, kin) if kin else 'the lesson has no such node or service'}"
             )
         return name
 
     def _text(self, value: Any) -> str:
         text = one_line(" ".join(as_text(value).split()))
         if len(text) > TEXT_LETTERS_MAX:
-            raise ValueError(f"has {len(text)} letters, at most {TEXT_LETTERS_MAX}; make two steps of it")
+            raise ValueError(f"too long: {len(text)} characters, at most {TEXT_LETTERS_MAX}; split the step")
         for name in PLACEHOLDER.findall(text):
             self._figure(name)
         return text
@@ -150,7 +150,7 @@ class _Reader:
         pairs = tuple((name, self._figure(figure)) for name, figure in as_pairs(value).items())
         for name, _ in pairs:
             if name in self._names:
-                raise ValueError(f"{name!r} means something already; choose another name")
+                raise ValueError(f"{name!r} is already defined; choose another name")
             self._names.append(name)
         return pairs
 
@@ -192,11 +192,11 @@ def _each(reader: Callable[[str], T]) -> Callable[[Any], tuple[T, ...]]:
 def _limit_s(value: Any) -> float:
     seconds = parse_duration_s(value)
     if not 0 < seconds <= WITHIN_MAX_S:
-        raise ValueError(f"must be more than nothing and at most {WITHIN_MAX_S}s")
+        raise ValueError(f"must be greater than 0 and at most {WITHIN_MAX_S}s")
     return seconds
 
 
 def _pane(value: Any) -> str:
     if (name := as_text(value).lower()) not in PANES:
-        raise ValueError(f"{value!r} is no pane; {nearest(name, PANES)}")
+        raise ValueError(f"unknown pane {value!r}; {nearest(name, PANES)}")
     return name

@@ -1,30 +1,37 @@
-"""raft: consensus as pure functions of state and event.
+"""The Raft consensus algorithm, as a deterministic state machine without I/O.
 
-`core.RaftCore` is one member, with three verbs:
+`core.RaftCore` is one member of a cluster. It has three main methods:
 
-    feed(input, now)   something happened: time passed, a message came, a write completed, somebody proposes
-    drain()            the effects to carry out: send, write, apply, answer
-    status(now)        what it says of itself
+    feed(input, now)   report a tick, a message, a completed disk write or a proposal
+    drain()            collect the effects to carry out: send, write, apply, reply
+    status(now)        read the current state
 
-It has no clock, socket, disk, thread, logger or randomness of its own, so plain function calls test every rule, and `swarmtui.sim`
-runs whole clusters of these classes in virtual time. Whoever embeds it owes it this:
+The core has no clock, socket, disk, thread or source of randomness. Tests drive it with plain function calls, and
+`swarmtui.sim` runs whole clusters in virtual time. The caller must:
 
-1. `feed(Tick())` when `deadline` has come; later is allowed, earlier is harmless. After the machine slept: `Gap` first.
-2. Only authenticated messages: `message.source` is who the certificate says.
-3. Effects are carried out in the order in which they are drained. Sends may leave at once. Writes, WriteChunk, InstallSnapshot and
-   Compact go to the disk in this order, and `Written(sequence)` is fed when that Write *and all before it* are durable.
-4. A Write that fails is never followed by another: the node stops. So it does on InvariantViolation.
-5. After a restart: `Restored` from the disk, nothing from memory.
+1. Feed `Tick` when `deadline` is reached. Early and late ticks are safe. If the machine has slept, feed `Gap` first.
+2. Deliver only authenticated messages: `message.source` must match the sender's certificate.
+3. Carry out effects in the order drained. Messages may be sent immediately. Write, WriteChunk, InstallSnapshot and
+   Compact must reach the disk in order. Feed `Written(sequence)` once that Write *and all earlier ones* are durable.
+4. Stop the node if a Write fails or InvariantViolation is raised.
+5. After a restart, build `Restored` from the disk alone.
 
-What always holds on one node (`invariants` checks it at every drain):
+Every node maintains these invariants:
 
-- terms never fall, there is one vote in a term, and applied <= commit, applied <= durable <= last;
-- a leader only appends, and commits by counting entries of its own term alone;
-- a committed entry is never truncated;
-- the configuration in force is the last one in the log, committed or not, and every quorum of it meets every quorum of the next.
+- The term never decreases, and a node votes at most once per term.
+- applied <= commit, and applied <= durable <= last.
+- A leader only appends to its log, and counts replicas only for entries from its own term.
+- A committed entry is never truncated.
+- The latest configuration in the log is in effect, committed or not. Quorums of consecutive configurations intersect.
 
-Imports go one way: `core` on top, then the roles and their rules, then `state`, which they all share.
+"Section" and "Figure" refer to the extended Raft paper (Ongaro and Ousterhout, "In Search of an Understandable
+Consensus Algorithm"), and "dissertation" to Ongaro's "Consensus: Bridging Theory and Practice". The paper's names map
+to the code as follows:
 
-docs/internals/raft.md has the order in which things wait for the disk, and says which file answers which question. Messages, inputs, effects,
-status, entries, configuration and options are plain data; `text` has one stable line for each.
+    RequestVote       VoteRequest, VoteReply           currentTerm, votedFor      Ballot.term, Ballot.vote
+    AppendEntries     Append, AppendReply              commitIndex, lastApplied   Log.commit, RaftState.applied
+    InstallSnapshot   SnapshotChunk, SnapshotReply     nextIndex, matchIndex      Progress.next, Progress.match
+
+Start with `follower`, `candidate`, `voting` and `leader`. `core` imports the roles, and the roles import the shared
+`state`. docs/internals/raft.md is a guide to the other modules.
 """

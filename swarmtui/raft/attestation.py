@@ -1,24 +1,27 @@
-"""Linearizable reads without a message between members: the client asks a quorum itself, and the members say what they know.
+"""Linearizable reads in which the client queries a quorum directly.
 
-At the same moment one member is asked for the state and some others for a word. Each answers at once, from memory: its term
-and, if it leads and has committed an entry of that term, its commit index and which of those asked together are a quorum with
-it. What the first one holds may be served if (1) one of them leads, in a term T, at a commit index C, (2) everybody of the
-quorum that it named has answered, (3) all of these say a term <= T, and (4) the state is that of an index >= C. Two hops
-instead of ReadIndex's four (`reads`); after the idea of reads from a quorum (Charapko et al., HotStorage 2019), where nobody
-need wait for what is under way, since the leader is one of the quorum.
+The client asks one member for the value and, in parallel, other members for an attestation. Each replies from memory
+with its term. A leader that has committed an entry in its term also returns its commitIndex and a quorum chosen from
+the queried members. The value may be used if:
 
-Why nothing is missing that was acknowledged before the read was asked for:
+1. one member is the leader, in term T with commitIndex C;
+2. every member of the quorum it named has replied;
+3. all of them report a term <= T; and
+4. the value was read at an index >= C.
 
-- Of a term before T: the leader's log had it from its election on, and it has committed an entry behind that.
-- Of term T: the leader committed it itself, and it speaks later.
-- Of a later term: a majority had joined such a term before. It meets the quorum that the leader named in somebody, for every
-  configuration that can elect meets the leader's own (as in ReadIndex, whose majority says the same: no later term yet). That
-  one spoke after the read was asked for, and would have said a term > T. It cannot have forgotten it in a crash, for it takes
-  part in a term only once that is on its disk (`ballot`); a term that it forgot was never told to anybody.
+This takes two network hops, where ReadIndex (`reads`) takes four. It adapts quorum reads (Charapko et al., HotStorage
+2019). Because the leader takes part, the client need not wait for writes in progress.
 
-So the words must be spoken after the read was asked for: an answer to an earlier question vouches for no later read. Who asks
-decides, the members promise nothing: an attestation binds nobody and is true when it is given. A leader of a past term may
-still speak; it is outvoted by any word of its successor's quorum.
+The value reflects every write acknowledged before the read began:
+
+- A write from a term before T was in the leader's log when it was elected, and the leader has committed a later entry.
+- A write from term T was committed by this leader before it replied.
+- A write from a later term cannot exist. A majority would have entered that term, and any majority that can elect a
+  leader intersects the named quorum. The common member would have reported a term > T. A crash cannot erase that term,
+  because a member persists a term before voting or acknowledging entries in it (`ballot`).
+
+Attestations must therefore be requested after the read begins, and cannot be reused. They promise nothing about the
+future. A deposed leader may still reply, but a member of its successor's quorum will report the higher term.
 """
 
 from __future__ import annotations
@@ -34,9 +37,11 @@ if TYPE_CHECKING:
 
 @attrs.frozen
 class Attestation:
-    """What a member says of itself. `quorum`: if it leads and may be read from, those that decide with it, itself included if
-    it votes, all of whom were asked together; else empty. `commit` is its commit index then. `leader` is whom it takes for
-    the leader, "" while it knows none: a hint."""
+    """A member's view of the current term and leader.
+
+    `quorum` and `commit` are set only by a leader that can serve reads: `quorum` lists the queried voters, including
+    the leader if it votes. `leader` is a hint, or "" if unknown.
+    """
 
     member: str
     term: int
@@ -46,15 +51,17 @@ class Attestation:
 
 
 def attest(core: RaftCore, asked: Collection[str]) -> Attestation:
-    """What `core` says now. `asked` are the members that are asked together with it; a member that is no voter counts
-    for nothing."""
+    """Return this node's attestation. `asked` lists the members queried with it; only voters count."""
     quorum = core.quorum_among(asked)
     return Attestation(core.node_id, core.ballot.term, core.role.leader, core.log.commit if quorum else 0, quorum)
 
 
 def may_serve(applied: int, attestations: Collection[Attestation]) -> bool:
-    """Whether the state after `applied`, taken in the same step as the attestation of the member that gave it, is
-    linearizable. All attestations were given after the read was asked for."""
+    """Return whether a value read at index `applied` is linearizable.
+
+    The value must be read atomically with its member's attestation, and all attestations must be given after the read
+    began.
+    """
     leaders = [one for one in attestations if one.quorum]
     if not leaders:
         return False

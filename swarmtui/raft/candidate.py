@@ -1,7 +1,7 @@
-"""Standing for election: first ask whether it would succeed (pre-vote), then stand in a new term.
+"""The candidate role: runs a pre-vote (dissertation 9.6), then an election (section 5.2).
 
-A real candidate asks for votes only once its own vote is durable: were it to forget it in a crash, it could come back with
-a shorter log and still be elected by grants that were meant for the longer one.
+A candidate sends RequestVote only once its own vote is durable. Otherwise it could crash, restart with a shorter log,
+and win the same term with votes that were granted to the longer one.
 """
 
 from __future__ import annotations
@@ -15,8 +15,11 @@ from swarmtui.raft.timers import ElectionTimer
 
 
 class Candidate:
-    """`votes` by id; a grant is never taken back. `pre`: nothing is bound yet, the term is still the old one.
-    `rivals` asked for an early pre-vote at the same time: this one succeeds only once they have granted it."""
+    """A candidate or, if `pre` is set, a pre-candidate that has not yet incremented its term.
+
+    `votes` holds the replies by voter id; a granted vote is final. `rivals` started an early pre-vote at the same time,
+    and must all grant this one before it succeeds.
+    """
 
     leader = ""
 
@@ -38,11 +41,12 @@ class Candidate:
     def deadline(self) -> float | None:
         return self.timer.expires_at
 
-    def meet_rival(self, rival: str) -> None:
-        """Settle which of two early pre-votes goes on, so that the real votes are not split: the first by id.
+    def break_tie(self, rival: str) -> None:
+        """Break the tie between two early pre-votes in favour of the lower id, to avoid a split vote.
 
-        The other withdraws when it grants the first one's request. It may be a candidate by then, so the first waits for
-        that grant."""
+        The node with the higher id withdraws when it grants the other's request. It may already be a candidate by then,
+        so the node with the lower id waits for that grant.
+        """
         if not self.pre or self.cause.rule != "dial-refused":
             return
         if rival < self.core.node_id:
@@ -51,20 +55,20 @@ class Candidate:
             self.rivals.add(rival)
 
     def is_overdue(self) -> bool:
-        """Everybody was asked long enough ago: the votes are split or lost."""
+        """Return whether the election has taken so long that the votes are probably split or lost."""
         return self.asked and self.core.now >= self.asked_at + self.core.options.candidacy_patience_s
 
     def contact_age(self) -> float | None:
-        """A candidate hears no leader."""
+        """Return None: a candidate has no leader."""
         return None
 
     def begin(self) -> None:
-        """Ask everybody; a real candidate waits for its own vote to be durable (see `written`)."""
+        """Send RequestVote to all voters. In a real election, wait until our own vote is durable (see `written`)."""
         if self.pre or self.core.hard_state_is_durable:
             self._ask_all()
 
     def written(self) -> None:
-        """Writes completed: perhaps our own vote among them."""
+        """Send RequestVote if our own vote has just become durable."""
         if not self.pre and not self.asked and self.core.hard_state_is_durable:
             self._ask_all()
 
@@ -96,9 +100,9 @@ class Candidate:
             self.core.refuse_read(message.source, message.ticket, Why("no-leader"))
 
     def on_vote_reply(self, message: VoteReply) -> None:
-        """Grants count only for the very election that asked; refusals come from any term up to ours."""
+        """Count a RequestVote reply. A grant must be for this election; a refusal may carry any term up to ours."""
         if message.pre != self.pre or not self.asked:
-            return  # to another question, or to one that was taken back
+            return  # a reply to a different or withdrawn request
         if message.granted:
             if message.term == self.core.ballot.term + (1 if self.pre else 0):
                 self._count(message.source, True)
@@ -110,18 +114,19 @@ class Candidate:
                 self._count(message.source, False)
 
     def _count(self, voter: str, granted: bool) -> None:
+        """Record a vote, and change role if it decides the election."""
         core = self.core
         self.votes[voter] = granted
         tally = core.members.quorum.tally(self.votes)
         if tally is Tally.WON:
             if not self.pre:
-                core.lead(self.cause, self.votes)
+                core.become_leader(self.cause, self.votes)
             elif all(self.votes.get(rival) for rival in self.rivals):
-                core.stand(self.cause, self.transfer)
+                core.become_candidate(self.cause, self.transfer)
         elif tally is Tally.LOST and not self.pre:
             refused = sum(not vote for vote in self.votes.values())
-            core.follow(core.ballot.term, "", Why("election-lost", refused=refused, voters=len(core.members.voters)))
-        # A lost pre-vote binds nothing: wait for the next early attempt or the timer.
+            core.become_follower(core.ballot.term, "", Why("election-lost", refused=refused, voters=len(core.members.voters)))
+        # Losing a pre-vote changes nothing: wait for the next early attempt or the election timeout.
 
     def tick(self) -> None:
         if self.core.now >= self.timer.expires_at:
@@ -131,21 +136,21 @@ class Candidate:
         self.timer = self.core.new_timer()
 
     def end(self) -> None:
-        """Nothing was begun that needs an answer."""
+        """Do nothing: a candidate has no pending requests."""
 
     def ask_read(self, ticket: int) -> None:
         self.core.emit(ReadRefused(ticket, Why("no-leader")))
 
-    def meet_members(self) -> None:
-        """Only a leader keeps track of each member."""
+    def on_members_changed(self) -> None:
+        """Do nothing: only a leader tracks its peers."""
 
     def reachable(self, peer: str) -> None:
-        """Ask again over the new connection: the first request may have been lost with the old one."""
+        """Resend RequestVote after a reconnect, in case the first request was lost."""
         if self.asked and peer in self.core.members.voters and peer not in self.votes:
             self._ask(peer)
 
     def unreachable(self, peer: str) -> None:
-        """The timer repeats what was lost."""
+        """Do nothing: the election timeout triggers a retry."""
 
     def flush(self) -> None:
-        """Everything left when it happened."""
+        """Do nothing: a candidate does not batch messages."""

@@ -1,25 +1,22 @@
-"""The changes of the members that can be asked for, and the configuration that comes next.
+"""Computes the next configuration from a list of membership changes (section 6; dissertation, chapter 4).
 
-A leaf: configurations in, configurations out. The rule that everything here serves: every quorum of one configuration
-meets every quorum of the next, so that no two leaders can be elected, and nothing can be committed twice, while some nodes
-know the one and some the other. That holds for one voter more or less (the simple form), and for any set of voters by way
-of a joint configuration, which needs both majorities and is then left for its new half (dissertation, chapter 4).
+Every quorum of one configuration must intersect every quorum of the next. Otherwise two leaders could be elected while
+nodes disagree about the configuration. Adding or removing a single voter preserves this. Larger changes go through a
+joint configuration (C-old,new), which needs a majority of both the old and the new voters.
 
-    voters 1 2 3         add 4: it receives the log, and waits to be promoted     voters 1 2 3 learners 4+
-                         4 has caught up                                           voters 1 2 3 4
-    voters 1 2 3         add 4, remove 3 (one request): 3 stays until then         voters 1 2 3 learners 4+(for 3)
-                         4 has caught up: two voters change                        voters 1 2 4 outgoing 1 2 3
-                         that is committed                                         voters 1 2 4
+    voters 1 2 3    add 4: it joins as a learner             voters 1 2 3 learners 4+
+                    4 has caught up                          voters 1 2 3 4
+    voters 1 2 3    add 4 and remove 3 in one request        voters 1 2 3 learners 4+(for 3)
+                    4 has caught up: two voters change       voters 1 2 4 outgoing 1 2 3
+                    the joint configuration is committed     voters 1 2 4
 
-A voter that joins never votes at once: it would count without having anything. Removals and demotions happen at once,
-unless as many voters join in the same request: then each leaves in the step in which its replacement begins to vote, so that
-the cluster is at no time weaker than before.
+A new voter always starts as a learner, so that commits never wait for an empty log. Removals and demotions take effect
+immediately, unless the same request adds a replacement. The old voter then leaves when its replacement is promoted, so
+fault tolerance never drops.
 
-Ids that were removed never come back: their log may hold what nobody else remembers. Who returns is a new member. They are
-kept for ever, because nothing that a member could know makes it safe to forget one: the voters of a configuration of long ago,
-all of them removed, still are a majority of it, and could lead one another if they came back together with their old
-disks. A member that is still here would then take their leader's newer term for one of its own cluster, were they not
-barred. What it costs is bounded: 26 bytes in the configuration for each, and no more than `REMOVED_MAX`.
+A removed id is never reused; a returning node joins as a new member. Removed ids are kept permanently, because the
+voters of an old configuration could restart together from their old disks and elect a leader. Unless they are barred,
+current members would adopt that leader's term. Each id costs 26 bytes, and at most `REMOVED_MAX` are kept.
 """
 
 from __future__ import annotations
@@ -33,7 +30,7 @@ from swarmtui.raft.reasons import Why
 
 
 class InvalidChange(Exception):
-    """A request that makes no sense for these members: the caller's fault."""
+    """The requested change is not valid for the current configuration."""
 
     def __init__(self, why: Why) -> None:
         super().__init__(str(why))
@@ -42,7 +39,7 @@ class InvalidChange(Exception):
 
 @attrs.frozen
 class AddLearner:
-    """Receives the log, never counts."""
+    """Add a member that receives the log but does not vote."""
 
     member: Member
 
@@ -52,7 +49,7 @@ class AddLearner:
 
 @attrs.frozen
 class AddVoter:
-    """Enters as a learner (or is one), and is promoted by the leader when it has caught up."""
+    """Add a learner, or mark an existing one, for promotion to voter once it has caught up."""
 
     member: Member
 
@@ -62,7 +59,7 @@ class AddVoter:
 
 @attrs.frozen
 class Demote:
-    """A voter becomes a learner; a learner that was to vote stays one."""
+    """Turn a voter into a learner, or cancel a learner's pending promotion."""
 
     id: str
 
@@ -72,7 +69,7 @@ class Demote:
 
 @attrs.frozen
 class Remove:
-    """No longer a member, and never again."""
+    """Remove a member permanently."""
 
     id: str
 
@@ -82,7 +79,7 @@ class Remove:
 
 @attrs.frozen
 class Move:
-    """Another name or address for the same identity."""
+    """Change a member's name or address."""
 
     member: Member
 
@@ -94,12 +91,12 @@ Change = AddLearner | AddVoter | Demote | Remove | Move
 
 
 def subject(change: Change) -> str:
-    """The id that a change is about."""
+    """Return the id of the member that `change` affects."""
     return change.id if isinstance(change, Demote | Remove) else change.member.id
 
 
 def next_configuration(current: Configuration, changes: Sequence[Change]) -> Configuration:
-    """All of these changes in one step. Raises InvalidChange."""
+    """Return the configuration that results from applying all `changes` at once. Raises InvalidChange."""
     if not changes:
         raise InvalidChange(Why("members/nothing"))
     subjects = [subject(change) for change in changes]
@@ -120,20 +117,23 @@ def next_configuration(current: Configuration, changes: Sequence[Change]) -> Con
 
 
 def promoted(current: Configuration, ids: Collection[str]) -> Configuration:
-    """These learners vote from now on, and whom they replace leaves. Raises InvalidChange."""
+    """Return the configuration in which these learners vote and the voters they replace do not.
+
+    Raises InvalidChange.
+    """
     draft = _Draft(current)
     for id in ids:
         draft.promote(id)
     return draft.finish()
 
 
-def left(joint: Configuration) -> Configuration:
-    """What a joint configuration is left for."""
+def leave_joint(joint: Configuration) -> Configuration:
+    """Return the configuration that follows a joint one (C-new)."""
     return attrs.evolve(joint, outgoing=())
 
 
 class _Draft:
-    """The members while changes are made to them; `finish` chooses the simple or the joint form."""
+    """A mutable configuration. `finish` turns it into a simple or a joint configuration."""
 
     def __init__(self, current: Configuration) -> None:
         if current.is_joint:
@@ -174,7 +174,7 @@ class _Draft:
     def _demote(self, id: str) -> None:
         if id in self.voters:
             self.learners[id] = self.voters.pop(id)
-            self._let_stay(id)
+            self._cancel_replacement(id)
         elif id in self.promotions:
             del self.promotions[id]
         else:
@@ -193,11 +193,11 @@ class _Draft:
         self.voters.pop(id, None)
         self.learners.pop(id, None)
         self.promotions.pop(id, None)
-        self._let_stay(id)
+        self._cancel_replacement(id)
         self.removed.append(id)
 
-    def _let_stay(self, id: str) -> None:
-        """It has left by itself: no promotion shall make it leave again."""
+    def _cancel_replacement(self, id: str) -> None:
+        """Cancel any pending replacement of `id`, which is no longer a voter."""
         for promotion in [one for one in self.promotions.values() if one.instead_of == id]:
             self.promotions[promotion.id] = Promotion(promotion.id)
 
@@ -239,20 +239,20 @@ class _Draft:
 
 
 def why_not_next(current: Configuration, wanted: Configuration) -> str:
-    """Why this step could make two leaders; "" if every quorum of the one meets every quorum of the other.
+    """Return why the step from `current` to `wanted` is unsafe, or "" if all their quorums intersect.
 
-    An independent second look, by which a leader checks what it is about to append.
+    The leader runs this as an independent check before it appends a configuration.
     """
     voters, outgoing = _ids(current.voters), _ids(current.outgoing)
     wanted_voters, wanted_outgoing = _ids(wanted.voters), _ids(wanted.outgoing)
     if back := set(current.removed) - set(wanted.removed):
-        return f"{' '.join(sorted(back))} was removed for ever"
+        return f"{' '.join(sorted(back))} was removed permanently"
     if outgoing:
         if wanted_voters == voters and wanted_outgoing in (outgoing, frozenset()):
             return ""
-        return "a joint configuration can only be left for its new voters"
+        return "a joint configuration must be followed by its new voters"
     if wanted_outgoing:
-        return "" if wanted_outgoing == voters else "the outgoing half must be the voters of now"
+        return "" if wanted_outgoing == voters else "the outgoing half must be the current voters"
     changed = len(voters ^ wanted_voters)
     return "" if changed <= 1 else f"{changed} voters change at once: that needs a joint configuration"
 

@@ -1,4 +1,4 @@
-"""Who had an entry when this node, as the leader, committed it. For people who ask why; consensus never reads it."""
+"""Records which members had an entry when this leader committed it. Used only for explanations."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ class CommitHistory:
         self._commits: deque[tuple[int, int, tuple[str, ...]]] = deque(maxlen=COMMITS_KEPT)
 
     def note(self, after: int, index: int, held: Mapping[str, int]) -> None:
-        """Entries behind `after` up to `index` are committed now; `held` is how far each member has the log."""
+        """Record the commit of entries (after, index]. `held` is each member's matchIndex."""
         self._commits.append((after, index, tuple([id for id, last in held.items() if last >= index])))
 
     def commit_of(self, index: int) -> tuple[int, tuple[str, ...]]:
-        """The entry whose copies were counted to commit this one, and who had it.
+        """Return the index whose replicas were counted to commit entry `index`, and the members that had it.
 
-        (0, ()) if another leader committed it, or too long ago.
+        Return (0, ()) if another leader committed it or the record has been dropped.
         """
         position = bisect_left(self._commits, index, key=itemgetter(1))
         if position == len(self._commits):

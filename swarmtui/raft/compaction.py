@@ -1,5 +1,7 @@
-"""How much of the log stays behind a snapshot: the newest few entries for those who lag a little, what followers in contact
-still need, and never more than a limit."""
+"""Compacts the log after a snapshot (section 7).
+
+A few recent entries are kept for slow followers, plus those that reachable followers still need, up to a size limit.
+"""
 
 from __future__ import annotations
 
@@ -19,11 +21,11 @@ def on_snapshot_taken(core: RaftState, mark: SnapshotMark) -> None:
     forgotten = core.log.compact(keep_after)
     if forgotten:
         core.members.compact(keep_after)
-    core.emit(Compact(keep_after, forgotten))  # also where every entry is kept: an older snapshot is needed no more
+    core.emit(Compact(keep_after, forgotten))  # even if no entry is dropped, older snapshots can be deleted
 
 
 def _keep_after(core: RaftState, index: int) -> int:
-    """Up to where the log may go, for a snapshot of `index`."""
+    """Return the last index that can be discarded after a snapshot at `index`."""
     log, options = core.log, core.options
     keep_after = index - options.keep_entries
     if isinstance(core.role, Leader):

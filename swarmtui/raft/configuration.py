@@ -1,9 +1,9 @@
-"""Who is a member: the configuration that an entry of the log carries, and that is in force as soon as it is appended.
+"""The cluster configuration and its encoding as a log entry (section 6).
 
-Joint configurations are expressible from the first format on: while `outgoing` is not empty, elections and commits need a
-majority of `voters` *and* of `outgoing` (dissertation, chapter 4). A learner receives the log and never counts. Who is in
-`outgoing` and no longer in `voters` becomes a learner, or is gone, when the joint configuration is left. `changes.py` makes
-the next configuration of a request.
+A configuration takes effect as soon as it is appended. If `outgoing` is not empty it is joint: elections and commits
+need a majority of `voters` *and* of `outgoing`. An outgoing voter that is not in `voters` becomes a learner or is
+removed when the joint configuration ends. Learners receive the log but never count towards a majority. `changes`
+computes the next configuration.
 """
 
 from __future__ import annotations
@@ -14,16 +14,16 @@ import msgspec
 
 CONFIGURATION_FORMAT = 1
 MEMBERS_MAX = 31
-REMOVED_MAX = 100_000  # ids that are kept for ever: of 26 bytes each, so that the whole fits into an entry
+REMOVED_MAX = 100_000  # removed ids are kept permanently; at 26 bytes each, this many fit in one entry
 
 
 class InvalidConfiguration(Exception):
-    """A configuration that cannot be: the operator's or a proposer's fault."""
+    """The configuration is inconsistent or cannot be decoded."""
 
 
 @attrs.frozen(order=True)
 class Member:
-    """`id` is the identity for ever; `name` and `address` may change."""
+    """A cluster member. `id` is permanent; `name` and `address` may change."""
 
     id: str
     name: str
@@ -32,8 +32,11 @@ class Member:
 
 @attrs.frozen(order=True)
 class Promotion:
-    """A learner that shall vote as soon as it has caught up. `instead_of` is the voter that leaves in the same step ("":
-    none); `demotes`: it stays, as a learner."""
+    """A learner's pending promotion to voter.
+
+    `instead_of` is the voter it replaces, or "". That voter becomes a learner if `demotes` is set, and is removed
+    otherwise.
+    """
 
     id: str
     instead_of: str = ""
@@ -45,14 +48,16 @@ def _sorted_members(members: tuple[Member, ...]) -> tuple[Member, ...]:
 
 
 def _by_name(members: tuple[Member, ...]) -> list[Member]:
-    """As people read them: n2 before n10."""
+    """Sort members for display: n2 before n10."""
     return sorted(members, key=lambda member: (len(member.name), member.name))
 
 
 @attrs.frozen
 class Configuration:
-    """Members by role, sorted by id, each list without repetition; `removed` are ids that may never speak again;
-    `promotions` are requests that the leader fulfils by itself."""
+    """The members of a cluster by role, sorted by id.
+
+    `removed` lists the permanently removed ids. The leader carries out `promotions` as learners catch up.
+    """
 
     voters: tuple[Member, ...] = attrs.field(converter=_sorted_members)
     outgoing: tuple[Member, ...] = attrs.field(default=(), converter=_sorted_members)
@@ -64,7 +69,7 @@ class Configuration:
         for what, members in (("voters", self.voters), ("outgoing", self.outgoing), ("learners", self.learners)):
             ids = [member.id for member in members]
             if len(set(ids)) != len(ids):
-                raise InvalidConfiguration(f"{what} names an id twice: {ids}")
+                raise InvalidConfiguration(f"{what} lists an id twice: {ids}")
         if not self.voters:
             raise InvalidConfiguration("a configuration needs at least one voter")
         staying = {member.id for member in self.voters}
@@ -75,18 +80,18 @@ class Configuration:
             raise InvalidConfiguration(f"{' '.join(sorted(gone))} was removed and cannot come back")
         pending = [promotion.id for promotion in self.promotions]
         if not learners.issuperset(pending) or len(set(pending)) != len(pending):
-            raise InvalidConfiguration(f"only learners are promoted, each once, not {' '.join(pending)}")
+            raise InvalidConfiguration(f"invalid promotions: expected distinct learners, got {' '.join(pending)}")
         if len(self.members) > MEMBERS_MAX:
             raise InvalidConfiguration(f"{len(self.members)} members, at most {MEMBERS_MAX}")
 
     @property
     def gone(self) -> frozenset[str]:
-        """Who was removed, and has no part any more: the outgoing half of a joint configuration still speaks and votes."""
+        """The removed ids, except outgoing voters, which still vote in a joint configuration."""
         return frozenset(self.removed) - {member.id for member in self.members}
 
     @property
     def voter_ids(self) -> tuple[str, ...]:
-        """Ids of all who vote, both halves of a joint configuration, sorted."""
+        """The sorted ids of all voters, including both halves of a joint configuration."""
         return tuple(sorted({member.id for member in (*self.voters, *self.outgoing)}))
 
     @property
@@ -95,7 +100,7 @@ class Configuration:
 
     @property
     def members(self) -> tuple[Member, ...]:
-        """Everybody who receives the log, sorted by id."""
+        """All members that receive the log, sorted by id."""
         by_id = {member.id: member for member in (*self.outgoing, *self.voters, *self.learners)}
         return tuple(by_id[id] for id in sorted(by_id))
 
@@ -115,7 +120,7 @@ class Configuration:
         return text
 
     def _promotion_text(self, promotion: Promotion | None) -> str:
-        """How a learner that is to vote is marked: `n4+`, or with the voter that it replaces `n4+(for n3)`."""
+        """Return the suffix that marks a pending promotion: `n4+`, or `n4+(for n3)` for a replacement."""
         if promotion is None:
             return ""
         leaving = self.member(promotion.instead_of)
@@ -130,7 +135,7 @@ def encode_configuration(configuration: Configuration) -> bytes:
 
 
 def decode_configuration(data: bytes) -> Configuration:
-    """Raises InvalidConfiguration."""
+    """Decode the data of a configuration entry. Raises InvalidConfiguration."""
     try:
         version, body = msgspec.msgpack.decode(data)
         if version == CONFIGURATION_FORMAT:

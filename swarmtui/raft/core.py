@@ -1,7 +1,6 @@
-"""One member of the consensus: what is fed to it, what it wants done, what it says of itself.
+"""The entry point of a Raft node: dispatches inputs and switches roles (Figure 4).
 
-Each input goes to its rule here, and the role changes here. A role (follower, candidate, leader) is an object that holds only its
-own data; what outlives it is in `state`.
+Each role (follower, candidate, leader) is an object with its own data. State that outlives a role is in `state`.
 """
 
 from __future__ import annotations
@@ -51,7 +50,7 @@ from swarmtui.raft.timers import ElectionTimer
 
 
 class RaftCore(RaftState):
-    """Feed inputs, drain effects, read the status. Nothing here blocks, and nothing happens but in `feed` and `drain`."""
+    """One Raft node. It never blocks, and makes progress only in `feed` and `drain`."""
 
     role: Follower | Candidate | Leader
 
@@ -69,25 +68,25 @@ class RaftCore(RaftState):
         self.role = Follower(self, "", self._first_timer())
         own_membership.settle(self)
 
-    # ---- the three verbs ----
+    # ---- public interface ----
 
     def feed(self, event: Input, now: float) -> None:
-        """Something happened at `now`. Many inputs may be fed before one drain: their writes become one."""
+        """Process one input at time `now`. Inputs fed between two drains share a single disk write."""
         self.now = max(now, self.now)
         _INPUTS[type(event)](self, event)
 
     def drain(self) -> list[Effect]:
-        """What must be done, in this order. Raises InvariantViolation: the node has to stop."""
+        """Return the pending effects, to be carried out in order. On InvariantViolation the node must stop."""
         self.role.flush()
         self.write_now()
-        self._hand_out()
+        self._emit_apply()
         check(self, self.progress)
         effects, self._effects = self._effects, []
         return effects
 
     @property
     def has_effects(self) -> bool:
-        """The last input has brought about something already. Without it a drain may yet find something to send or write."""
+        """Whether effects are already queued. Even if none are, `drain` may produce messages or a write."""
         return bool(self._effects)
 
     def status(self, now: float) -> Status:
@@ -101,8 +100,8 @@ class RaftCore(RaftState):
             return self.early_pre_vote.due_at if due is None else min(due, self.early_pre_vote.due_at)
         return due
 
-    def _hand_out(self) -> None:
-        """Apply what is committed everywhere and durable here."""
+    def _emit_apply(self) -> None:
+        """Emit Apply for the entries that are both committed and durable on this node."""
         ready = min(self.log.commit, self.log.durable)
         if ready > self.handed and not self.incoming.is_installing:
             self.emit(Apply(tuple(self.log.between(self.handed + 1, ready))))
@@ -116,7 +115,7 @@ class RaftCore(RaftState):
 
     def _on_gap(self, event: Gap) -> None:
         self.early_pre_vote = None
-        self.log.forgive_disk(self.now)
+        self.log.reset_write_timers(self.now)
         self.role.gap()
         self.narrate("gap")
 
@@ -127,7 +126,7 @@ class RaftCore(RaftState):
             self._refuse(event.ticket)
 
     def _refuse(self, ticket: int) -> None:
-        """Only a leader does what is asked."""
+        """Refuse a request that only the leader can serve."""
         self.emit(Refused(ticket, self.why_not_leading()))
 
     def _on_written(self, event: Written) -> None:
@@ -181,19 +180,19 @@ class RaftCore(RaftState):
 
     @property
     def progress(self) -> Mapping[str, Progress]:
-        """A leader's view of its peers; others have none."""
+        """The replication progress of each peer. Empty unless this node is the leader."""
         return self.role.progress if isinstance(self.role, Leader) else {}
 
     def quorum_among(self, asked: Collection[str]) -> tuple[str, ...]:
-        """While this node leads, see there; nobody else knows of a quorum."""
+        """Return `Leader.quorum_among`, or () if this node is not the leader."""
         return self.role.quorum_among(asked) if isinstance(self.role, Leader) else ()
 
     def _first_timer(self) -> ElectionTimer:
-        """The only voter has nobody to wait for."""
+        """Return the initial election timer. It expires immediately if this node is the only voter."""
         return ElectionTimer(self.now, 0.0) if self.members.voters == (self.node_id,) else self.new_timer()
 
-    def follow(self, term: int, leader: str, why: Why) -> None:
-        """Become a follower of `leader` ("" while unknown), in a new term or in this one."""
+    def become_follower(self, term: int, leader: str, why: Why) -> None:
+        """Become a follower of `leader` ("" if unknown) in `term`, which may be the current term."""
         role = self.role
         if term > self.ballot.term:
             self.ballot.change(term, "", self.log.next_sequence)
@@ -206,7 +205,7 @@ class RaftCore(RaftState):
         self.announce(why)
 
     def begin_election(self, cause: Why, *, transfer: bool = False, timer: ElectionTimer | None = None) -> None:
-        """Ask for pre-votes, or stand at once if the leader itself asks for it; not while it would be in vain."""
+        """Start a pre-vote, if this node may campaign. A leadership transfer skips the pre-vote."""
         why = own_membership.why_no_campaign(self, asked_by_leader=transfer)
         if why is not None:
             self.narrate("no pre-vote asked", why)
@@ -214,12 +213,12 @@ class RaftCore(RaftState):
                 self.role.timer = self.new_timer()
             return
         if transfer:
-            self.stand(cause, transfer=True)
+            self.become_candidate(cause, transfer=True)
         else:
             self._campaign(Candidate(self, timer or self.new_timer(), cause, pre=True, transfer=False))
 
-    def stand(self, cause: Why, transfer: bool) -> None:
-        """Be a candidate in a new term, with a vote for ourselves."""
+    def become_candidate(self, cause: Why, transfer: bool) -> None:
+        """Increment currentTerm, vote for ourselves and start an election (section 5.2)."""
         self.ballot.change(self.ballot.term + 1, self.node_id, self.log.next_sequence)
         self.early_pre_vote = None
         self._campaign(Candidate(self, self.new_timer(), cause, pre=False, transfer=transfer))
@@ -233,7 +232,8 @@ class RaftCore(RaftState):
             self.announce(candidate.cause)
         candidate.begin()
 
-    def lead(self, cause: Why, votes: Mapping[str, bool]) -> None:
+    def become_leader(self, cause: Why, votes: Mapping[str, bool]) -> None:
+        """Become the leader of the current term after winning its election."""
         self.role = leader = Leader(self, votes)
         self.announce(cause, leader.first_index, tuple(self.name(id) for id in votes if votes[id]))
 
@@ -258,4 +258,4 @@ _INPUTS: dict[type, Callable[[RaftCore, Any], None]] = {
     ChunkWritten: incoming.on_written,
     SnapshotInstalled: incoming.on_installed,
 }
-"""What each input does."""
+"""The handler for each type of input."""

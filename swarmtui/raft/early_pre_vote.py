@@ -1,16 +1,16 @@
-"""Early pre-vote: a refused dial to the leader starts an election early, and can never do harm.
+"""Starts a pre-vote before the election timeout when the leader's port refuses connections.
 
-The hint clears the contact to that leader on this node alone; nobody clears it because another said so. What follows is a
-pre-vote, which binds nothing. The first comes after rank x 2 ms; while the others still hear the leader they refuse, and it
-is repeated after each pause of `early_retries_s`; after the last the election timer takes over. Who refused one, and then
-gets a hint of its own, grants it at once without being asked again.
+This is an extension of Raft. A wrong hint is harmless: it makes only this node forget its leader, and a pre-vote
+changes no term. The first attempt comes after rank x `early_rank_s`. Voters still in contact with the leader refuse it,
+so it is retried after each delay in `early_retries_s`; after that the election timer takes over. A voter that refused
+and then gets its own hint grants the pre-vote without being asked again.
 
-One death should cost one term, however slow the nodes are:
+Three rules aim to make one leader failure cost only one term, even on slow nodes:
 
-- The attempts end when this node grants a pre-vote or enters a new term. A candidate waits for its votes until its election
-  timer runs out, as in the paper (section 5.2).
-- Of two that ask at the same moment only one becomes a candidate (`Candidate.meet_rival`).
-- A node that has just voted refuses the pre-votes of others (`voting.py`).
+- Retries stop when this node grants a pre-vote or enters a new term. A candidate waits for votes until its election
+  timeout (section 5.2).
+- Of two simultaneous pre-candidates, only one becomes a candidate (`Candidate.break_tie`).
+- A node that has just voted refuses other pre-votes (`voting`).
 """
 
 from __future__ import annotations
@@ -31,25 +31,25 @@ def on_leader_lost(core: RaftState, hint: LeaderLost) -> None:
     left_ms = max(0.0, role.timer.expires_at - core.now) * 1000
     cause = Why("dial-refused", left_ms=round(left_ms), leader=core.name(hint.leader))
     role.forget_leader()
-    core.ballot.voted_at = None  # the candidate that we voted for was elected and is gone, or was not elected
+    core.ballot.voted_at = None  # the election we voted in is over
     if core.options.early_pre_vote and core.is_voter and core.early_pre_vote is None:
         rank_s = _rank(core, hint.leader) * core.options.early_rank_s
         core.early_pre_vote = EarlyPreVote(cause, core.now + rank_s)
-    for request in role.turned_away.values():  # they knew before we did: what we refused a moment ago holds no more
+    for request in role.refused_pre_votes.values():  # reconsider pre-votes from nodes that noticed the failure first
         answer_pre_vote(core, request)
-    role.turned_away.clear()
+    role.refused_pre_votes.clear()
     pre_vote_early(core)
     if core.role is role:
         core.announce(cause)
 
 
 def _rank(core: RaftState, leader: str) -> int:
-    """Our place among the voters that are left, by id."""
+    """Return this node's position among the voters other than `leader`, ordered by id."""
     return [id for id in core.members.voters if id != leader].index(core.node_id)
 
 
 def pre_vote_early(core: RaftState) -> None:
-    """Ask for an early pre-vote if the next attempt is due."""
+    """Start an early pre-vote if the next attempt is due."""
     early, role = core.early_pre_vote, core.role
     if early is None or core.now < early.due_at:
         return

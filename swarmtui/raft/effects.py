@@ -1,8 +1,8 @@
-"""What the core wants done: the effects that are drained from it, in this order.
+"""The effects that the core asks its caller to carry out.
 
-The order rules of raft are kept by construction: a message that promises something durable appears as a Send only after
-the Written that it depends on was fed, and Apply never runs ahead of what is durable here. So the shell may carry out
-every effect as soon as it sees it, and Sends before Writes.
+The core enforces Raft's ordering rules itself. It emits a message that depends on durable state only after the matching
+Written input, and applies only entries that are durable locally. The caller may therefore carry out each effect
+immediately, and send messages without waiting for Writes.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ class Role(enum.StrEnum):
 
 @attrs.frozen
 class HardState:
-    """What must never be forgotten: one atomic record (hashicorp/raft#661)."""
+    """The persistent currentTerm and votedFor (Figure 2), stored as one atomic record (hashicorp/raft#661)."""
 
     term: int = 0
     vote: str = ""
-    commit: int = 0  # a hint to shorten recovery; needs no sync of its own
+    commit: int = 0  # speeds up recovery; need not be synced
 
 
 @attrs.define
@@ -43,8 +43,11 @@ class Send:
 
 @attrs.define
 class Write:
-    """Make durable, as one atomic frame: drop everything after `truncate_after` (None: nothing), append `entries`, and
-    replace the hard state (None: unchanged). Report `Written(sequence)`. Sequences rise by one."""
+    """Persist log and hard state changes atomically, then feed `Written(sequence)`.
+
+    Drop the entries after `truncate_after` (unless None), append `entries`, and replace the hard state (unless None).
+    Sequence numbers are consecutive.
+    """
 
     sequence: int
     hard_state: HardState | None
@@ -54,15 +57,17 @@ class Write:
 
 @attrs.define
 class Apply:
-    """Committed and durable here: apply in order, then report Applied."""
+    """Apply these committed, locally durable entries in order, then feed Applied."""
 
     entries: tuple[Entry, ...]
 
 
 @attrs.define
 class Accepted:
-    """The proposal of this ticket was appended at `first_index` and following, in `term`. Not committed: its results are
-    known when those indexes are applied, and are its own only if the entry applied there has this term."""
+    """The proposal was appended in `term`, starting at `first_index`.
+
+    It is not committed yet. It has succeeded only if the entries later applied at those indexes have this term.
+    """
 
     ticket: int
     term: int
@@ -71,25 +76,25 @@ class Accepted:
 
 @attrs.define
 class Refused:
-    """Certainly not appended."""
+    """The request was refused, and nothing was appended."""
 
     ticket: int
     why: Why
 
     @property
     def rule(self) -> str:
-        """A short fixed name."""
+        """The stable name of the rule that refused the request."""
         return self.why.rule
 
     @property
     def reason(self) -> str:
-        """One line, with the operands."""
+        """The reason as one line of text."""
         return str(self.why)
 
 
 @attrs.define
 class ReadReady:
-    """The read of this ticket may be served once (and is only emitted when) `index` is applied here."""
+    """The read can be served from local state, which has been applied up to at least `index`."""
 
     ticket: int
     index: int
@@ -107,8 +112,11 @@ class ReadRefused:
 
 @attrs.define
 class RoleChanged:
-    """`leader` is "" while unknown. `first_index`: for a leader the index of its first own entry; its leadership may act
-    once that is applied. `why` says what made it so, and `votes` who elected a leader, by name."""
+    """This node's role, term or leader changed.
+
+    `leader` is "" if unknown. For a new leader, `votes` names its voters and `first_index` is its no-op entry, which
+    must be applied before it acts on the state.
+    """
 
     role: Role
     term: int
@@ -119,14 +127,17 @@ class RoleChanged:
 
     @property
     def cause(self) -> str:
-        """One line, with figures."""
+        """The reason as one line of text."""
         return str(self.why)
 
 
 @attrs.define
 class MembersChanged:
-    """The configuration of `index` came into force (with its entry, or because a newer one was taken back), or became
-    committed. Not told at start: it is in the status then."""
+    """The configuration at `index` took effect or was committed.
+
+    An older configuration takes effect again when a newer one is truncated. Not emitted at startup: read the initial
+    configuration from the status.
+    """
 
     index: int
     configuration: Configuration
@@ -135,8 +146,7 @@ class MembersChanged:
 
 @attrs.define
 class Expelled:
-    """This node was removed for ever, and that is committed: its part in the consensus is over. Told once in a life, also
-    if it was so at start."""
+    """This node's removal is committed. Emitted once per run, at startup if it was removed earlier."""
 
     why: Why
 
@@ -147,7 +157,7 @@ class Expelled:
 
 @attrs.define
 class ReadChunk:
-    """Read up to `bytes_max` of our newest snapshot for this peer; answer with ChunkRead."""
+    """Read up to `bytes_max` of the snapshot to send to `peer`, then feed ChunkRead."""
 
     peer: str
     mark: SnapshotMark
@@ -157,7 +167,7 @@ class ReadChunk:
 
 @attrs.define
 class WriteChunk:
-    """Store a piece of a snapshot that the leader sends; answer with ChunkWritten."""
+    """Store a chunk of the leader's snapshot, then feed ChunkWritten."""
 
     mark: SnapshotMark
     offset: int
@@ -166,8 +176,10 @@ class WriteChunk:
 
 @attrs.define
 class InstallSnapshot:
-    """Replace the state machine by the received snapshot and the log on disk by what is `kept` of it (entries behind the
-    snapshot that agree with it, else nothing); answer with SnapshotInstalled."""
+    """Reset the state machine from the received snapshot, then feed SnapshotInstalled.
+
+    Replace the log on disk with `kept`: the entries after the snapshot if the log matches it, and otherwise none.
+    """
 
     mark: SnapshotMark
     kept: tuple[Entry, ...]
@@ -175,18 +187,41 @@ class InstallSnapshot:
 
 @attrs.define
 class Compact:
-    """Entries up to `index` are no longer needed on disk, nor is any snapshot but the newest. `forgotten` begins with those
-    that are not in the log's memory any more either, and is for the caller to empty."""
+    """Delete the entries up to `index`, and all but the latest snapshot, from disk.
+
+    `forgotten` starts with the entries dropped from memory; the caller should empty it.
+    """
 
     index: int
     forgotten: list[Entry] = attrs.field(factory=list, repr=False, eq=False)
 
 
+_OPERAND_TEXTS = {
+"after": "after index {}",
+"asked": "for term {}",
+"configuration": "changed to {}",
+"index": "at index {}",
+"kept": "({} kept in the log)",
+"kind": "{}",
+"last": "(the log ended at {})",
+"needs": "(its nextIndex is {})",
+"of": "for {}",
+"since": "at index {}",
+"size_bytes": "with {} bytes",
+"source": "from {}",
+"target": "to {}",
+"who": "({})",
+}
+"""How an operand of `Narrate` reads in its text. Others are shown as name and value: `to n2`."""
+
+
 @attrs.define
 class Narrate:
-    """Something worth telling an observer. `topic` is `election` or `raft`; `what` a short fixed name; `operands` its
-    figures; `why` the rule by which it came to that, if it is a refusal. `str()` is the one line; it is built only where
-    somebody listens."""
+    """An event for observers.
+
+    `topic` is `election` or `raft`, `what` is a stable name, `operands` holds the details, and `why` the reason, if
+    any. The text is built lazily by `str()`.
+    """
 
     topic: str
     what: str
@@ -194,11 +229,11 @@ class Narrate:
     index: int
     operands: Mapping[str, Any]
     why: Why | None = None
-    entries: tuple[Entry, ...] = ()  # the first of those that were given up
+    entries: tuple[Entry, ...] = ()  # the first few truncated entries
 
     def __str__(self) -> str:
-        figures = " ".join(f"{key}={value}" for key, value in self.operands.items())
-        line = f"{self.what} {figures}".rstrip()
+        details = (_OPERAND_TEXTS.get(key, key + " {}").format(value) for key, value in self.operands.items())
+        line = " ".join((self.what, *details))
         return line if self.why is None else f"{line}: {self.why}"
 
 

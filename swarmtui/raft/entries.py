@@ -1,10 +1,10 @@
-"""Entries of the replicated log, and the one byte form they have on the wire and on disk.
+"""Log entries and their binary encoding, used both on the wire and on disk.
 
-Record (big endian), format 1:
+Record format 1, big endian:
 
     length u32 | format u8 | kind u8 | index u64 | term u64 | data
 
-`length` counts what follows it. The same bytes go to followers and into the log file; nobody parses `data` before apply.
+`length` counts the bytes that follow it. Transaction data is not parsed until it is applied.
 """
 
 from __future__ import annotations
@@ -22,17 +22,17 @@ _HEAD_REST = _HEAD.size - 4
 
 
 class EntryKind(enum.IntEnum):
-    NOOP = 0  # the first entry of every leader's term
-    TRANSACTIONS = 1  # 1..N transactions of the store, opaque here
-    CONFIGURATION = 2  # the members from here on; in force when appended
-    FEATURE = 3  # raises the feature level that apply obeys
+    NOOP = 0  # a leader's first entry in its term (section 8)
+    TRANSACTIONS = 1  # one or more store transactions, opaque to Raft
+    CONFIGURATION = 2  # a new configuration; takes effect when appended
+    FEATURE = 3  # raises the state machine's feature level
 
 
-_KINDS = {kind.value: kind for kind in EntryKind}  # the enum's own look-up costs as much as all the rest
+_KINDS = {kind.value: kind for kind in EntryKind}  # calling the enum would double the time to decode an entry
 
 
 class MalformedEntry(Exception):
-    """Bytes that are no entry of a format this version reads. The peer's or the disk's fault, never a crash."""
+    """The bytes from a peer or the disk are not an entry in a supported format."""
 
 
 @attrs.define
@@ -47,7 +47,7 @@ class Entry:
 
 
 def encode_entries(entries: Iterable[Entry]) -> bytes:
-    """The records of the entries, joined."""
+    """Encode entries as concatenated records."""
     parts: list[bytes] = []
     for entry in entries:
         parts.append(_HEAD.pack(_HEAD_REST + len(entry.data), ENTRY_FORMAT, entry.kind, entry.index, entry.term))
@@ -56,12 +56,12 @@ def encode_entries(entries: Iterable[Entry]) -> bytes:
 
 
 def decode_entries(records: bytes) -> tuple[Entry, ...]:
-    """The entries of joined records. Raises MalformedEntry."""
+    """Decode concatenated records. Raises MalformedEntry."""
     entries: list[Entry] = []
     position, end = 0, len(records)
     while position < end:
         if end - position < _HEAD.size:
-            raise MalformedEntry(f"{end - position} bytes left over at {position}, an entry's head has {_HEAD.size}")
+            raise MalformedEntry(f"{end - position} bytes left over at {position}, an entry header needs {_HEAD.size}")
         length, version, kind, index, term = _HEAD.unpack_from(records, position)
         if version != ENTRY_FORMAT:
             raise MalformedEntry(f"entry format {version} at byte {position}, this version reads {ENTRY_FORMAT}")

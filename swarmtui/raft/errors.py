@@ -1,10 +1,10 @@
-"""A violated invariant names its rule and operands and stops the node. Not `assert`, which -O removes."""
+"""Invariant checks that stop the node. They avoid `assert`, which `python -O` removes."""
 
 from __future__ import annotations
 
 
 class InvariantViolation(Exception):
-    """A rule of raft does not hold on this node: it stops rather than spread the damage."""
+    """A Raft invariant is violated. The node must stop so that the damage does not spread."""
 
     def __init__(self, rule: str, **operands: object) -> None:
         self.rule = rule

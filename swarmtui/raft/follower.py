@@ -1,4 +1,4 @@
-"""Following: take entries from the leader, answer for what is durable, and watch the election timer."""
+"""The follower role: handles AppendEntries (section 5.3) and starts an election on timeout (section 5.2)."""
 
 from __future__ import annotations
 
@@ -27,29 +27,32 @@ NOTHING_YET = -1
 
 @attrs.define
 class Forwarded:
-    """A read that the leader was asked about."""
+    """A read that is waiting for a read index from the leader."""
 
     ticket: int
     asked_at: float
 
 
 class Follower:
-    """`verified` is the last index known to agree with this leader's log; only up to there does its commit index count,
-    and only up to there, as far as it is durable, does the leader get an acknowledgement. `acknowledged` is what it was
-    told last, `NOTHING_YET` in a session in which nothing was verified."""
+    """A follower or learner.
+
+    `verified` is the last index known to match the leader's log; it bounds commitIndex, and is acknowledged as it
+    becomes durable. `acknowledged` is the last index reported to the leader, or `NOTHING_YET` if nothing has been
+    verified in this session.
+    """
 
     def __init__(self, core: RaftState, leader: str, timer: ElectionTimer) -> None:
         self.core = core
         self.leader = leader
         self.timer = timer
-        self.heard_at: float | None = None  # None also after a hint that the leader is gone
+        self.heard_at: float | None = None  # reset to None by a LeaderLost hint
         self.verified = 0
         self.acknowledged = NOTHING_YET
         self.session = 0
         self.round = 0
         self.reply_due = False
         self.forwarded: dict[int, Forwarded] = {}
-        self.turned_away: dict[str, VoteRequest] = {}  # early pre-votes refused since this leader was last heard
+        self.refused_pre_votes: dict[str, VoteRequest] = {}  # pre-votes refused since the leader's last message
 
     @property
     def kind(self) -> Role:
@@ -63,7 +66,7 @@ class Follower:
         return due
 
     def contact_age(self) -> float | None:
-        """Seconds since the leader was heard, while the rule holds that a living leader is not to be deposed."""
+        """Return the seconds since the leader's last message, or None if there was none within an election timeout."""
         if self.heard_at is None:
             return None
         age = self.core.now - self.heard_at
@@ -89,7 +92,7 @@ class Follower:
         self.timer = self.core.new_timer()
 
     def end(self) -> None:
-        """This role is over: what it began is answered."""
+        """Refuse the pending reads when leaving this role."""
         self.abandon_reads(Why("leader-changed"))
 
     def abandon_reads(self, why: Why) -> None:
@@ -98,17 +101,17 @@ class Follower:
         self.forwarded.clear()
 
     def forget_leader(self) -> None:
-        """A hint says that it is gone; if it is not, its next message brings it back."""
+        """Forget the leader after a LeaderLost hint. If it is still alive, its next message restores it."""
         self.leader, self.heard_at = "", None
         self.abandon_reads(Why("leader-gone"))
 
-    # ---- messages of the same term ----
+    # ---- messages in the current term ----
 
     def receive(self, message: AnyMessage) -> None:
         if type(message) is Append:
             self.on_append(message)
         elif type(message) is SnapshotChunk:
-            self._heard(message.source, message.session, message.round)  # the piece itself goes to `incoming`
+            self._heard(message.source, message.session, message.round)  # `incoming` handles the chunk
         elif type(message) is ReadReply:
             self.on_read_reply(message)
         elif type(message) is ReadRequest:
@@ -117,35 +120,37 @@ class Follower:
             self.core.begin_election(Why("transfer-asked", by=self.core.name(message.source)), transfer=True)
 
     def _heard(self, leader: str, session: int, round_number: int) -> None:
+        """Record a message from the leader and reset the election timer."""
         core = self.core
         if leader != self.leader:
             require(not self.leader, "one leader in a term", term=core.ballot.term, leader=self.leader, other=leader)
             self.leader = leader
             core.announce(Why("leader-heard", leader=core.name(leader)))
         core.early_pre_vote = None
-        self.turned_away.clear()
+        self.refused_pre_votes.clear()
         self.heard_at = self.timer.started_at = core.now
         if session != self.session:
             self.session, self.acknowledged = session, NOTHING_YET
         self.round = max(self.round, round_number)
 
     def on_append(self, message: Append) -> None:
+        """Handle AppendEntries (Figure 2, receiver steps 2 to 5). `receiving` has already checked the term."""
         core, log, entries = self.core, self.core.log, message.entries
         self._heard(message.source, message.session, message.round)
         if core.incoming.is_installing:
-            # The log is about to be replaced, which may take seconds: the leader shall hear us meanwhile. What we answered
-            # for before, we still can: the snapshot has it, or it stays behind it.
+            # Installing a snapshot can take seconds, so keep replying or the leader may lose its quorum. Earlier
+            # acknowledgements stay valid: those entries are in the snapshot or are kept after it.
             self.reply_due = True
             return
         previous = message.previous_index
-        if entries and not _is_sound(message):
+        if entries and not _is_well_formed(message):
             core.drop(message, Why("malformed/entries", previous=message.previous_index, first=entries[0].index))
             return
         if entries and (waiting := log.bytes_between(core.applied, log.commit)) > core.options.uncommitted_bytes_max:
             core.drop(
                 message, Why("overload/apply", waiting_bytes=waiting, limit_bytes=core.options.uncommitted_bytes_max)
             )
-            return  # as if it were lost: its sender asks again at the next heartbeat
+            return  # treat it as lost: the leader retries after the next heartbeat
         if previous > log.commit and log.term_at(previous) != message.previous_term:
             self._reject(message)
             return
@@ -165,16 +170,22 @@ class Follower:
         self.verified = max(self.verified, last)
         self._learn_commit(message.commit)
         if last <= log.durable or not entries:
-            self.reply_due = True  # else the reply waits for the disk
+            self.reply_due = True  # otherwise reply once the entries are durable
 
     def _learn_commit(self, index: int) -> None:
-        """The leader's commit index, from an Append or the answer to a read. It waits for a snapshot that takes the log's
-        place: that ends where it was made, and never takes a commit index back."""
+        """Advance commitIndex to min(leaderCommit, last verified index).
+
+        Skipped while a snapshot is being installed: that sets commitIndex to the snapshot's index, and it must not
+        decrease.
+        """
         if not self.core.incoming.is_installing:
             log_changes.commit_to(self.core, min(index, self.verified))
 
     def _store(self, entries: tuple[Entry, ...], previous: int) -> None:
-        """Append what is new. Entries that are here already stay, also those behind a stale message's end."""
+        """Append the new entries, truncating the log at the first conflict (Figure 2, steps 3 and 4).
+
+        Without a conflict nothing is truncated, so a delayed AppendEntries cannot remove later entries.
+        """
         core, log = self.core, self.core.log
         if previous != log.last:
             skip = 0
@@ -190,7 +201,7 @@ class Follower:
             log_changes.append(core, entries)
 
     def _reject(self, message: Append) -> None:
-        """Say where the logs can still agree: below the leader's term there, and never below what is committed."""
+        """Reject AppendEntries, with a hint of the last index at which the logs may match (section 5.3)."""
         core, log = self.core, self.core.log
         at = max(log.commit, log.search(message.previous_index, message.previous_term))
         index, asked = message.previous_index, message.previous_term
@@ -226,7 +237,7 @@ class Follower:
             why = message.why or Why("no-reason", by=self.core.name(message.source))
             self.core.emit(ReadRefused(waiting.ticket, why))
 
-    # ---- what is asked of this node ----
+    # ---- local requests ----
 
     def ask_read(self, ticket: int) -> None:
         core = self.core
@@ -244,28 +255,28 @@ class Follower:
                 )
             )
 
-    def meet_members(self) -> None:
-        """Only a leader keeps track of each member."""
+    def on_members_changed(self) -> None:
+        """Do nothing: only a leader tracks its peers."""
 
     def reachable(self, peer: str) -> None:
-        """Nothing to send again: the leader speaks first."""
+        """Do nothing: the leader resends what was lost."""
 
     def unreachable(self, peer: str) -> None:
-        """Nothing is in flight from here; a lost answer is given again at the next heartbeat."""
+        """Do nothing: a lost reply is repeated at the next heartbeat."""
 
     # ---- before each drain ----
 
-    def _has_news(self) -> bool:
-        """More of what is verified has become durable since the leader was told."""
+    def _has_unacknowledged(self) -> bool:
+        """Return whether more verified entries have become durable since the last reply."""
         return self.acknowledged != NOTHING_YET and min(self.verified, self.core.log.durable) > self.acknowledged
 
     def flush(self) -> None:
-        """One answer for all that became durable since the last, and for all that asked for one."""
+        """Send a single AppendEntries reply that covers everything since the previous one."""
         log = self.core.log
-        if not self.leader or not (self.reply_due or self._has_news()):
+        if not self.leader or not (self.reply_due or self._has_unacknowledged()):
             return
         self.reply_due = False
-        agreed = max(self.verified, log.commit)  # a leader has all that is committed (leader completeness)
+        agreed = max(self.verified, log.commit)  # the leader has every committed entry (section 5.4)
         match = min(agreed, log.durable)
         self.acknowledged = match
         core = self.core
@@ -284,8 +295,8 @@ class Follower:
         )
 
 
-def _is_sound(message: Append) -> bool:
-    """Whether the entries follow the previous one and belong to the leader's past."""
+def _is_well_formed(message: Append) -> bool:
+    """Return whether the entries directly follow prevLogIndex, with terms from prevLogTerm to the leader's term."""
     entries, previous = message.entries, message.previous_index
     return (
         entries[0].index == previous + 1

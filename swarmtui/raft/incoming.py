@@ -1,8 +1,7 @@
-"""Receiving a snapshot: pieces in order onto the disk, then, whole and checked, in place of the log and the state.
+"""Handles InstallSnapshot on a follower: stores the chunks, then installs the snapshot (section 7, Figure 13).
 
-What arrived stays over a change of leader and a restart (the disk knows how much it has), so a broken transfer goes on
-where it stopped. While a received snapshot is installed, what Appends bring is not looked at, for the log is about to be
-replaced; they are answered, so that the leader hears this voter.
+Stored chunks survive a leader change or a restart, so an interrupted transfer resumes. During installation the follower
+ignores new entries but keeps replying to AppendEntries, so the leader still counts it as reachable.
 """
 
 from __future__ import annotations
@@ -19,17 +18,18 @@ from swarmtui.raft.state import Arriving, RaftState
 
 
 def on_chunk(core: RaftState, message: SnapshotChunk) -> None:
+    """Store a snapshot chunk, or tell the leader which offset to resume from."""
     mark = message.mark
     if mark.index <= core.log.commit:
         if mark.index <= core.log.durable:
             _reply(core, mark, mark.size_bytes, installed=True)
-        return  # else the entries themselves are on their way to the disk and will be acknowledged
+        return  # if not yet durable, the entries are acknowledged once they are
     if core.incoming.is_installing:
         return
     arriving = core.incoming.arriving
     if arriving is None or arriving.mark != mark:
         if arriving is not None and arriving.writing_offset is not None:
-            return  # the disk still writes a piece of another one; the leader will repeat this
+            return  # a chunk of another snapshot is being written; the leader will retry
         arriving = core.incoming.arriving = Arriving(mark)
     if arriving.writing_offset is not None:
         return
@@ -61,9 +61,9 @@ def on_written(core: RaftState, event: ChunkWritten) -> None:
 
 
 def _install(core: RaftState, mark: SnapshotMark) -> None:
-    """What is in the log behind the snapshot, if it agrees with it, is kept; else nothing (hashicorp#697)."""
+    """Install a complete snapshot, keeping later entries only if the log matches it (Figure 13, steps 6 and 7)."""
     log = core.log
-    core.write_now()  # the disk gets everything older first
+    core.write_now()  # earlier changes must reach the disk first
     kept = tuple(log.between(mark.index + 1, log.last)) if log.term_at(mark.index) == mark.term else ()
     core.incoming.installing = mark
     core.narrate("snapshot received", index=mark.index, size_bytes=mark.size_bytes, kept=len(kept))
@@ -84,7 +84,7 @@ def on_installed(core: RaftState, event: SnapshotInstalled) -> None:
 def _reply(core: RaftState, mark: SnapshotMark, next_offset: int, installed: bool) -> None:
     role = core.role
     if not isinstance(role, Follower) or not role.leader:
-        return  # its sender leads no more
+        return  # the sender is no longer the leader
     core.send(
         SnapshotReply(
             cluster=core.cluster,

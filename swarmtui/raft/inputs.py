@@ -1,6 +1,6 @@
-"""What can happen to the core: the events that are fed to it.
+"""The inputs that the caller feeds to the core.
 
-Each is fed with the time `now` (seconds of a monotonic clock that the caller owns). The core never asks for the time.
+Each is fed with `now`, in seconds on the caller's monotonic clock. The core never reads a clock itself.
 """
 
 from __future__ import annotations
@@ -16,13 +16,12 @@ from swarmtui.raft.messages import AnyMessage, SnapshotMark
 
 @attrs.define
 class Tick:
-    """Time has passed. Due at `RaftCore.deadline`, harmless at any other time."""
+    """Time has passed. Feed it at `RaftCore.deadline`; extra ticks are harmless."""
 
 
 @attrs.define
 class Gap:
-    """This machine slept for more than an election timeout: draw a new election timer and give every silence a full new
-    period before judging it."""
+    """The machine slept for more than an election timeout. Restart the timeouts so that no peer is blamed."""
 
 
 @attrs.define
@@ -34,7 +33,7 @@ class Received:
 
 @attrs.define
 class Proposed:
-    """Append these payloads as one entry each, in exactly this term, or refuse. Answered by Accepted or Refused."""
+    """Append one entry per payload, if this node is the leader of `term`. Answered by Accepted or Refused."""
 
     ticket: int
     term: int
@@ -44,22 +43,24 @@ class Proposed:
 
 @attrs.define
 class Written:
-    """The Write effect of this sequence, and all before it, are durable."""
+    """The Write with this sequence number and all earlier ones are durable."""
 
     sequence: int
 
 
 @attrs.define
 class Applied:
-    """The state machine has applied everything up to here."""
+    """The state machine has applied all entries up to `index` (lastApplied)."""
 
     index: int
 
 
 @attrs.define
 class LeaderLost:
-    """The last connection to this leader of this term has ended and a new dial to its address was refused. A hint: it
-    shortens the wait for an election and can never do harm."""
+    """The connection to the leader of `term` closed, and reconnecting was refused.
+
+    This is only a hint: it speeds up the election and does not affect safety.
+    """
 
     leader: str
     term: int
@@ -67,28 +68,28 @@ class LeaderLost:
 
 @attrs.define
 class Unreachable:
-    """Messages to this peer were lost by the transport (a full queue, a broken connection)."""
+    """The transport dropped messages to this peer, because of a full queue or a broken connection."""
 
     peer: str
 
 
 @attrs.define
 class Reachable:
-    """A new connection to this peer stands: what was lost before may be sent again at once."""
+    """A new connection to this peer is established, so lost messages can be resent."""
 
     peer: str
 
 
 @attrs.define
 class ReadAsked:
-    """A linearizable read: answered by ReadReady once it may be served from the local state, or by ReadRefused."""
+    """Request a linearizable read. Answered by ReadReady or ReadRefused."""
 
     ticket: int
 
 
 @attrs.define
 class TransferAsked:
-    """Hand leadership to `target`, or to the most advanced voter if empty. Answered by Accepted or Refused."""
+    """Transfer leadership to `target`, or if empty to the most up-to-date voter. Answered by Accepted or Refused."""
 
     ticket: int
     target: str = ""
@@ -96,14 +97,16 @@ class TransferAsked:
 
 @attrs.define
 class MembersAsked:
-    """Change the members so, all changes in one step, in exactly this term. Answered by Accepted, when the first entry of
-    the change is appended (what becomes of it is told by MembersChanged), or by Refused, whose rule is one of
+    """Apply these membership changes together, if this node is the leader of `term`.
 
-        not-leader, wrong-term, transfer   ask the leader, or the next one
-        own-term, in-flight                ask again soon: nothing of this term is committed yet; another change is not
-        quorum                             the voters in contact would be no quorum of the voters then
-        leader-leaves                      the leader itself would leave: it hands over first, ask again at the next one
-        members                            the change makes no sense: already so, no such member, removed for ever
+    Answered by Accepted once the first entry is appended (MembersChanged reports further progress), or by Refused with
+    one of these rules:
+
+        not-leader, wrong-term, transfer   retry on the current or next leader
+        own-term, in-flight                retry soon: the leader's no-op or an earlier change is not committed
+        quorum                             the reachable voters would not be a quorum of the new configuration
+        leader-leaves                      the leader must transfer leadership first; retry on the next leader
+        members                            the change is invalid: already made, unknown member or removed member
     """
 
     ticket: int
@@ -113,24 +116,24 @@ class MembersAsked:
 
 @attrs.define
 class CampaignAsked:
-    """Campaign at once: the first manager of a new cluster, at genesis."""
+    """Start an election immediately. Used by the first manager of a new cluster."""
 
 
 @attrs.define
 class TimeoutAsked:
-    """Act as if the election timer ran out now. A leader has none."""
+    """Expire the election timer now. A leader ignores this."""
 
 
 @attrs.define
 class SnapshotTaken:
-    """A snapshot up to `mark` is durable; entries up to it may be dropped, but for what followers still need."""
+    """The snapshot `mark` is durable, so the log can be compacted."""
 
     mark: SnapshotMark
 
 
 @attrs.define
 class ChunkRead:
-    """Answer to ReadChunk. `data` empty and `missing` True: that snapshot is no longer here."""
+    """The result of ReadChunk. `missing` is set, and `data` empty, if the snapshot has been deleted."""
 
     peer: str
     mark: SnapshotMark
@@ -141,13 +144,13 @@ class ChunkRead:
 
 class ChunkOutcome(enum.Enum):
     STORED = "stored"
-    COMPLETE = "complete"  # whole, its checksum agrees, durable
-    DAMAGED = "damaged"  # the checksum of the whole does not agree: begin again
+    COMPLETE = "complete"  # the whole snapshot is durable and its checksum matches
+    DAMAGED = "damaged"  # checksum mismatch: restart the transfer
 
 
 @attrs.define
 class ChunkWritten:
-    """Answer to WriteChunk."""
+    """The result of WriteChunk."""
 
     mark: SnapshotMark
     next_offset: int
@@ -156,7 +159,7 @@ class ChunkWritten:
 
 @attrs.define
 class SnapshotInstalled:
-    """Answer to InstallSnapshot: the state machine now is the snapshot's and the log on disk begins behind it."""
+    """The result of InstallSnapshot: the state machine is restored, and the log on disk starts after `mark`."""
 
     mark: SnapshotMark
 

@@ -1,6 +1,6 @@
-"""What must hold on one node, checked in production at every drain.
+"""Checks one node's invariants on every drain, including in production.
 
-What needs a look at the whole log or at the whole cluster is checked by the simulator (`swarmtui.sim.invariants`).
+The simulator checks those that span the whole log or cluster (`swarmtui.sim.invariants`).
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from swarmtui.raft.state import RaftState
 
 
 def check(core: RaftState, peers: Mapping[str, Progress]) -> None:
-    """The order of every marker of one node, and of a leader's view of its peers."""
+    """Check the ordering of this node's log indexes, and of each peer's matchIndex and nextIndex."""
     log = core.log
     last, durable, commit = log.last, log.durable, log.commit
     if not core.applied <= core.handed <= commit <= last:

@@ -1,6 +1,6 @@
-"""Leading: append what is proposed, commit what a majority holds durably, and stop when that majority is no longer heard.
+"""The leader role: appends proposals, advances commitIndex (sections 5.3 and 5.4) and confirms reads.
 
-How entries reach each peer is in `replication.py`; here is what a leader decides.
+A leader that loses contact with a quorum steps down (dissertation 6.2). `replication` sends the entries to each peer.
 """
 
 from __future__ import annotations
@@ -23,8 +23,11 @@ NEVER = float("-inf")
 
 
 class Leader:
-    """`first_index` is the entry that this leader appended on election: from its commit on, all before is committed too.
-    `silent_since` is the moment from which silence counts: the election, or the last gap."""
+    """The leader of the current term.
+
+    `first_index` is the no-op entry appended on election; committing it commits all earlier entries (section 8). Peer
+    timeouts count from `silent_since` at the earliest: the election or the last Gap.
+    """
 
     kind = Role.LEADER
 
@@ -40,18 +43,18 @@ class Leader:
         self.membership = LeaderMembership(core, self.replication, self.transfer, self.reads, self.first_index)
         self.heartbeat_at = core.now + core.options.heartbeat_s
         self.contact_check_at = core.now + core.options.silence_s
-        self.is_unheard = False  # no majority has answered for `silence_s`, and that was told
+        self.is_unheard = False  # whether we have reported that no majority replied for `silence_s`
         self.notice_at: float | None = None
         self.notice_commit = 0
-        self.meet_members()
+        self.on_members_changed()
         for peer, progress in self.progress.items():
             progress.heard_at = core.now if votes.get(peer) else None
         log_changes.append(core, [Entry(self.first_index, core.ballot.term, EntryKind.NOOP)])
 
-    def meet_members(self) -> None:
-        """The configuration changed: know exactly its members."""
-        self.replication.meet(self.core.members.ids)
-        self.membership.met()
+    def on_members_changed(self) -> None:
+        """Update the tracked peers after a configuration change."""
+        self.replication.set_peers(self.core.members.ids)
+        self.membership.on_members_changed()
 
     # ---- time ----
 
@@ -65,17 +68,18 @@ class Leader:
         return due if oldest is None else min(due, oldest + self.core.disk_patience_s)
 
     def tick(self) -> None:
+        """Check the quorum and the disk, then send the heartbeats and commit notices that are due."""
         core, now = self.core, self.core.now
         if now >= self.contact_check_at and not self._still_has_quorum():
             return
         if core.disk_is_stuck():
-            core.follow(core.ballot.term, "", Why("disk-hangs", patience_ms=round(core.disk_patience_s * 1000)))
+            core.become_follower(core.ballot.term, "", Why("disk-hangs", patience_ms=round(core.disk_patience_s * 1000)))
             return
         self.transfer.tick()
         if now >= self.heartbeat_at:
             self.heartbeat_at = now + core.options.heartbeat_s
             if self.reads.waiting and self.may_read:
-                self.reads.begin(core.log.commit)  # whatever became of the round before
+                self.reads.begin(core.log.commit)  # do not wait for the previous round, which may be lost
             self.replication.heartbeat(self.reads.number)
             self._confirm_reads()
             self.membership.tick()
@@ -86,29 +90,30 @@ class Leader:
                 self._plan_notice()
 
     def quorum_heard_at(self) -> float:
-        """The latest moment since which a majority has been heard; ourselves always."""
+        """Return the latest time since which a quorum has replied. The leader itself always counts as current."""
         heard: dict[str, float] = {self.core.node_id: self.core.now}
         for peer, progress in self.progress.items():
             heard_at = progress.heard_at
             heard[peer] = self.silent_since if heard_at is None else max(heard_at, self.silent_since)
-        return self.core.members.quorum.agreed(heard, NEVER)
+        return self.core.members.quorum.majority_value(heard, NEVER)
 
     def contact_age(self) -> float | None:
-        """Seconds since the quorum was heard, while that protects us from being deposed."""
+        """Return the seconds since a quorum last replied, or None if that is an election timeout or more."""
         age = self.core.now - self.quorum_heard_at()
         return age if age < self.core.options.election_timeout_s else None
 
     def _still_has_quorum(self) -> bool:
+        """Step down and return False if no quorum has replied within an election timeout (etcd's CheckQuorum)."""
         core, patience_s = self.core, self.core.options.election_timeout_s
         heard_at = self.quorum_heard_at()
-        if core.now < heard_at + patience_s:  # the very sum that the deadline is, lest rounding ask again for ever
-            self._tell_contact(heard_at)
+        if core.now < heard_at + patience_s:  # same sum as the deadline, or rounding could cause endless ticks
+            self._report_contact(heard_at)
             return True
-        core.follow(core.ballot.term, "", self._why_unheard(patience_s))
+        core.become_follower(core.ballot.term, "", self._why_unheard(patience_s))
         return False
 
-    def _tell_contact(self, heard_at: float) -> None:
-        """Observers learn of a majority that answers no more, or again, long before this leader gives up."""
+    def _report_contact(self, heard_at: float) -> None:
+        """Report lost or regained contact with a majority, ahead of any step-down, and schedule the next check."""
         core, options = self.core, self.core.options
         is_unheard = core.now >= heard_at + options.silence_s
         if is_unheard and not self.is_unheard:
@@ -134,13 +139,14 @@ class Leader:
         self.membership.gap()
 
     def end(self) -> None:
-        """No longer leading: every read that was not decided is refused."""
+        """Refuse all unconfirmed reads on stepping down."""
         for read in self.reads.abandon():
             self._refuse_read(read, Why("leadership-lost", term=self.core.ballot.term))
 
     # ---- proposals ----
 
     def propose(self, proposal: Proposed) -> None:
+        """Append the proposed entries to the log, or refuse them. `flush` replicates them."""
         core = self.core
         why = self._why_not(proposal)
         if why is not None:
@@ -151,13 +157,13 @@ class Leader:
         core.emit(Accepted(proposal.ticket, term, first))
 
     def _why_not(self, proposal: Proposed) -> Why | None:
-        """The rule, with its operands, that forbids to append; nothing is appended then."""
+        """Return the reason to refuse a proposal, or None if it can be appended."""
         core = self.core
         if proposal.term != core.ballot.term:
             return Why("wrong-term", asked=proposal.term, mine=core.ballot.term)
         if self.transfer.target:
             return Why("transfer", heir=core.name(self.transfer.target))
-        waiting_bytes = core.log.bytes_behind(core.applied)
+        waiting_bytes = core.log.bytes_after(core.applied)
         if waiting_bytes > core.options.uncommitted_bytes_max:
             return Why("overload", waiting_bytes=waiting_bytes, limit_bytes=core.options.uncommitted_bytes_max)
         if not proposal.payloads:
@@ -175,7 +181,7 @@ class Leader:
         return None
 
     def reachable_voters(self) -> set[str]:
-        """Voters not known to be silent: also those that a new leader has had no time to hear."""
+        """Return the voters presumed reachable, including those that have not had time to reply to a new leader."""
         core = self.core
         oldest = core.now - core.options.election_timeout_s
         reachable = {core.node_id}
@@ -190,15 +196,18 @@ class Leader:
     # ---- commit ----
 
     def written(self) -> None:
-        """Our own disk caught up: our own copy counts from now on."""
+        """Try to advance commitIndex after a local write: the leader's copy counts only once it is durable."""
         self.advance_commit()
 
     def advance_commit(self) -> None:
-        """Commit what a majority holds durably, if it is of this term (paper 5.4.2: an older entry is never counted)."""
+        """Advance commitIndex to the highest index that is durable on a quorum, if its entry is from this term.
+
+        Entries from earlier terms are never committed by counting replicas (section 5.4.2, Figure 8).
+        """
         core, log = self.core, self.core.log
         held = {peer: progress.match for peer, progress in self.progress.items()}
         held[core.node_id] = log.durable
-        index = core.members.quorum.agreed(held, 0)
+        index = core.members.quorum.majority_value(held, 0)
         if index <= log.commit or log.term_at(index) != core.ballot.term:
             return
         core.commits.note(log.commit, index, held)
@@ -209,12 +218,12 @@ class Leader:
             self.membership.on_commit()
 
     def _plan_notice(self) -> None:
-        """Followers that get no Append meanwhile shall hear of this commit by a message of its own."""
+        """Schedule an empty AppendEntries for followers that do not otherwise learn the new commitIndex."""
         self.notice_at = self.core.now + self.core.options.commit_notice_s
         self.notice_commit = self.core.log.commit
 
     def needed_after(self) -> int:
-        """The last index that every peer in contact has, or will have by the snapshot that it gets."""
+        """Return the last index that every reachable peer has, counting snapshots that are being sent."""
         core = self.core
         needed = core.log.last
         for progress in self.progress.values():
@@ -223,7 +232,7 @@ class Leader:
                 needed = min(needed, progress.outgoing.mark.index if progress.outgoing else progress.match)
         return needed
 
-    # ---- messages of the same term ----
+    # ---- messages in the current term ----
 
     def receive(self, message: AnyMessage) -> None:
         if type(message) is AppendReply or type(message) is SnapshotReply:
@@ -232,13 +241,14 @@ class Leader:
             self._add_read(Read(message.ticket, message.source))
 
     def _on_reply(self, message: AppendReply | SnapshotReply) -> None:
+        """Handle a reply to AppendEntries or InstallSnapshot."""
         progress = self.progress.get(message.source)
         if progress is None or message.session != progress.session:
             return
         progress.heard_at = self.core.now
         progress.connected = True
         if self.is_unheard:
-            self._tell_contact(self.quorum_heard_at())
+            self._report_contact(self.quorum_heard_at())
         round_is_news = message.round > progress.round
         if round_is_news:
             progress.round = min(message.round, self.reads.number)
@@ -268,8 +278,11 @@ class Leader:
         self._add_read(Read(ticket))
 
     def _add_read(self, read: Read) -> None:
-        """A follower's question is itself a message of this term that left after its read was asked for: where the two of
-        us are a majority, as of three voters, no round is needed. It vouches for that one read, and for no other."""
+        """Queue a read for the next confirmation round, or answer it immediately if possible.
+
+        A follower's request was sent in this term after its read began, so it counts as that follower's confirmation,
+        for this read only. If the follower and the leader form a quorum, as with three voters, no round is needed.
+        """
         core = self.core
         waiting = self.reads.size + len(core.reads)
         if read.source and self.may_read and core.members.quorum.reached((core.node_id, read.source)):
@@ -287,11 +300,11 @@ class Leader:
 
     @property
     def may_read(self) -> bool:
-        """Before its first own entry is committed a leader may not know all that is (etcd#7331)."""
+        """Whether the no-op entry is committed. Until then commitIndex may be stale (section 8, etcd#7331)."""
         return self.core.log.commit >= self.first_index
 
     def quorum_among(self, asked: Collection[str]) -> tuple[str, ...]:
-        """The voters among these and itself, if they are a quorum and it may be read from: see `attestation`."""
+        """Return the voters among `asked` and this node, or () if they cannot confirm a read (see `attestation`)."""
         members, id = self.core.members, self.core.node_id
         found = tuple([voter for voter in members.voters if voter in asked or voter == id])
         return found if self.may_read and members.quorum.reached(found) else ()
@@ -302,7 +315,7 @@ class Leader:
         core = self.core
         rounds = {peer: progress.round for peer, progress in self.progress.items()}
         rounds[core.node_id] = self.reads.number
-        for decided in self.reads.confirm(core.members.quorum.agreed(rounds, 0)):
+        for decided in self.reads.confirm(core.members.quorum.majority_value(rounds, 0)):
             for read in decided.reads:
                 self._answer_read(read, decided.index)
 
@@ -325,10 +338,11 @@ class Leader:
     # ---- before each drain ----
 
     def flush(self) -> None:
+        """Start a read round if one is needed, and send new entries to the peers."""
         if self.reads.may_begin and self.may_read:
             self.reads.begin(self.core.log.commit)
             self.replication.heartbeat(self.reads.number)
             self._confirm_reads()
-        has_sent = self.replication.feed_peers(self.reads.number)
-        if has_sent and self.notice_at is not None and self.replication.has_told(self.core.log.commit):
+        has_sent = self.replication.send_pending(self.reads.number)
+        if has_sent and self.notice_at is not None and self.replication.has_sent_commit(self.core.log.commit):
             self.notice_at = None

@@ -1,14 +1,14 @@
-"""The log in memory: one list behind a base, and three markers: durable, commit, last.
+"""The in-memory Raft log, with its durable, committed and last indexes.
 
     base | first ... durable ... last
-         |       ^ on disk here   ^ in memory
+         |           ^ on disk   ^ in memory
 
-`base` is the newest entry that compaction dropped; its term is remembered. The whole tail behind it stays in memory, so
-that no step of the core waits for a disk.
+`base` is the last compacted entry; only its term is kept. All later entries stay in memory, so the core never waits for
+a disk read.
 
-What is durable is known by the sequence number of Writes alone, never by comparing terms: when entries are overwritten
-and later written again the same (etcd's ABA race), the report of an old write must not vouch for a new entry. Every write
-on its way remembers the last index it vouches for, and a truncation lowers that.
+Durability is tracked by Write sequence number, not by index and term. An entry can be overwritten and later appended
+again (etcd's ABA problem), and the completion of the old write must not mark the new entry durable. Each pending write
+therefore records the last index it covers, and truncation lowers that index.
 """
 
 from __future__ import annotations
@@ -26,13 +26,16 @@ from swarmtui.raft.entries import Entry
 from swarmtui.raft.errors import InvariantViolation, require
 from swarmtui.raft.messages import SnapshotMark
 
-ENTRY_OVERHEAD_BYTES = 22  # the head of a record: what an entry without data weighs
+ENTRY_OVERHEAD_BYTES = 22  # size of a record's header
 
 
 @attrs.frozen
 class Restored:
-    """What the disk gave back: the hard state, the newest snapshot, the configuration of that snapshot (of genesis if there
-    is none), and the entries of the log; they may begin before the snapshot's end, for followers."""
+    """The state recovered from disk.
+
+    `configuration` is that of the latest snapshot, or the initial one if there is no snapshot. `entries` may overlap
+    the snapshot, because some are kept for slow followers.
+    """
 
     hard_state: HardState
     snapshot: SnapshotMark | None
@@ -42,35 +45,35 @@ class Restored:
 
 @attrs.define
 class Outstanding:
-    """A Write on its way to the disk: `vouches` is the last index that it makes durable."""
+    """A pending Write. `covers` is the last index that it makes durable."""
 
     sequence: int
-    vouches: int
+    covers: int
     issued_at: float
 
 
 class Log:
-    """Entries (base, last], and how far they are durable and committed."""
+    """The entries (base, last]. `commit` is the paper's commitIndex."""
 
     def __init__(self, base: int, base_term: int, entries: Iterable[Entry] = ()) -> None:
         self.base = base
         self.base_term = base_term
         self.commit = base
         self._entries = list(entries)
-        self._dropped_bytes = 0  # bytes of all entries before the first, so that compaction moves no numbers
-        self._ends = array("Q")  # bytes of all entries up to and with this one
-        self._weigh(self._entries)
+        self._dropped_bytes = 0  # total size of compacted entries, so that `_ends` needs no adjustment
+        self._ends = array("Q")  # cumulative size up to and including each entry
+        self._record_sizes(self._entries)
         self.last = base + len(self._entries)
         self.durable = self.last
-        self.written = self.last  # the last index that some Write carries
-        self.sequence = 0  # of the newest Write
+        self.written = self.last  # the last index included in a Write
+        self.sequence = 0  # sequence number of the latest Write
         self.completed = 0  # all Writes up to here are durable
         self._truncate_after: int | None = None
         self._outstanding: deque[Outstanding] = deque()
 
     @classmethod
     def restore(cls, restored: Restored) -> Log:
-        """The log as the disk gave it back. What was committed must be there: else the disk has lost it."""
+        """Rebuild the log from disk. Raises InvariantViolation if committed entries are missing."""
         index, term = (restored.snapshot.index, restored.snapshot.term) if restored.snapshot else (0, 0)
         entries = list(restored.entries)
         if not entries or entries[0].index == index + 1:
@@ -79,7 +82,7 @@ class Log:
             require(entries[0].index <= index, "the log begins at its snapshot", first=entries[0], snapshot=index)
             at = index - entries[0].index
             if at < len(entries) and entries[at].term == term:
-                # The term before the first kept entry is unknown: that entry itself becomes the base.
+                # The term before the first stored entry is unknown, so that entry becomes the base.
                 log = cls(entries[0].index, entries[0].term, entries[1:])
             else:
                 log = cls(index, term)
@@ -99,18 +102,18 @@ class Log:
         return self._entries[-1].term if self._entries else self.base_term
 
     def term_at(self, index: int) -> int | None:
-        """The term of an entry, or of the base; None if it is compacted or not there yet."""
+        """Return the term at `index`, or None if it is before the base or past the end."""
         position = index - self.base - 1
         if position == -1:
             return self.base_term
         return self._entries[position].term if 0 <= position < len(self._entries) else None
 
     def between(self, first: int, last: int) -> list[Entry]:
-        """Entries [first, last] as far as they are in memory."""
+        """Return the entries in [first, last] that are in memory."""
         return self._entries[max(0, first - self.base - 1) : max(0, last - self.base)]
 
     def batch(self, first: int, bytes_max: int) -> tuple[Entry, ...]:
-        """Entries from `first` on, as many as weigh `bytes_max` together, at least one if there is one."""
+        """Return up to `bytes_max` of entries starting at `first`, but at least one if any exists."""
         start = first - self.base - 1
         if start >= len(self._entries):
             return ()
@@ -119,19 +122,19 @@ class Log:
             return tuple(self._entries[start:])
         return tuple(self._entries[start : max(start + 1, bisect.bisect_right(self._ends, limit, lo=start))])
 
-    def bytes_behind(self, index: int) -> int:
-        """What the entries after `index` weigh."""
+    def bytes_after(self, index: int) -> int:
+        """Return the total size of the entries after `index`."""
         position = index - self.base
         if not self._entries or position >= len(self._entries):
             return 0
         return self._ends[-1] - (self._ends[position - 1] if position > 0 else self._dropped_bytes)
 
     def bytes_between(self, after: int, upto: int) -> int:
-        """What the entries (after, upto] weigh."""
-        return self.bytes_behind(after) - self.bytes_behind(upto) if after < upto else 0
+        """Return the total size of the entries in (after, upto]."""
+        return self.bytes_after(after) - self.bytes_after(upto) if after < upto else 0
 
     def cut_to_bytes(self, upto: int, bytes_max: int) -> int:
-        """The lowest index behind which the entries up to `upto` weigh no more than `bytes_max`."""
+        """Return the lowest index such that the entries in (index, upto] fit in `bytes_max`."""
         if upto <= self.base:
             return self.base
         target = self._ends[upto - self.base - 1] - bytes_max
@@ -140,14 +143,15 @@ class Log:
         return self.base + 1 + bisect.bisect_left(self._ends, target)
 
     def is_up_to_date(self, last_term: int, last_index: int) -> bool:
-        """Whether a candidate whose log ends so may lead us (paper 5.4.1): the term first, then the length."""
+        """Return whether a candidate's log is at least as up-to-date as this one (section 5.4.1)."""
         return (last_term, last_index) >= (self.last_term, self.last)
 
     def search(self, index: int, term: int) -> int:
-        """The last index at or before `index` whose term is at most `term`: where two logs can still agree.
+        """Return the last index at or before `index` whose term is at most `term`.
 
-        One answer skips a whole term of conflicting entries on either side. Before the base nothing is known: then it is
-        `index` itself, or the base minus one, for which `term_at` is None.
+        This is the last point at which two logs may match, so one rejection skips a whole term of conflicting entries.
+        If the search reaches compacted entries, the result is an index before the base, for which `term_at` returns
+        None.
         """
         index = min(index, self.last)
         if index < self.base:
@@ -162,26 +166,26 @@ class Log:
         if first.index != self.last + 1 or first.term < last_term:
             raise InvariantViolation("appended entries continue the log", last=f"{self.last}/t{last_term}", entry=first)
         self._entries.extend(entries)
-        self._weigh(entries)
+        self._record_sizes(entries)
         self.last += len(entries)
 
     def truncate(self, after: int) -> None:
-        """Drop everything after `after`; committed entries are never dropped."""
+        """Delete all entries after index `after`. They must not be committed."""
         require(after >= self.commit, "committed entries are never truncated", after=after, commit=self.commit)
         if after >= self.last:
             return
         del self._entries[after - self.base :]
         del self._ends[after - self.base :]
         self.last = after
-        if after < self.written:  # the disk holds, or is about to hold, what is no longer true
+        if after < self.written:  # the deleted entries are on disk, or on their way there
             self._truncate_after = after if self._truncate_after is None else min(after, self._truncate_after)
             self.written = after
         self.durable = min(self.durable, after)
         for write in self._outstanding:
-            write.vouches = min(write.vouches, after)
+            write.covers = min(write.covers, after)
 
     def commit_to(self, index: int) -> bool:
-        """Raise the commit index; True if it moved."""
+        """Advance commitIndex to `index`. Return whether it changed."""
         if index <= self.commit:
             return False
         require(index <= self.last, "commit <= last", commit=index, last=self.last)
@@ -189,8 +193,10 @@ class Log:
         return True
 
     def compact(self, index: int) -> list[Entry]:
-        """Let go of the entries up to `index`: they begin the list that is returned, the very one they lay in. To forget a
-        million at once takes long, so it is left to a thread. Empty if there were none."""
+        """Drop the entries up to `index` and return the old list, or [] if nothing was dropped.
+
+        Freeing a million entries is slow, so the caller does it in a thread.
+        """
         if index <= self.base:
             return []
         require(index <= self.durable, "only durable entries are compacted", index=index, durable=self.durable)
@@ -204,17 +210,17 @@ class Log:
         return before
 
     def restart_at(self, index: int, term: int, kept: Sequence[Entry]) -> None:
-        """A snapshot up to (index, term) replaced what was before; it, and `kept` behind it, are durable."""
+        """Reset the log to a snapshot at (index, term) followed by `kept`. Both are already durable."""
         require(index >= self.commit, "a snapshot never takes back the commit index", index=index, commit=self.commit)
         self.base, self.base_term, self.commit = index, term, index
         self._entries, self._ends, self._dropped_bytes = list(kept), array("Q"), 0
-        self._weigh(self._entries)
+        self._record_sizes(self._entries)
         self.last = self.durable = self.written = index + len(self._entries)
         self._truncate_after = None
         for write in self._outstanding:
-            write.vouches = 0
+            write.covers = 0
 
-    def _weigh(self, entries: Iterable[Entry]) -> None:
+    def _record_sizes(self, entries: Iterable[Entry]) -> None:
         total = self._ends[-1] if self._ends else self._dropped_bytes
         for entry in entries:
             total += ENTRY_OVERHEAD_BYTES + len(entry.data)
@@ -224,7 +230,7 @@ class Log:
 
     @property
     def next_sequence(self) -> int:
-        """The sequence that the next Write will have."""
+        """The sequence number of the next Write."""
         return self.sequence + 1
 
     @property
@@ -232,7 +238,7 @@ class Log:
         return self.written < self.last or self._truncate_after is not None
 
     def take_write(self, hard_state: HardState | None, now: float) -> Write:
-        """Everything that changed since the last one, as one atomic frame."""
+        """Return a Write with all changes since the previous one."""
         self.sequence += 1
         entries = tuple(self._entries[self.written - self.base :]) if self.written < self.last else ()
         write = Write(self.sequence, hard_state, self._truncate_after, entries)
@@ -241,23 +247,23 @@ class Log:
         return write
 
     def complete(self, sequence: int) -> bool:
-        """Writes up to `sequence` are durable; True if something became durable by it."""
+        """Mark the Writes up to `sequence` as durable. Return False if they already were."""
         if sequence > self.sequence:
             raise InvariantViolation("only issued writes complete", sequence=sequence, issued=self.sequence)
         if sequence <= self.completed:
             return False
         self.completed = sequence
         while self._outstanding and self._outstanding[0].sequence <= sequence:
-            self.durable = max(self.durable, self._outstanding.popleft().vouches)
+            self.durable = max(self.durable, self._outstanding.popleft().covers)
         return True
 
     @property
     def oldest_write_at(self) -> float | None:
-        """When the oldest write that is still on its way was issued."""
+        """When the oldest pending Write was issued."""
         return self._outstanding[0].issued_at if self._outstanding else None
 
-    def forgive_disk(self, now: float) -> None:
-        """After a gap: the machine slept, not the disk."""
+    def reset_write_timers(self, now: float) -> None:
+        """Restart the timeouts of pending Writes after a Gap, so that the disk is not considered stuck."""
         for write in self._outstanding:
             write.issued_at = now
 

@@ -1,4 +1,4 @@
-"""Every change of the log, with what follows from it for the members."""
+"""Log operations that also keep the cluster configuration up to date."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarmtui.raft.entries import Entry
 from swarmtui.raft.messages import SnapshotMark
 from swarmtui.raft.state import RaftState
 
-GIVEN_UP_TOLD = 10  # entries
+TRUNCATED_REPORTED_MAX = 10  # maximum number of truncated entries included in the event
 
 
 def append(core: RaftState, entries: Sequence[Entry]) -> None:
@@ -21,7 +21,7 @@ def append(core: RaftState, entries: Sequence[Entry]) -> None:
 
 def truncate(core: RaftState, after: int) -> None:
     last = core.log.last
-    lost = tuple(core.log.between(after + 1, min(last, after + GIVEN_UP_TOLD)))
+    lost = tuple(core.log.between(after + 1, min(last, after + TRUNCATED_REPORTED_MAX)))
     core.emit(Narrate("raft", "truncated", core.ballot.term, last, {"after": after, "last": last}, entries=lost))
     core.log.truncate(after)
     if core.members.truncate(after):
@@ -35,7 +35,7 @@ def commit_to(core: RaftState, index: int) -> None:
 
 
 def restart_at(core: RaftState, mark: SnapshotMark, kept: Sequence[Entry]) -> None:
-    """The snapshot is installed: log, members and state begin there."""
+    """Reset the log, the configuration and lastApplied to an installed snapshot."""
     core.log.restart_at(mark.index, mark.term, kept)
     core.members.restart_at(mark.configuration, mark.index, kept)
     core.snapshot = mark

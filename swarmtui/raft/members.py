@@ -1,7 +1,7 @@
-"""Which configuration is in force: a stack over the log.
+"""Tracks which configuration in the log is in effect.
 
-A configuration is in force from the moment its entry is appended (dissertation, chapter 4), so a truncation takes it
-back: the stack holds the configuration of the snapshot (or of genesis) and that of every configuration entry behind it.
+A configuration takes effect when its entry is appended (section 6), so truncation must be able to revert it. A stack
+holds the snapshot's configuration (or the initial one), followed by each later configuration in the log.
 """
 
 from __future__ import annotations
@@ -14,8 +14,11 @@ from swarmtui.raft.quorum import Quorum
 
 
 class Members:
-    """`current` is in force since `index`, and follows `previous` (itself, where none is known); `quorum`, `voters` and
-    `removed` are read off it once, not at each message."""
+    """The stack of configurations.
+
+    `current` was appended at `index`. `previous` is the one before it, or `current` if none is known. `quorum`,
+    `voters` and `removed` are cached from `current`.
+    """
 
     def __init__(self, configuration: Configuration, index: int) -> None:
         self._stack: list[tuple[int, Configuration]] = [(index, configuration)]
@@ -34,7 +37,7 @@ class Members:
         self.names = {member.id: member.name for member in configuration.members}
 
     def append(self, entries: Iterable[Entry]) -> bool:
-        """Put configurations among these entries in force; True if there were any. Raises InvalidConfiguration."""
+        """Push the configurations among `entries` and return whether there were any. Raises InvalidConfiguration."""
         found = [(entry.index, decode_configuration(entry.data)) for entry in entries if entry.kind is _CONFIGURATION]
         if found:
             self._stack.extend(found)
@@ -42,7 +45,7 @@ class Members:
         return bool(found)
 
     def truncate(self, after: int) -> bool:
-        """Take back what was appended after this index; True if that changed who is a member."""
+        """Revert the configurations after index `after`. Return whether there were any."""
         size = len(self._stack)
         while len(self._stack) > 1 and self._stack[-1][0] > after:
             self._stack.pop()
@@ -52,23 +55,23 @@ class Members:
         return False
 
     def compact(self, index: int) -> None:
-        """Forget configurations that were replaced at or before this index."""
+        """Drop the configurations that were superseded at or before `index`."""
         while len(self._stack) > 1 and self._stack[1][0] <= index:
             del self._stack[0]
         self._read()
 
     def restart_at(self, configuration: Configuration, index: int, kept: Iterable[Entry]) -> None:
-        """A snapshot replaces everything before it (openraft#1808 kept the old members)."""
+        """Reset the stack to a snapshot's configuration and those in `kept` (see openraft#1808)."""
         self._stack = [(index, configuration)]
         self.append(kept)
         self._read()
 
     def at(self, index: int) -> Configuration:
-        """The configuration that was in force when `index` was the last entry."""
-        return self.standing(index)[1]
+        """Return the configuration in effect at `index`."""
+        return self.entry_at(index)[1]
 
-    def standing(self, index: int) -> tuple[int, Configuration]:
-        """The same, with the index of its entry before it."""
+    def entry_at(self, index: int) -> tuple[int, Configuration]:
+        """Return the log index and the value of the configuration in effect at `index`."""
         known = self._stack[0]
         for one in self._stack:
             if one[0] > index:

@@ -1,11 +1,11 @@
-"""What a leader does about the members: take requests, leave joint configurations, bring learners up to date and promote them.
+"""Carries out membership changes on the leader (section 6; dissertation, chapter 4).
 
-All that it knows beyond the configuration itself is how far each learner's catching up is. So a leader that is elected in the
-middle of anything goes on from the configuration that it finds: a joint one is left, a promotion is made, whichever leader
-began it.
+The only state outside the log is each learner's catch-up progress. A new leader can therefore finish any change that
+its predecessor began: it leaves a joint configuration and completes pending promotions.
 
-Catching up goes in rounds (dissertation 4.2.1): a round is over when the learner has durably what the log held when the
-round began. A round that took less than an election timeout means that the learner would hold nobody up: it is promoted.
+Learners catch up in rounds (dissertation 4.2.1). A round ends when the learner has persisted everything that the log
+held when the round began. If that took less than an election timeout, the learner will not delay commits and is
+promoted.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.raft import log_changes, own_membership
-from swarmtui.raft.changes import InvalidChange, left, next_configuration, promoted, why_not_next
+from swarmtui.raft.changes import InvalidChange, leave_joint, next_configuration, promoted, why_not_next
 from swarmtui.raft.configuration import Configuration, encode_configuration
 from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.entries import Entry, EntryKind
@@ -29,8 +29,11 @@ from swarmtui.raft.transfer import Transfer
 
 @attrs.define
 class CatchUp:
-    """A learner's way to a vote: round `number` is over when it has `target`. `last_s` is how long the round before took;
-    `ready`: short enough. `pause_until` is set between two attempts."""
+    """A learner's progress towards promotion.
+
+    Round `number` ends when its matchIndex reaches `target`. `last_s` is the previous round's duration, and `ready` is
+    set if it was short enough. `pause_until` is set between attempts.
+    """
 
     number: int
     target: int
@@ -40,14 +43,17 @@ class CatchUp:
     pause_until: float | None = None
 
     def begin(self, target: int, now: float) -> None:
-        """From the first round on."""
+        """Restart from round 1."""
         self.number, self.target, self.began_at = 1, target, now
         self.ready, self.pause_until = False, None
 
 
 class LeaderMembership:
-    """`due_at` is the commit index at which something may be done: the configuration in force, and an entry of this term,
-    are committed; `NEVER` once that was so."""
+    """The leader's state for membership changes.
+
+    `due_at` is the commitIndex at which both the current configuration and an entry from this term are committed, which
+    allows the next change. It is `NEVER` once reached.
+    """
 
     def __init__(
         self, core: RaftState, replication: Replication, transfer: Transfer, reads: ReadRounds, first_index: int
@@ -59,10 +65,10 @@ class LeaderMembership:
         self.first_index = first_index
         self.catching_up: dict[str, CatchUp] = {}
         self.due_at = self.first_index
-        self._said: Why | None = None  # why a promotion waits, said once
+        self._said: Why | None = None  # the last reported reason for a delayed promotion
 
-    def met(self) -> None:
-        """Another configuration is in force."""
+    def on_members_changed(self) -> None:
+        """Update the learners that are catching up after a configuration change."""
         core = self.core
         self.due_at = max(self.first_index, core.members.index)
         wanted = {promotion.id for promotion in core.members.current.promotions}
@@ -74,7 +80,7 @@ class LeaderMembership:
     # ---- requests ----
 
     def ask(self, asked: MembersAsked) -> None:
-        """Append the next configuration, or refuse by name."""
+        """Append the requested configuration, or refuse the request."""
         core = self.core
         why = self._why_not_now(asked)
         if why is None:
@@ -96,7 +102,7 @@ class LeaderMembership:
             return Why("wrong-term", asked=asked.term, mine=core.ballot.term)
         if self.transfer.target:
             return Why("transfer", heir=core.name(self.transfer.target))
-        if core.log.commit < self.first_index:  # the bug of single-server changes (raft-dev 2015)
+        if core.log.commit < self.first_index:  # prevents the single-server change bug (raft-dev, 2015)
             return Why("own-term", index=self.first_index, commit=core.log.commit)
         if members.index > core.log.commit:
             return Why("in-flight", index=members.index, commit=core.log.commit)
@@ -105,7 +111,11 @@ class LeaderMembership:
         return None
 
     def _why_not(self, wanted: Configuration) -> Why | None:
-        """The guard, then the leader's own leaving: it hands over first, so that nobody waits for an election."""
+        """Return why `wanted` cannot be appended, or None.
+
+        If the leader would lose its vote, this also starts a leadership transfer, which avoids waiting for an election
+        timeout.
+        """
         core, transfer = self.core, self.transfer
         if why := self.why_no_quorum(wanted):
             return why
@@ -119,7 +129,7 @@ class LeaderMembership:
         return Why("leader-leaves/nobody", leader=name)
 
     def why_no_quorum(self, wanted: Configuration) -> Why | None:
-        """The arithmetic that forbids these voters, None if those in contact could go on."""
+        """Return a refusal if the reachable voters are not a quorum of `wanted`, or None if they are."""
         for half, when in ((wanted.voters, "after"), (wanted.outgoing, "during")):
             needed = majority(len(half)) if half else 0
             answering = [member.name for member in half if self.replication.answers(member.id)]
@@ -142,67 +152,73 @@ class LeaderMembership:
         entry = Entry(core.log.last + 1, core.ballot.term, EntryKind.CONFIGURATION, encode_configuration(wanted))
         log_changes.append(core, [entry])
 
-    # ---- going on by itself ----
+    # ---- automatic steps ----
 
     def on_commit(self) -> None:
-        """The configuration in force and an entry of this term are committed now."""
+        """Take the next step once the current configuration and an entry from this term are committed."""
         self.due_at = NEVER
         core, members = self.core, self.core.members
         for peer in members.previous.members:
             if peer.id in members.removed and peer.id != core.node_id:
-                own_membership.tell_removed(core, peer.id)  # it gets no entries any more
+                own_membership.tell_removed(core, peer.id)  # it no longer receives AppendEntries
         if core.node_id in members.voters:
-            self.go_on()
+            self.advance()
         else:
             self._step_down()
 
     def _step_down(self) -> None:
-        """The configuration without us is committed (dissertation 4.2.2): the most advanced voter shall lead at once."""
-        if target := self.transfer.choose():
-            self.transfer.tell(target)
-        self.replication.notice(self.core.log.commit, self.reads.number)
-        self.core.follow(self.core.ballot.term, "", Why("voter-no-more/leader", index=self.core.members.index))
+        """Step down once a configuration without our vote is committed (dissertation 4.2.2).
 
-    def go_on(self) -> None:
-        """Leave a joint configuration, or promote who is ready; nothing while a change or a transfer is under way."""
+        The most up-to-date voter is told to start an election immediately.
+        """
+        if target := self.transfer.choose():
+            self.transfer.send_timeout_now(target)
+        self.replication.notice(self.core.log.commit, self.reads.number)
+        self.core.become_follower(self.core.ballot.term, "", Why("voter-no-more/leader", index=self.core.members.index))
+
+    def advance(self) -> None:
+        """Leave a joint configuration or promote ready learners, unless a change or transfer is in progress."""
         if self.due_at != NEVER or self.transfer.target:
             return
         current = self.core.members.current
         if current.is_joint:
-            self._append(left(current))
+            self._append(leave_joint(current))
         elif ready := [id for id, catch_up in self.catching_up.items() if catch_up.ready]:
             self._promote(current, ready)
 
     def _promote(self, current: Configuration, ready: list[str]) -> None:
         wanted = promoted(current, ready)
         why = self._why_not(wanted)
-        if why is not None and not self._is_handed_over_by_leaving(why, current):
+        if why is not None and not self._replaces_only_voter(why, current):
             others = [promotion.id for promotion in current.promotions if promotion.instead_of != self.core.node_id]
             first = [id for id in ready if id in others]
             if why.name == "leader-leaves/nobody" and first and len(first) < len(ready):
-                self._promote(current, first)  # one of them can take over, and then replace this leader
+                self._promote(current, first)  # one of these can take over and then replace this leader
             else:
-                self._let_wait(ready, why)
+                self._report_delay(ready, why)
             return
         self._said = None
         self.core.narrate("promoted", who=" ".join(map(self.core.name, ready)))
         self._append(wanted)
 
-    def _let_wait(self, ready: list[str], why: Why) -> None:
+    def _report_delay(self, ready: list[str], why: Why) -> None:
         if why != self._said:
             self.core.narrate("promotion waits", why, of=" ".join(map(self.core.name, ready)))
         self._said = why
 
     @staticmethod
-    def _is_handed_over_by_leaving(why: Why, current: Configuration) -> bool:
-        """The only voter cannot hand over before its replacement votes: it leads through the joint configuration, and steps
-        down when it is left (dissertation 4.2.2)."""
+    def _replaces_only_voter(why: Why, current: Configuration) -> bool:
+        """Return whether the leader is the only voter and is being replaced.
+
+        It has no voter to transfer leadership to, so it leads through the joint configuration and then steps down
+        (dissertation 4.2.2).
+        """
         return why.rule == "leader-leaves" and len(current.voters) == 1
 
-    # ---- rounds ----
+    # ---- catch-up rounds ----
 
     def on_match(self, peer: str, match: int) -> None:
-        """A peer has durably everything up to `match`."""
+        """End a learner's round if its matchIndex has reached the target."""
         catch_up = self.catching_up.get(peer)
         if catch_up is None or match < catch_up.target or catch_up.ready or catch_up.pause_until is not None:
             return
@@ -210,7 +226,7 @@ class LeaderMembership:
         catch_up.last_s = core.now - catch_up.began_at
         if catch_up.last_s < core.options.election_timeout_s:
             catch_up.ready = True
-            self.go_on()
+            self.advance()
         elif catch_up.number < core.options.catch_up_rounds_max:
             catch_up.number += 1
             catch_up.target, catch_up.began_at = core.log.last, core.now
@@ -224,7 +240,7 @@ class LeaderMembership:
         catch_up.pause_until = core.now + core.options.catch_up_pause_s
 
     def tick(self) -> None:
-        """With each heartbeat: who fell silent is not promoted, who paused tries again."""
+        """Pause learners that stopped replying and retry paused ones. Called on every heartbeat."""
         now, patience_s = self.core.now, self.core.options.catch_up_pause_s
         for peer, catch_up in self.catching_up.items():
             progress = self.replication.progress[peer]
@@ -236,12 +252,12 @@ class LeaderMembership:
                 heard_at = catch_up.began_at if progress.heard_at is None else progress.heard_at
                 if now - heard_at >= patience_s:
                     self._pause(peer, catch_up, Why("catch-up/silent", patience_ms=round(patience_s * 1000)))
-        for peer in list(self.catching_up):  # the log may have stood still since the round began
+        for peer in list(self.catching_up):  # without new entries, no reply would end the round
             if peer in self.catching_up:
                 self.on_match(peer, self.replication.progress[peer].match)
-        self.go_on()
+        self.advance()
 
     def gap(self) -> None:
-        """The machine slept: no round took that long."""
+        """Restart the round timers after the machine has slept."""
         for catch_up in self.catching_up.values():
             catch_up.began_at = self.core.now

@@ -1,8 +1,7 @@
-"""What the members say to one another.
+"""The messages that Raft nodes exchange (Figures 2 and 13).
 
-Every message names the cluster, who speaks, to whom, and the speaker's term. A message for another cluster or another
-addressee is dropped before its term is looked at. Terms of *pre-votes* are the term the candidate would have, and change
-nobody's term.
+Each RPC in the paper is a pair of one-way messages here. A message for another cluster or node is dropped before its
+term is examined. A pre-vote carries the term that the candidate would use, and does not change the receiver's term.
 """
 
 from __future__ import annotations
@@ -24,8 +23,11 @@ class Message:
 
 @attrs.define(kw_only=True)
 class VoteRequest(Message):
-    """`pre`: only asking, nothing is bound by an answer. `transfer`: the leader asked for this election, so the rule
-    that protects a living leader does not apply."""
+    """RequestVote (section 5.2).
+
+    `last_index` and `last_term` are lastLogIndex and lastLogTerm. `pre` marks a non-binding pre-vote. `transfer` marks
+    an election that the leader requested, so voters in contact with that leader may still grant it.
+    """
 
     last_index: int
     last_term: int
@@ -35,8 +37,10 @@ class VoteRequest(Message):
 
 @attrs.define(kw_only=True)
 class VoteReply(Message):
-    """`term` is the voter's own term on a refusal; on a grant the term that was asked for. `why`, when refused, is
-    the rule with its operands, so that the caller can tell them as data too."""
+    """The reply to RequestVote.
+
+    `term` is the requested term if granted, and the voter's own term if refused. `why` is the reason for a refusal.
+    """
 
     granted: bool
     pre: bool = False
@@ -45,9 +49,11 @@ class VoteReply(Message):
 
 @attrs.define(kw_only=True)
 class Append(Message):
-    """Entries after (previous_index, previous_term); without entries a heartbeat or a probe. `session` names the
-    leader's progress of this peer (a peer removed and added again has a new one), `round` the newest read round that an
-    answer to this confirms."""
+    """AppendEntries (section 5.3), which is a heartbeat or probe if it has no entries.
+
+    `previous_index`, `previous_term` and `commit` are prevLogIndex, prevLogTerm and leaderCommit. `session` identifies
+    the leader's Progress for this peer. `round` is the latest read round, which a reply confirms.
+    """
 
     session: int
     previous_index: int
@@ -59,9 +65,12 @@ class Append(Message):
 
 @attrs.define(kw_only=True)
 class AppendReply(Message):
-    """Accepted: `match` is the last index known to agree *and* be durable here, `previous_index` the last known to agree at
-    all. Rejected: `match` is 0, `previous_index` that of the Append, and `conflict_index` (of `conflict_term`) the last
-    entry here at which the logs can still agree."""
+    """The reply to AppendEntries.
+
+    If accepted, `previous_index` is the last index known to match the leader's log, and `match` the last one that is
+    also durable. If rejected, `match` is 0, `previous_index` echoes the request, and `conflict_index` and
+    `conflict_term` identify the follower's last entry that may still match.
+    """
 
     session: int
     accepted: bool
@@ -74,8 +83,10 @@ class AppendReply(Message):
 
 @attrs.frozen
 class SnapshotMark:
-    """What a snapshot holds: the state after applying (index, term), the members then, and its size and checksum
-    (SHA-256, hex) as stored."""
+    """A snapshot's metadata.
+
+    `index` and `term` are lastIncludedIndex and lastIncludedTerm. `checksum` is the hex SHA-256 of the stored snapshot.
+    """
 
     index: int
     term: int
@@ -86,7 +97,7 @@ class SnapshotMark:
 
 @attrs.define(kw_only=True)
 class SnapshotChunk(Message):
-    """A piece of the leader's snapshot at `offset`; `chunk_checksum` is the CRC-32 of `data`."""
+    """InstallSnapshot (Figure 13): the chunk at `offset`. `chunk_checksum` is the CRC-32 of `data`."""
 
     session: int
     mark: SnapshotMark
@@ -98,7 +109,7 @@ class SnapshotChunk(Message):
 
 @attrs.define(kw_only=True)
 class SnapshotReply(Message):
-    """`next_offset` bytes are safely here; equal to the size: installed. A smaller value than sent: resume there."""
+    """The reply to InstallSnapshot. The follower has stored `next_offset` bytes, and the leader resumes there."""
 
     session: int
     index: int
@@ -109,19 +120,19 @@ class SnapshotReply(Message):
 
 @attrs.define(kw_only=True)
 class TimeoutNow(Message):
-    """Leadership transfer: campaign at once, without a pre-vote."""
+    """Tells the target of a leadership transfer to start an election without a pre-vote (dissertation 3.10)."""
 
 
 @attrs.define(kw_only=True)
 class ReadRequest(Message):
-    """A follower asks the leader for a read index. `ticket` is the follower's."""
+    """A follower's request for a read index (dissertation 6.4). The follower chooses `ticket`."""
 
     ticket: int
 
 
 @attrs.define(kw_only=True)
 class ReadReply(Message):
-    """`index` 0: refused, and `why`."""
+    """The reply to ReadRequest. If `index` is 0 the read was refused, and `why` is the reason."""
 
     ticket: int
     index: int
@@ -130,8 +141,10 @@ class ReadReply(Message):
 
 @attrs.define(kw_only=True)
 class RemovedNotice(Message):
-    """You were removed, by the configuration of `index`, and that is committed. The answer to whatever a removed node says;
-    its own term is not looked at."""
+    """Tells a node that its removal is committed, as of the configuration at `index`.
+
+    It is sent in reply to any message from a removed node. The receiver ignores its term.
+    """
 
     index: int
 

@@ -1,8 +1,7 @@
-"""What the configuration in force means to this node: whether it may campaign, whom it no longer listens to, and what the
-embedder is told of it.
+"""Applies configuration changes to this node: whether it may campaign, and which peers it ignores.
 
-A configuration is in force from its append, so who votes and who counts changes there and then. What is for ever waits for
-the commit: an id is barred, and a node learns that it was expelled, only by a removal that no new leader can take back.
+Voting rights change as soon as a configuration is appended. Irreversible steps wait until it is committed, when no new
+leader can revert it: only then is a removed id barred, or this node expelled.
 """
 
 from __future__ import annotations
@@ -16,8 +15,11 @@ FOLLOWING = (Role.FOLLOWER, Role.LEARNER)
 
 
 def may_campaign(core: RaftState, asked_by_leader: bool) -> bool:
-    """A voter may. So may, by its own timer, who was one before a configuration that is not committed: where it has the
-    only log with that entry, nobody else can be elected (dissertation 4.2.2: server 1 of two leaves, and crashes)."""
+    """Return whether this node may start an election.
+
+    Voters may. So may a former voter on its own timeout, while the change is uncommitted: if it alone has that entry,
+    it may be the only node that can win (dissertation 4.2.2).
+    """
     if core.own_membership.expelled:
         return False
     was_voter = core.own_membership.settles_at != NEVER and core.node_id in core.members.previous.voter_ids
@@ -25,7 +27,7 @@ def may_campaign(core: RaftState, asked_by_leader: bool) -> bool:
 
 
 def why_no_campaign(core: RaftState, *, asked_by_leader: bool) -> Why | None:
-    """Why this node asks nobody for a vote now."""
+    """Return why this node cannot start an election now, or None if it can."""
     if not may_campaign(core, asked_by_leader=asked_by_leader):
         return Why("no-voter", node=core.name(core.node_id))
     if core.incoming.installing is not None:
@@ -34,9 +36,9 @@ def why_no_campaign(core: RaftState, *, asked_by_leader: bool) -> Why | None:
 
 
 def changed(core: RaftState) -> None:
-    """Another configuration is in force: appended, taken back by truncation, or brought by a snapshot."""
+    """Handle a change of configuration caused by an append, a truncation or a snapshot."""
     members = core.members
-    core.role.meet_members()
+    core.role.on_members_changed()
     core.narrate("members", configuration=str(members.current), since=members.index)
     core.emit(MembersChanged(members.index, members.current, members.index <= core.log.commit))
     settle(core)
@@ -44,16 +46,16 @@ def changed(core: RaftState) -> None:
 
 
 def settled(core: RaftState) -> None:
-    """The commit index has reached a configuration: that in force, or where much comes at once the one before."""
-    index, configuration = core.members.standing(core.log.commit)
+    """Handle the commit of a configuration, which may be the current one or its predecessor."""
+    index, configuration = core.members.entry_at(core.log.commit)
     core.emit(MembersChanged(index, configuration, True))
     settle(core)
 
 
 def settle(core: RaftState) -> None:
-    """What is committed holds for ever."""
+    """Bar the members whose removal is committed, and expel this node if it is one of them."""
     members, commit = core.members, core.log.commit
-    index, configuration = members.standing(commit)
+    index, configuration = members.entry_at(commit)
     core.own_membership.settles_at = next((at for at in (members.previous_index, members.index) if at > commit), NEVER)
     core.own_membership.barred = configuration.gone
     if core.node_id in core.own_membership.barred:
@@ -61,14 +63,14 @@ def settle(core: RaftState) -> None:
 
 
 def _announce(core: RaftState) -> None:
-    """A follower that may vote now, or no longer, says so."""
+    """Emit RoleChanged if this node changed between follower and learner."""
     own, index = core.own_membership, core.members.index
     before, own.votes = own.votes, core.is_voter
     if before != own.votes and core.role.kind in FOLLOWING:
         core.announce(Why("made-voter", index=index) if own.votes else Why("voter-no-more", index=index))
 
 
-# ---- who was removed ----
+# ---- removed members ----
 
 
 def tell_removed(core: RaftState, peer: str) -> None:
@@ -80,11 +82,11 @@ def tell_removed(core: RaftState, peer: str) -> None:
 
 
 def on_notice(core: RaftState, notice: RemovedNotice) -> None:
-    """A removal is told only when it is committed, and nobody comes back: the message is right, however late."""
+    """Handle a RemovedNotice. It is never stale, because a committed removal is permanent."""
     why = Why("removed/told", by=core.name(notice.source), index=notice.index)
     _expel(core, why)
     if core.role.kind not in FOLLOWING:
-        core.follow(core.ballot.term, "", why)
+        core.become_follower(core.ballot.term, "", why)
 
 
 def _expel(core: RaftState, why: Why) -> None:
@@ -94,7 +96,7 @@ def _expel(core: RaftState, why: Why) -> None:
 
 
 def on_removed_sender(core: RaftState, message: AnyMessage) -> None:
-    """A removed member is told so, whatever it says; it is not listened to."""
+    """Drop a message from a removed member and reply with a RemovedNotice."""
     core.drop(message, Why("barred", sender=core.name(message.source)))
     if not isinstance(message, RemovedNotice):
         tell_removed(core, message.source)

@@ -1,11 +1,11 @@
-"""A leader's view of one peer: how far its log agrees, and how fast it may be fed.
+"""The leader's replication state for one peer: nextIndex, matchIndex and flow control.
 
-    probe      where do the logs agree? one Append at a time, and no more until it is answered or a heartbeat is due
-    replicate  they agree: Appends follow one another without waiting, up to a window of messages and bytes
-    snapshot   the peer needs entries that are no longer in the log: the newest snapshot is sent piece by piece
+    probe      find where the logs match: send one AppendEntries, then wait for its reply or the next heartbeat
+    replicate  the logs match: pipeline AppendEntries, up to a window of messages and bytes
+    snapshot   the peer needs compacted entries: send the latest snapshot in chunks
 
-`match` never falls. `session` names this very progress: an answer to an earlier one (the peer was removed and added
-again) says nothing (drmingdrmer/raft-rejoin-bug).
+matchIndex never decreases. Each Progress has its own `session` number, so that replies sent before a peer was removed
+and added again are ignored (drmingdrmer/raft-rejoin-bug).
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class ProgressState(enum.StrEnum):
 
 @attrs.define
 class Outgoing:
-    """A snapshot on its way: `offset` bytes are safely there; `asked_at` is when the next piece was asked of our disk."""
+    """A snapshot being sent. The peer has `offset` bytes; the next chunk was requested from disk at `asked_at`."""
 
     mark: SnapshotMark
     asked_at: float
@@ -37,7 +37,11 @@ class Outgoing:
 
 @attrs.define
 class Progress:
-    """`heard_at`: when it last answered. `connected` is False from Unreachable to the next sign of life."""
+    """One peer's progress.
+
+    `next` and `match` are nextIndex and matchIndex (Figure 2). `heard_at` is the time of its last reply. `connected` is
+    False from an Unreachable input until it reconnects or replies.
+    """
 
     session: int
     next: int
@@ -46,22 +50,22 @@ class Progress:
     paused: bool = False
     connected: bool = True
     heard_at: float | None = None
-    round: int = 0  # the newest read round that it confirmed
+    round: int = 0  # the latest read round it has confirmed
     commit_sent: int = 0
-    went_back_at: float = -inf  # when a refusal last made us begin again
+    went_back_at: float = -inf  # when a rejection last interrupted pipelining
     outgoing: Outgoing | None = None
-    in_flight: deque[tuple[int, int]] = attrs.field(factory=deque)  # (last index, bytes) of unanswered Appends
+    in_flight: deque[tuple[int, int]] = attrs.field(factory=deque)  # (last index, bytes) per pending message
     in_flight_bytes: int = 0
 
     def probe(self, next_index: int) -> None:
-        """Search from here. What was in flight is forgotten: it may be lost."""
+        """Enter the probe state at `next_index`, treating messages in flight as lost."""
         self.state = ProgressState.PROBE
         self.next = max(next_index, self.match + 1)
         self.paused = False
         self._forget()
 
     def may_go_back(self, now: float, interval_s: float) -> bool:
-        """Whether a refusal of what is sent in advance may begin a new search: once in this interval."""
+        """Return whether a rejection may restart probing, which is allowed once per `interval_s`."""
         if now < self.went_back_at + interval_s:
             return False
         self.went_back_at = now
@@ -85,7 +89,7 @@ class Progress:
         self.in_flight_bytes = 0
 
     def is_open(self, options: RaftOptions) -> bool:
-        """Whether one more Append with entries may follow now."""
+        """Return whether flow control allows another AppendEntries with entries."""
         if self.state is ProgressState.REPLICATE:
             return (
                 len(self.in_flight) < options.inflight_messages_max
@@ -94,7 +98,7 @@ class Progress:
         return self.state is ProgressState.PROBE and not self.paused
 
     def sent(self, last: int, size_bytes: int) -> None:
-        """An Append with entries up to `last` has left."""
+        """Record that entries up to `last` were sent."""
         if self.state is ProgressState.REPLICATE:
             self.next = last + 1
             self.in_flight.append((last, size_bytes))
@@ -103,7 +107,7 @@ class Progress:
             self.paused = True
 
     def acknowledge(self, match: int) -> bool:
-        """The peer holds everything up to `match` durably; True if that is news."""
+        """Record that the peer has persisted entries up to `match`. Return whether matchIndex advanced."""
         while self.in_flight and self.in_flight[0][0] <= match:
             self.in_flight_bytes -= self.in_flight.popleft()[1]
         if match <= self.match:

@@ -1,13 +1,18 @@
-"""Linearizable reads without a log entry: numbered rounds (dissertation 6.4). Those that a client confirms by itself are in
-`attestation`.
+"""Linearizable reads without a log entry, using ReadIndex (section 8; dissertation 6.4).
 
-A read may be served once (1) an entry of the leader's own term is committed, (2) a majority has answered a message that
-left *after* the read was asked for, so that no newer leader existed then, and (3) the commit index of that moment is
-applied. All reads asked for since the last round share the next one. Rounds are numbered within a term and never reused,
-so a late answer to an old round can never confirm a later read (etcd#20418). A follower's question for a read of its own
-left after that was asked for, too, so for this one read it is as good as its answer: of three voters it needs no other.
-(A leader of a later term would by then have had the vote of one of the two, for every configuration that may elect it meets the
-leader's own: but the asker had not given it when it asked, nor has the leader now that it answers.)
+A read may be served once:
+
+1. the leader has committed an entry from its own term;
+2. a majority has replied to a message sent *after* the read began, which proves there was no newer leader; and
+3. the state machine has applied the commitIndex recorded when that message was sent.
+
+Waiting reads share one round of heartbeats. Round numbers are never reused within a term, so a late reply cannot
+confirm a later read (etcd#20418).
+
+A follower's ReadRequest is also sent after its read began, so it counts as that follower's reply for that read. With
+three voters this is enough: a newer leader would have needed a vote from one of the two, and neither had cast it.
+
+See `attestation` for reads that the client confirms itself.
 """
 
 from __future__ import annotations
@@ -22,7 +27,7 @@ from swarmtui.raft.effects import ReadReady
 
 @attrs.frozen
 class Read:
-    """`source` is the follower that asked, "" for this node; `ticket` is theirs."""
+    """A read request. `source` is the follower that issued `ticket`, or "" for this node."""
 
     ticket: int
     source: str = ""
@@ -36,7 +41,7 @@ class Round:
 
 
 class ReadRounds:
-    """A leader's reads: `waiting` for a round to begin, or in `asked` for a majority to confirm theirs."""
+    """The leader's pending reads: `waiting` for a round to start, or in `asked` until a quorum confirms it."""
 
     def __init__(self) -> None:
         self.number = 0
@@ -50,17 +55,17 @@ class ReadRounds:
 
     @property
     def may_begin(self) -> bool:
-        """One round at a time: reads that come meanwhile share the next."""
+        """Whether reads are waiting and no round is in progress."""
         return bool(self.waiting) and not self.asked
 
     def begin(self, commit: int) -> None:
-        """Number a new round for all that wait; the caller sends the number to everybody."""
+        """Start a round for all waiting reads. The caller sends its number to every peer."""
         self.number += 1
         self.asked.append(Round(self.number, commit, tuple(self.waiting)))
         self.waiting.clear()
 
     def confirm(self, number: int) -> list[Round]:
-        """The rounds that are decided now that a majority has confirmed `number`."""
+        """Remove and return the rounds up to `number`, which a quorum has confirmed."""
         done = []
         while self.asked and self.asked[0].number <= number:
             done.append(self.asked.popleft())
@@ -68,7 +73,7 @@ class ReadRounds:
         return done
 
     def abandon(self) -> list[Read]:
-        """Every read that is not decided, to be refused."""
+        """Remove and return all unconfirmed reads."""
         reads = [read for asked in self.asked for read in asked.reads] + self.waiting
         self.asked.clear()
         self.waiting = []
@@ -77,8 +82,11 @@ class ReadRounds:
 
 
 class AwaitingApply:
-    """Reads of this node whose index is known: ready once it is applied. Questions to a leader are numbered from a drawn
-    start, so that no answer to a question of an earlier life is taken for one to a new question."""
+    """Local reads that are waiting for their read index to be applied.
+
+    Requests to the leader are numbered from a random start, so that a reply from before a restart is not matched to a
+    new request.
+    """
 
     def __init__(self, emit: Callable[[ReadReady], None], first_number: int) -> None:
         self._emit = emit
@@ -93,12 +101,12 @@ class AwaitingApply:
         return self._number
 
     def add(self, index: int, ticket: int, applied: int) -> None:
-        """May be served once `index` is applied here; perhaps it is."""
+        """Queue a read until `index` is applied, or serve it now if it already is."""
         self._reads.append((index, ticket))
         self.serve(applied)
 
     def serve(self, applied: int) -> None:
-        """Those that may be served now."""
+        """Emit ReadReady for the reads whose index has been applied."""
         while self._reads and self._reads[0][0] <= applied:
             index, ticket = self._reads.popleft()
             self._emit(ReadReady(ticket, index))

@@ -1,7 +1,7 @@
-"""What happens to a message before its role sees it: is it ours, whose term is newer, who may speak so.
+"""Validates incoming messages and applies the term rules (section 5.1) before the current role sees them.
 
-In this order: cluster, addressee and sender first, so that a stranger's term is never looked at (who was removed is told
-so); then the request for a vote, whose term counts only if no living leader protects itself; then the terms.
+Cluster, recipient and sender are checked first, so that a foreign or removed node cannot affect our term. RequestVote
+is handled separately, because its term is ignored while we are in contact with a leader.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from swarmtui.raft.voting import answer_vote_request
 
 
 def receive(core: RaftState, message: AnyMessage) -> None:
+    """Handle a message: adopt a higher term, reject a lower one, and pass the message to the current role."""
     why = why_not_ours(core, message)
     if why is not None:
         core.drop(message, why)
@@ -30,7 +31,7 @@ def receive(core: RaftState, message: AnyMessage) -> None:
         return
     if core.unreachable:
         core.unreachable.discard(message.source)
-    apart = _TERM_APART.get(type(message))
+    apart = _TERM_EXEMPT.get(type(message))
     if apart is not None:
         apart(core, message)
     else:
@@ -40,18 +41,18 @@ def receive(core: RaftState, message: AnyMessage) -> None:
         elif message.term < mine:
             _answer_stale(core, message)
             return
-        if not isinstance(core.role, Follower) and isinstance(message, _OF_A_LEADER):
+        if not isinstance(core.role, Follower) and isinstance(message, _LEADER_MESSAGES):
             require(
                 isinstance(core.role, Candidate), "one leader in a term", term=core.ballot.term, other=message.source
             )
-            core.follow(core.ballot.term, message.source, Why("leader-heard", leader=core.name(message.source)))
+            core.become_follower(core.ballot.term, message.source, Why("leader-heard", leader=core.name(message.source)))
         core.role.receive(message)
         if type(message) is SnapshotChunk:
             on_chunk(core, message)
 
 
 def why_not_ours(core: RaftState, message: AnyMessage) -> Why | None:
-    """Why this message is dropped before its term is looked at; None if it is for us."""
+    """Return why a message must be dropped regardless of its term, or None if it is valid for this node."""
     if message.cluster != core.cluster:
         return Why("another-cluster", cluster=message.cluster, mine=core.cluster)
     if message.target != core.node_id:
@@ -62,13 +63,13 @@ def why_not_ours(core: RaftState, message: AnyMessage) -> Why | None:
 
 
 def _adopt_term(core: RaftState, message: AnyMessage) -> None:
-    core.follow(
+    core.become_follower(
         message.term, "", Why("newer-term", seen=message.term, of=core.name(message.source), mine=core.ballot.term)
     )
 
 
 def _on_vote_reply(core: RaftState, message: VoteReply) -> None:
-    """The term of a granted pre-vote is only asked for, nobody's; that of a refusal is the voter's own."""
+    """Handle a RequestVote reply. A granted pre-vote carries a future term, which must not be adopted."""
     if message.term > core.ballot.term and not (message.pre and message.granted):
         _adopt_term(core, message)
     if isinstance(core.role, Candidate):
@@ -76,8 +77,11 @@ def _on_vote_reply(core: RaftState, message: VoteReply) -> None:
 
 
 def _answer_stale(core: RaftState, message: AnyMessage) -> None:
-    """A leader of an older term learns of ours; so does a candidate stuck above its leader's term free the cluster."""
-    if isinstance(message, _OF_A_LEADER):
+    """Reply to a stale leader with our term, so that it steps down.
+
+    This also lets a node rejoin after a failed election has left it in a higher term than the leader.
+    """
+    if isinstance(message, _LEADER_MESSAGES):
         why = Why("old-term/leader", asked=message.term, mine=core.ballot.term)
         core.narrate("append refused", why, to=core.name(message.source))
         core.send(
@@ -94,11 +98,11 @@ def _answer_stale(core: RaftState, message: AnyMessage) -> None:
         )
 
 
-_OF_A_LEADER = (Append, SnapshotChunk)
+_LEADER_MESSAGES = (Append, SnapshotChunk)
 
-_TERM_APART: dict[type, Callable[[RaftState, Any], None]] = {
+_TERM_EXEMPT: dict[type, Callable[[RaftState, Any], None]] = {
     VoteRequest: answer_vote_request,
     VoteReply: _on_vote_reply,
     RemovedNotice: on_notice,
 }
-"""Messages whose term is not simply the sender's, to be believed at once."""
+"""Handlers for the messages that are exempt from the usual term rules."""

@@ -1,4 +1,4 @@
-"""A leader's sending side: each peer gets entries by its progress, or a snapshot piece by piece."""
+"""Sends AppendEntries and InstallSnapshot from the leader and handles the replies (sections 5.3 and 7)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ PROBE, REPLICATE, SNAPSHOT = ProgressState.PROBE, ProgressState.REPLICATE, Progr
 
 
 class Replication:
-    """`progress` by peer, without ourselves. Sessions are numbered within the term and never used twice."""
+    """Replicates the log to every peer in `progress`. Session numbers are never reused within a term."""
 
     def __init__(self, core: RaftState) -> None:
         self.core = core
@@ -26,8 +26,8 @@ class Replication:
         self._session = 0
         self._round = 0
 
-    def meet(self, members: Collection[str]) -> None:
-        """Know exactly these peers; who is new is probed from the end of our log."""
+    def set_peers(self, members: Collection[str]) -> None:
+        """Track exactly these members. A new peer's nextIndex starts just after our last entry (Figure 2)."""
         core = self.core
         for peer in [peer for peer in self.progress if peer not in members]:
             del self.progress[peer]
@@ -38,11 +38,11 @@ class Replication:
                 self.progress[peer] = Progress(self._session, core.log.last + 1, connected=connected)
 
     def heard(self, within_s: float | None = None) -> tuple[str, ...]:
-        """The voters that answer; within an election timeout, if nothing else is said."""
+        """Return the voters that replied within `within_s`, by default an election timeout."""
         return tuple(id for id in self.core.members.voters if self.answers(id, within_s))
 
     def answers(self, id: str, within_s: float | None = None) -> bool:
-        """Whether this member answered within that time and its connection is not known to be broken."""
+        """Return whether a member is connected and replied within `within_s`. Always true for the leader."""
         core, peer = self.core, self.progress.get(id)
         if peer is None or not peer.connected or peer.heard_at is None:
             return id == core.node_id
@@ -50,8 +50,8 @@ class Replication:
 
     # ---- sending ----
 
-    def feed_peers(self, round_number: int) -> bool:
-        """Send what each peer's window has room for. True if there was something."""
+    def send_pending(self, round_number: int) -> bool:
+        """Send each peer as many entries as its window allows. Return whether anything was sent."""
         self._round = round_number
         last, options = self.core.log.last, self.core.options
         has_sent = False
@@ -62,11 +62,12 @@ class Replication:
                 has_sent = True
         return has_sent
 
-    def has_told(self, commit: int) -> bool:
-        """Nobody is left for `notice`."""
-        return not any(_is_to_be_told(progress, commit) for progress in self.progress.values())
+    def has_sent_commit(self, commit: int) -> bool:
+        """Return whether every replicating peer has been sent this commitIndex."""
+        return not any(_needs_commit(progress, commit) for progress in self.progress.values())
 
     def _send_entries(self, peer: str, progress: Progress) -> bool:
+        """Send one batch starting at nextIndex. If it has been compacted, try a snapshot and return False."""
         core, log = self.core, self.core.log
         previous_term = log.term_at(progress.next - 1)
         if previous_term is None:
@@ -96,41 +97,41 @@ class Replication:
         )
 
     def _empty_append(self, peer: str, progress: Progress) -> None:
-        """A heartbeat: it also finds out whether what was sent before has arrived, for it claims to follow it."""
+        """Send a heartbeat. Its prevLogIndex is the last entry sent, so the peer rejects it if entries were lost."""
         log = self.core.log
         previous = progress.match if progress.state is SNAPSHOT else progress.next - 1
         term = log.term_at(previous)
         if term is None:
-            previous, term = 0, 0  # agrees with every log, and verifies nothing
+            previous, term = 0, 0  # matches every log and verifies nothing
         self._append(peer, progress, previous, term, ())
 
     def heartbeat(self, round_number: int) -> None:
-        """Everybody gets a sign of life, whatever its window; it carries the newest read round."""
+        """Send every peer a heartbeat with the latest read round, regardless of flow control."""
         self._round = round_number
         now, patience = self.core.now, self.core.options.election_timeout_s / 2
         log = self.core.log
         for peer, progress in self.progress.items():
             if progress.state is REPLICATE and log.term_at(progress.next - 1) is None:
-                # What is in flight is compacted here: no heartbeat can follow it, so a loss would never show.
+                # The entries in flight have been compacted, so a heartbeat could not detect their loss.
                 progress.probe(progress.match + 1)
             self._empty_append(peer, progress)
             if progress.state is PROBE:
-                progress.paused = True  # that was the probe
+                progress.paused = True  # the heartbeat serves as the probe
             outgoing = progress.outgoing
             if outgoing is not None and progress.connected and now - outgoing.asked_at >= patience:
-                self._ask_piece(peer, progress)  # the piece or its answer was lost
+                self._read_chunk(peer, progress)  # the chunk or its reply was lost
 
     def notice(self, commit: int, round_number: int) -> None:
-        """Tell those that have not heard of this commit and got no Append that would have said so."""
+        """Send an empty AppendEntries to the peers that have not been sent this commitIndex."""
         self._round = round_number
         for peer, progress in self.progress.items():
-            if _is_to_be_told(progress, commit):
+            if _needs_commit(progress, commit):
                 self._empty_append(peer, progress)
 
-    # ---- answers ----
+    # ---- replies ----
 
     def on_append_reply(self, progress: Progress, message: AppendReply) -> bool:
-        """True if the peer's match advanced."""
+        """Update nextIndex and matchIndex from an AppendEntries reply. Return whether matchIndex advanced."""
         log = self.core.log
         if not message.accepted:
             self._on_rejection(progress, message)
@@ -139,7 +140,7 @@ class Replication:
             self.core.drop(message, Why("impossible-match", match=message.match, last=log.last))
             return False
         if progress.state is SNAPSHOT:
-            # Any acknowledgement that reaches our log ends it, also if the report of the last piece was lost (etcd#10308).
+            # Resume once the peer has reached our log, even if the last InstallSnapshot reply was lost (etcd#10308).
             if message.match >= log.base:
                 progress.replicate(message.match + 1)
         elif progress.state is PROBE:
@@ -147,21 +148,24 @@ class Replication:
         return progress.acknowledge(message.match)
 
     def _on_rejection(self, progress: Progress, message: AppendReply) -> None:
-        """Go back to where the logs can still agree, skipping whole terms; late answers change nothing."""
+        """Lower nextIndex to where the logs may match, skipping whole terms (section 5.3). Ignore stale replies."""
         log, at = self.core.log, message.previous_index
         is_late = at != progress.next - 1 if progress.state is PROBE else at <= progress.match
         if progress.state is SNAPSHOT or is_late:
             return
         if at <= progress.match:
-            self._begin_again(progress, message)
+            self._reset_progress(progress, message)
             return
         if progress.state is REPLICATE and not progress.may_go_back(self.core.now, self.core.options.heartbeat_s):
-            return  # where messages overtake each other, each would beget a window of them; the next heartbeat asks anew
+            return  # each reordered message would resend a whole window; the next heartbeat retries
         progress.probe(log.search(min(message.conflict_index, at), message.conflict_term) + 1)
 
-    def _begin_again(self, progress: Progress, message: AppendReply) -> None:
-        """The peer does not hold what it acknowledged: its disk was put back to an older state (or a late answer looks so,
-        which costs a search). What it holds is found out anew, in a session of its own, and it is filled again."""
+    def _reset_progress(self, progress: Progress, message: AppendReply) -> None:
+        """Restart replication in a new session for a peer that has lost acknowledged entries.
+
+        This happens if its disk was restored from an older copy. A delayed reply can look the same, which only costs a
+        probe.
+        """
         core, peer = self.core, message.source
         kept = core.log.search(min(message.conflict_index, message.previous_index), message.conflict_term)
         why = Why("entries-gone", acknowledged=progress.match, kept=kept)
@@ -172,20 +176,20 @@ class Replication:
         )
 
     def reachable(self, peer: str) -> None:
-        """A new connection: begin again from what is acknowledged, at once."""
+        """Resume replication from the last acknowledged position after a reconnect."""
         progress = self.progress.get(peer)
         if progress is None:
             return
         progress.connected = True
         if progress.outgoing is not None:
-            self._ask_piece(peer, progress)
+            self._read_chunk(peer, progress)
         elif progress.match:
             progress.probe(progress.match + 1)
         else:
             progress.paused = False
 
     def unreachable(self, peer: str) -> None:
-        """What was in flight may be lost: probe at the next heartbeat or connection."""
+        """Pause replication until the next heartbeat or reconnect, since messages in flight may be lost."""
         progress = self.progress.get(peer)
         if progress is None:
             return
@@ -205,10 +209,10 @@ class Replication:
             raise InvariantViolation("what was compacted is in a snapshot", next=progress.next, base=core.log.base)
         core.narrate("snapshot begun", to=core.name(peer), index=core.snapshot.index, needs=progress.next)
         progress.begin_snapshot(core.snapshot, core.now)
-        self._ask_piece(peer, progress)
+        self._read_chunk(peer, progress)
         return False
 
-    def _ask_piece(self, peer: str, progress: Progress) -> None:
+    def _read_chunk(self, peer: str, progress: Progress) -> None:
         outgoing = progress.outgoing
         if outgoing is None or outgoing.offset >= outgoing.mark.size_bytes:
             return
@@ -221,7 +225,7 @@ class Replication:
         if progress is None or outgoing is None or outgoing.mark != event.mark or outgoing.offset != event.offset:
             return
         if event.missing or not event.data:
-            progress.probe(progress.match + 1)  # gone: a newer one will do, or the log
+            progress.probe(progress.match + 1)  # the snapshot was deleted: use a newer one, or the log
             if core.snapshot == event.mark:
                 progress.paused = True
             return
@@ -241,7 +245,7 @@ class Replication:
         )
 
     def on_snapshot_reply(self, progress: Progress, message: SnapshotReply) -> bool:
-        """True if the peer's match advanced."""
+        """Handle an InstallSnapshot reply. Return whether matchIndex advanced."""
         outgoing = progress.outgoing
         if outgoing is None or outgoing.mark.index != message.index:
             return False
@@ -250,10 +254,10 @@ class Replication:
             return progress.acknowledge(message.index)
         if message.next_offset != outgoing.offset:
             outgoing.offset = min(message.next_offset, outgoing.mark.size_bytes)
-            self._ask_piece(message.source, progress)
+            self._read_chunk(message.source, progress)
         return False
 
 
-def _is_to_be_told(progress: Progress, commit: int) -> bool:
-    """Its log agrees with ours, and no Append has said yet how far that is committed."""
+def _needs_commit(progress: Progress, commit: int) -> bool:
+    """Return whether a replicating peer has not yet been sent this commitIndex."""
     return progress.state is REPLICATE and progress.commit_sent < commit

@@ -1,4 +1,4 @@
-"""What one member knows whatever its role, and how it emits effects. The rules read and change this; it imports none of them."""
+"""The state that all roles share, and helpers for emitting effects. This module imports none of the roles."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ from swarmtui.raft.reads import AwaitingApply
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.timers import EarlyPreVote, ElectionTimer
 
-NEVER = sys.maxsize  # as an index
-READ_NUMBERS = 1 << 40  # follower's reads are numbered from a drawn start, so that no answer outlives a restart
-DISK_PATIENCE = 2  # election timeouts a leader waits for its own disk
+NEVER = sys.maxsize  # an index that is never reached
+READ_NUMBERS = 1 << 40  # range of the random first number of a follower's read requests
+DISK_PATIENCE = 2  # election timeouts after which a pending write counts as stuck
 
 
 class AnyRole(Protocol):
-    """What the rules may ask of a follower, a candidate and a leader alike."""
+    """The interface common to Follower, Candidate and Leader."""
 
     leader: str
 
@@ -36,12 +36,12 @@ class AnyRole(Protocol):
     def kind(self) -> Role: ...
     def contact_age(self) -> float | None: ...
     def receive(self, message: AnyMessage) -> None: ...
-    def meet_members(self) -> None: ...
+    def on_members_changed(self) -> None: ...
 
 
 @attrs.define
 class Arriving:
-    """`next_offset` is None until the disk has said how much of it is there."""
+    """A snapshot being received. `next_offset` is None until the disk reports how much it already has."""
 
     mark: SnapshotMark
     next_offset: int | None = None
@@ -50,7 +50,7 @@ class Arriving:
 
 @attrs.define
 class Incoming:
-    """At most one snapshot at a time arrives, and then is installed."""
+    """The snapshot being received or installed, if any."""
 
     arriving: Arriving | None = None
     installing: SnapshotMark | None = None
@@ -62,17 +62,19 @@ class Incoming:
 
 @attrs.define
 class OwnMembership:
-    """What the configurations of the log mean to this node."""
+    """This node's own membership status."""
 
     votes: bool  # as last announced
-    expelled: str = ""  # why this node is out
-    settles_at: int = NEVER  # the commit index at which the next configuration of the log is committed
-    barred: frozenset[str] = frozenset()  # the ids that are not listened to
+    expelled: str = ""  # why this node was removed, if it was
+    settles_at: int = NEVER  # index of the next uncommitted configuration
+    barred: frozenset[str] = frozenset()  # removed ids, whose messages are dropped
 
 
 class RaftState(ABC):
-    """`draw` gives a float in [0, 1): the caller's randomness. `now` is the caller's monotonic clock, in seconds. `handed` is
-    how far entries were given out to be applied, `applied` how far that was reported done.
+    """The state of a node in any role (Figure 2).
+
+    `draw` returns a random float in [0, 1), and `now` is the caller's monotonic time in seconds. `handed` is the last
+    index emitted in an Apply, and `applied` the last one reported as done (lastApplied).
     """
 
     role: AnyRole
@@ -100,7 +102,7 @@ class RaftState(ABC):
         self.ballot = Ballot(restored.hard_state, self.log.last_term)
         self.early_pre_vote: EarlyPreVote | None = None
         self.incoming = Incoming()
-        self.unreachable: set[str] = set()  # peers whose connection is broken, until the next sign of life
+        self.unreachable: set[str] = set()  # peers whose connection is broken
         self.disk_patience_s = options.election_timeout_s * DISK_PATIENCE
         self.reads = AwaitingApply(self.emit, first_number=int(draw() * READ_NUMBERS))
         self.commits = CommitHistory()
@@ -109,7 +111,7 @@ class RaftState(ABC):
 
     @property
     def term(self) -> int:
-        """The rules read it off `ballot`, as the vote."""
+        """The paper's currentTerm."""
         return self.ballot.term
 
     @property
@@ -118,7 +120,7 @@ class RaftState(ABC):
 
     @property
     def hard_state_is_durable(self) -> bool:
-        """Whether the term and the vote may be told."""
+        """Whether currentTerm and votedFor are on disk."""
         return self.ballot.is_durable(self.log.completed)
 
     @property
@@ -126,19 +128,19 @@ class RaftState(ABC):
         return self.node_id in self.members.voters
 
     def entries(self, first: int, last: int) -> list[Entry]:
-        """Entries [first, last], as far as they are in memory."""
+        """Return the entries in [first, last] that are in memory."""
         return self.log.between(first, last)
 
     def term_at(self, index: int) -> int | None:
-        """None where the log does not reach, or no longer."""
+        """Return the term at `index`, or None if it is compacted or past the end of the log."""
         return self.log.term_at(index)
 
     def configuration_at(self, index: int) -> Configuration:
-        """Who was a member after this entry: what a snapshot of that state must carry."""
+        """Return the configuration in effect at `index`, which a snapshot at that index must include."""
         return self.members.at(index)
 
     def name(self, id: str) -> str:
-        """What people call this node."""
+        """Return a member's name, or its id if the name is unknown."""
         return self.members.names.get(id, id)
 
     def why_not_leading(self) -> Why:
@@ -154,16 +156,16 @@ class RaftState(ABC):
     def new_timer(self) -> ElectionTimer:
         return ElectionTimer.drawn(self.options, self.draw, self.now)
 
-    # ---- changes of role: the rules ask for them, and `core`, which knows every role, makes them ----
+    # ---- role transitions, implemented in `core` ----
 
     @abstractmethod
-    def follow(self, term: int, leader: str, why: Why) -> None: ...
+    def become_follower(self, term: int, leader: str, why: Why) -> None: ...
     @abstractmethod
     def begin_election(self, cause: Why, *, transfer: bool = False, timer: ElectionTimer | None = None) -> None: ...
     @abstractmethod
-    def stand(self, cause: Why, transfer: bool) -> None: ...
+    def become_candidate(self, cause: Why, transfer: bool) -> None: ...
     @abstractmethod
-    def lead(self, cause: Why, votes: Mapping[str, bool]) -> None: ...
+    def become_leader(self, cause: Why, votes: Mapping[str, bool]) -> None: ...
 
     # ---- effects ----
 
@@ -174,7 +176,7 @@ class RaftState(ABC):
         self._effects.append(Send(message))  # type: ignore[arg-type]
 
     def write_now(self) -> None:
-        """Emit everything that changed since the last Write as one; the commit index travels along for free."""
+        """Emit one Write with all pending changes, if there are any. It also carries the latest commitIndex."""
         ballot, log = self.ballot, self.log
         if ballot.changed or log.is_dirty:
             self.emit(log.take_write(ballot.take(log.commit), self.now))
@@ -187,11 +189,11 @@ class RaftState(ABC):
         self.emit(Narrate(topic, what, self.ballot.term, self.log.last, operands, why))
 
     def drop(self, message: Message, why: Why) -> None:
-        """A peer's mistake: said, and otherwise ignored."""
+        """Report that a message is being ignored."""
         self.narrate("dropped", why, kind=type(message).__name__, source=message.source)
 
     def refuse_read(self, source: str, ticket: int, why: Why) -> None:
-        """Tell the follower that asked us."""
+        """Refuse a follower's ReadRequest."""
         self.send(
             ReadReply(
                 cluster=self.cluster,

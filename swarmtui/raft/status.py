@@ -1,4 +1,4 @@
-"""What the core says of itself: read at any time, changes nothing."""
+"""Read-only descriptions of a Raft node's state."""
 
 from __future__ import annotations
 
@@ -12,8 +12,11 @@ from swarmtui.raft.effects import Role
 
 @attrs.frozen
 class CatchUpStatus:
-    """A learner on its way to a vote: the round under way, until it has `target`; `last_s` is how long the one before took.
-    `ready`: promoted as soon as that may be. `pauses_s`: it did not keep up, and tries again then."""
+    """A learner's progress towards promotion.
+
+    The current `round` ends at index `target`, and the previous one took `last_s`. `ready` means that it has caught up.
+    If it could not keep up, `pauses_s` is the time until the next attempt.
+    """
 
     round: int
     target: int
@@ -30,17 +33,19 @@ class PeerStatus:
     match: int
     next: int
     in_flight: int
-    heard_s: float | None  # seconds since it last answered
-    lag: int = 0  # entries that it does not have durably
+    heard_s: float | None  # seconds since its last reply
+    lag: int = 0  # entries it has not yet persisted
     votes: bool = True
     catch_up: CatchUpStatus | None = None
 
 
 @attrs.frozen
 class Status:
-    """`heard` are the voters this node can vouch for: for a leader those that answered within two heartbeats (half
-    a second at least), itself included; for others itself, and the leader while it is in contact. `timer_left_s` is the
-    election timer's rest."""
+    """A node's state at one moment.
+
+    `heard` lists the voters it is in contact with, itself included: for a leader, those that replied within
+    `RaftOptions.silence_s`; for a follower, its leader. `timer_left_s` is the time until the election timeout.
+    """
 
     node: str
     role: Role
@@ -55,9 +60,9 @@ class Status:
     snapshot: int
     configuration: Configuration
     heard: tuple[str, ...]
-    holds_quorum: bool  # leads, and a quorum is among those that it has heard
+    holds_quorum: bool  # is the leader, and `heard` is a quorum
     timer_left_s: float | None
     timer_total_s: float | None
     leader_since: float | None  # monotonic
     peers: Mapping[str, PeerStatus]
-    expelled: str = ""  # why this node is no member any more
+    expelled: str = ""  # why this node was removed, if it was

@@ -1,4 +1,4 @@
-"""The status of a core, read off without changing anything."""
+"""Builds a `Status` from a node's state."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarmtui.raft.status import CatchUpStatus, PeerStatus, Status
 
 
 def status_of(core: RaftState, now: float) -> Status:
-    """`now` may be later than the last input."""
+    """Return the node's status at `now`, which may be later than its last input."""
     role, log = core.role, core.log
     core.now = now
     leads = isinstance(role, Leader)

@@ -1,7 +1,7 @@
-"""One stable line of text for every message, input, effect and state.
+"""Formats each message, input and effect as one stable line of text.
 
-Golden scripts, the simulator's traces and people's eyes read these lines; a diff of them is the review of a change of
-behaviour. Nodes are called by id here; a caller that wants names puts them in.
+Golden scripts and simulator traces consist of these lines, so a change in behaviour shows up as a diff. Nodes are
+identified by id.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from swarmtui.raft.effects import Effect
 from swarmtui.raft.entries import Entry
 from swarmtui.raft.inputs import Input
 from swarmtui.raft.messages import AnyMessage
-from swarmtui.raft.status import CatchUpStatus, PeerStatus, Status
+from swarmtui.raft.status import CatchUpStatus
 
 
 def message_line(message: AnyMessage) -> str:
-    """`n1>n2 t3 append s1 after 4/t2 +5..7 commit 4 round 2`."""
+    """Format a message: `n1>n2 t3 append s1 after 4/t2 +5..7/t3 commit 4 round 2`."""
     return f"{message.source}>{message.target} t{message.term} {_MESSAGES[type(message)](message)}"
 
 
@@ -30,43 +30,18 @@ def effect_line(effect: Effect) -> str:
     return _EFFECTS[type(effect)](effect)
 
 
-def status_line(status: Status) -> str:
-    """`n1 leader t3 vote n1 leader n1 log 1..7 durable 7 commit 7 applied 7`, then a leader's view of its peers."""
-    line = (
-        f"{status.node} {status.role.value} t{status.term} vote {status.vote or '-'} leader {status.leader or '-'} "
-        f"log {status.first}..{status.last} durable {status.durable} commit {status.commit} applied {status.applied}"
-    )
-    if status.snapshot:
-        line += f" snapshot {status.snapshot}"
-    if status.expelled:
-        line += " expelled"
-    return line + "".join(f" | {peer} {peer_line(peer_status)}" for peer, peer_status in status.peers.items())
-
-
-def peer_line(status: PeerStatus) -> str:
-    """`replicate match 7 next 8`, or for a learner that is to vote `probe match 2 next 3 learner round 1 to 9`."""
-    line = f"{status.state} match {status.match} next {status.next}"
-    if status.in_flight:
-        line += f" in flight {status.in_flight}"
-    if not status.votes:
-        line += " learner"
-    if status.catch_up is not None:
-        line += " " + catch_up_line(status.catch_up)
-    return line
-
-
 def catch_up_line(status: CatchUpStatus) -> str:
-    """`round 2 to 9, last 730 ms`; `ready`; `pauses 3.2 s`."""
+    """Format a learner's progress: `round 2 to 9, last 730 ms`, `ready` or `retrying in 3.2 s`."""
     if status.ready:
         return "ready"
     if status.pauses_s is not None:
-        return f"pauses {status.pauses_s:.1f} s"
+        return f"retrying in {status.pauses_s:.1f} s"
     last = "" if status.last_s is None else f", last {status.last_s * 1000:.0f} ms"
     return f"round {status.round} to {status.target}{last}"
 
 
 def entries_line(entries: tuple[Entry, ...]) -> str:
-    """`5..7/t3`, or with several terms `5..7/t2-t3`; `5/t3` for one; `none`."""
+    """Format a range of entries: `5/t3`, `5..7/t3`, `5..7/t2-t3` or `none`."""
     if not entries:
         return "none"
     first, last = entries[0], entries[-1]

@@ -1,4 +1,4 @@
-"""The election timer, and the timer of early pre-votes."""
+"""The election timer and the retry timer for early pre-votes."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarmtui.raft.reasons import Why
 
 @attrs.define
 class ElectionTimer:
-    """Runs from `started_at` for `total_s`; hearing from a leader starts it again."""
+    """A timer that expires `total_s` after `started_at`. Messages from the leader reset it."""
 
     started_at: float
     total_s: float
@@ -23,20 +23,20 @@ class ElectionTimer:
 
     @classmethod
     def drawn(cls, options: RaftOptions, draw: Callable[[], float], now: float) -> ElectionTimer:
-        """Between one and two election timeouts, so that seldom two nodes begin together."""
+        """Return a random timer of one to two election timeouts, which makes split votes rare (section 5.2)."""
         return cls(now, options.election_timeout_s * (1 + draw()))
 
 
 @attrs.define
 class EarlyPreVote:
-    """`due_at` is the next attempt."""
+    """The retry state of an early pre-vote. The next attempt is at `due_at`."""
 
     cause: Why
     due_at: float
     attempts: int = 0
 
     def next_attempt(self, options: RaftOptions, now: float) -> bool:
-        """Plan the attempt after this one; False if this is the last."""
+        """Schedule the next attempt. Return False if there are no retries left."""
         if self.attempts >= len(options.early_retries_s):
             return False
         self.due_at = now + options.early_retries_s[self.attempts]

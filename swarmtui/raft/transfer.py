@@ -1,4 +1,4 @@
-"""Handing leadership over: bring the target up to date, then let it campaign at once (dissertation 3.10)."""
+"""Leadership transfer: brings the target's log up to date, then sends it TimeoutNow (dissertation 3.10)."""
 
 from __future__ import annotations
 
@@ -12,8 +12,11 @@ from swarmtui.raft.state import RaftState
 
 
 class Transfer:
-    """A leader's transfer: `target` is "" while there is none. It ends by success, by losing the lead, or at `gives_up_at`;
-    until then nothing is appended."""
+    """The state of a leadership transfer.
+
+    `target` is "" if none is in progress. Proposals are refused until the leader steps down or the transfer times out
+    at `gives_up_at`.
+    """
 
     def __init__(self, core: RaftState, replication: Replication) -> None:
         self.core = core
@@ -23,7 +26,7 @@ class Transfer:
         self.asked = False
 
     def ask(self, ticket: int, target: str) -> None:
-        """The operator asks for it."""
+        """Start a requested transfer, or refuse it."""
         core = self.core
         if self.target:
             why = Why("transfer/again", heir=core.name(self.target))
@@ -45,7 +48,7 @@ class Transfer:
         self.advance()
 
     def choose(self, target: str = "", among: Container[str] | None = None) -> str:
-        """The wanted voter, or the most advanced one (of some), if it is in contact; else ""."""
+        """Return `target`, or by default the most up-to-date voter in `among`. Return "" if none is reachable."""
         in_contact = [
             id for id in self.replication.heard() if id != self.core.node_id and (among is None or id in among)
         ]
@@ -54,16 +57,16 @@ class Transfer:
         return max(in_contact, key=lambda id: (self.replication.progress[id].match, id), default="")
 
     def advance(self) -> None:
-        """As soon as the target has everything: now."""
+        """Send TimeoutNow once the target's matchIndex reaches the end of the log."""
         if not self.target or self.asked:
             return
         progress = self.replication.progress.get(self.target)
         if progress is not None and progress.match == self.core.log.last:
             self.asked = True
-            self.tell(self.target)
+            self.send_timeout_now(self.target)
 
-    def tell(self, target: str) -> None:
-        """It is to campaign at once."""
+    def send_timeout_now(self, target: str) -> None:
+        """Tell `target` to start an election immediately."""
         core = self.core
         core.send(TimeoutNow(cluster=core.cluster, source=core.node_id, target=target, term=core.ballot.term))
 

@@ -1,8 +1,8 @@
-"""Who gets this node's vote.
+"""Handles RequestVote: decides whether to grant a vote or pre-vote (sections 5.2 and 5.4.1).
 
-The rule that protects a living leader comes first, for pre-votes and votes alike: a member that has heard its leader within an
-election timeout, or leads and has heard a quorum, refuses and does not even look at the term. So a node that was cut off
-cannot depose a leader on its return. Only the leader's own request (a transfer) is exempt.
+A node that has heard from its leader within an election timeout refuses both, without adopting the request's term. So
+does a leader in contact with a quorum. This keeps a node that returns from a partition from deposing a healthy leader
+(section 6; dissertation 4.2.3). Leadership transfers are exempt.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ def answer_vote_request(core: RaftState, request: VoteRequest) -> None:
         else:
             _refuse(core, request, Why("living-leader", voter=voter, leader=core.name(leader), age_ms=age_ms))
         if request.pre and isinstance(core.role, Follower) and request.source in core.members.voters:
-            core.role.turned_away[request.source] = request
+            core.role.refused_pre_votes[request.source] = request
     elif request.pre:
         answer_pre_vote(core, request)
     else:
@@ -31,12 +31,12 @@ def answer_vote_request(core: RaftState, request: VoteRequest) -> None:
 
 
 def answer_pre_vote(core: RaftState, request: VoteRequest) -> None:
-    """Would I vote so? The answer binds nothing, resets nothing and changes no term."""
+    """Reply whether we would grant this vote. Our term, vote and election timer do not change (dissertation 9.6)."""
     ballot = core.ballot
     could_vote = request.term > ballot.term or (request.term == ballot.term and ballot.vote in ("", request.source))
     rival = _fresh_candidate(core)
     if rival and rival != request.source:
-        # Two at a time would split the votes.
+        # A second candidate could split the vote.
         _refuse(core, request, Why("rival", rival=core.name(rival), mine=ballot.term))
     elif not could_vote:
         _refuse(core, request, Why("old-term/pre-vote", asked=request.term, mine=ballot.term))
@@ -44,14 +44,14 @@ def answer_pre_vote(core: RaftState, request: VoteRequest) -> None:
         _refuse(core, request, _why_behind(core, request))
     else:
         core.narrate("pre-vote granted", to=core.name(request.source), asked=request.term)
-        core.early_pre_vote = None  # another node is about to be elected; if it is not, the election timer still runs
+        core.early_pre_vote = None  # let the other node win; if it does not, the election timer still runs
         if isinstance(core.role, Candidate):
-            core.role.meet_rival(request.source)
+            core.role.break_tie(request.source)
         core.send(_grant(core, request))
 
 
 def _fresh_candidate(core: RaftState) -> str:
-    """Whose election is under way as far as we know and may well succeed: "" if nobody's."""
+    """Return the candidate of an election that has just started and may still succeed, or ""."""
     if isinstance(core.role, Candidate) and not core.role.pre:
         return "" if core.role.is_overdue() else core.node_id
     voted_at = core.ballot.voted_at
@@ -61,10 +61,11 @@ def _fresh_candidate(core: RaftState) -> str:
 
 
 def _answer_vote(core: RaftState, request: VoteRequest) -> None:
+    """Grant the vote if the term is current, votedFor allows it and the candidate's log is up-to-date (Figure 2)."""
     ballot = core.ballot
     if request.term > ballot.term:
         why = Why("newer-term/candidate", seen=request.term, of=core.name(request.source), mine=ballot.term)
-        core.follow(request.term, "", why)
+        core.become_follower(request.term, "", why)
     if request.term < ballot.term:
         _refuse(core, request, Why("old-term/vote", asked=request.term, mine=ballot.term))
     elif ballot.vote not in ("", request.source):
@@ -76,7 +77,7 @@ def _answer_vote(core: RaftState, request: VoteRequest) -> None:
 
 
 def vote_for(core: RaftState, grant: VoteReply) -> None:
-    """Vote for whom this is to be told, tell it once that is durable, and give the candidate time."""
+    """Record the vote, reset the election timer, and send `grant` once the vote is durable."""
     ballot, candidate = core.ballot, grant.target
     if ballot.vote != candidate:
         ballot.change(ballot.term, candidate, core.log.next_sequence)

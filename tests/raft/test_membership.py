@@ -213,7 +213,7 @@ def test_promotion_waits_for_a_quorum_of_the_voters_then(led):
 
 
 def test_status_shows_rounds_and_lag(led):
-    from swarmtui.raft.text import status_line
+    from tests.raft.script_status import status_line
 
     trio = led(3)
     trio.ask(AddVoter(N4))
