@@ -71,9 +71,15 @@ def _role(name: str, standing: Standing, facts: Facts) -> tuple[str, rules.Rule]
         case "candidate":
             return f"{name} is a candidate in term {term} and needs {needs} votes.", rules.ELECTION
         case "learner":
-            return f"{name} replicates the log from {standing.follows or 'the leader'} and is not a voter yet.", rules.MEMBERS
+            return (
+                f"{name} replicates the log from {standing.follows or 'the leader'} and is not a voter yet.",
+                rules.MEMBERS,
+            )
     if not standing.follows:
-        return f"{name} has no leader in term {term}, and waits for a heartbeat or its election timeout.", rules.ELECTION
+        return (
+            f"{name} has no leader in term {term}, and waits for a heartbeat or its election timeout.",
+            rules.ELECTION,
+        )
     return f"{name} follows {standing.follows} in term {term}.", rules.HEARTBEAT
 
 

@@ -143,7 +143,9 @@ def _place(task: Task, facts: Facts) -> str:
     if not task.node_id or not task.slot:
         return ""
     if had := choices(facts, task.service_id).get(task.id):
-        return f"{where} was the best eligible node: it had {had[0]} of {task.service_name}'s tasks and {had[1]} in total."
+        return (
+            f"{where} was the best eligible node: it had {had[0]} of {task.service_name}'s tasks and {had[1]} in total."
+        )
     if task.node_hint == task.node_id:
         return f"{where} was chosen by a rebalance."
     return f"{where} was the best eligible node; the task counts from that time are no longer kept."

@@ -125,7 +125,9 @@ class Candidate:
                 core.become_candidate(self.cause, self.transfer)
         elif tally is Tally.LOST and not self.pre:
             refused = sum(not vote for vote in self.votes.values())
-            core.become_follower(core.ballot.term, "", Why("election-lost", refused=refused, voters=len(core.members.voters)))
+            core.become_follower(
+                core.ballot.term, "", Why("election-lost", refused=refused, voters=len(core.members.voters))
+            )
         # Losing a pre-vote changes nothing: wait for the next early attempt or the election timeout.
 
     def tick(self) -> None:

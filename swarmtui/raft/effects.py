@@ -197,20 +197,20 @@ class Compact:
 
 
 _OPERAND_TEXTS = {
-"after": "after index {}",
-"asked": "for term {}",
-"configuration": "changed to {}",
-"index": "at index {}",
-"kept": "({} kept in the log)",
-"kind": "{}",
-"last": "(the log ended at {})",
-"needs": "(its nextIndex is {})",
-"of": "for {}",
-"since": "at index {}",
-"size_bytes": "with {} bytes",
-"source": "from {}",
-"target": "to {}",
-"who": "({})",
+    "after": "after index {}",
+    "asked": "for term {}",
+    "configuration": "changed to {}",
+    "index": "at index {}",
+    "kept": "({} kept in the log)",
+    "kind": "{}",
+    "last": "(the log ended at {})",
+    "needs": "(its nextIndex is {})",
+    "of": "for {}",
+    "since": "at index {}",
+    "size_bytes": "with {} bytes",
+    "source": "from {}",
+    "target": "to {}",
+    "who": "({})",
 }
 """How an operand of `Narrate` reads in its text. Others are shown as name and value: `to n2`."""
 

@@ -73,7 +73,9 @@ class Leader:
         if now >= self.contact_check_at and not self._still_has_quorum():
             return
         if core.disk_is_stuck():
-            core.become_follower(core.ballot.term, "", Why("disk-hangs", patience_ms=round(core.disk_patience_s * 1000)))
+            core.become_follower(
+                core.ballot.term, "", Why("disk-hangs", patience_ms=round(core.disk_patience_s * 1000))
+            )
             return
         self.transfer.tick()
         if now >= self.heartbeat_at:

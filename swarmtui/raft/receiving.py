@@ -45,7 +45,9 @@ def receive(core: RaftState, message: AnyMessage) -> None:
             require(
                 isinstance(core.role, Candidate), "one leader in a term", term=core.ballot.term, other=message.source
             )
-            core.become_follower(core.ballot.term, message.source, Why("leader-heard", leader=core.name(message.source)))
+            core.become_follower(
+                core.ballot.term, message.source, Why("leader-heard", leader=core.name(message.source))
+            )
         core.role.receive(message)
         if type(message) is SnapshotChunk:
             on_chunk(core, message)

@@ -30,14 +30,14 @@ def test_votes_holders_and_the_schedulers_numbers_reach_the_explanation(cluster:
     cluster.up(FILE)
     cluster.ask(lambda client: client.services.create("web", command=["sleep", "3600"]))
     cluster.wait_running("web", 1)
-    assert "taken for web.1 (it had 0 own, 0 in all)" in explained(cluster, "web")
+    assert "chosen for web.1 (it had 0 own, 0 in total)" in explained(cluster, "web")
     old = cluster.leader()
     cluster.ask(lambda client: client.host.power(old, "kill"))
     new = cluster.leader()
     (voter,) = {"n1", "n2", "n3"} - {old, new}
     index = cluster.ask(lambda client: client.kv.put("colour", b"green"))
     assert f"on disk at {' and '.join(sorted((new, voter)))}" in explained(cluster, str(index))
-    assert f"; {voter} voted for it. With its own that is 2 of 3 votes" in explained(cluster)
+    assert f"; {voter} voted for it. Including its own, that is 2 of 3 votes" in explained(cluster)
     assert f"it voted for {new}" in explained(cluster, voter)
 
 

@@ -74,9 +74,9 @@ def test_a_term_whose_leader_only_a_follower_tells_of_was_not_lost():
         ([fault(PAUSED), fault(PAUSED, "end", 1e6)], "it was paused"),
         ([fault(PARTED)], "it was cut off from n5"),
         ([fault(TABLE.cut("n1", "n5", 0))], "it was cut off from n5"),
-        ([fault(TABLE.partition([["n4"]], 0))], "no vote is known: it does not answer now"),
-        ([fault(KILLED), fault(KILLED, "end")], "no vote is known: it does not answer now"),
-        ([fault(KILLED, time=1e6)], "no vote is known: it does not answer now"),
+        ([fault(TABLE.partition([["n4"]], 0))], "no vote is known: it is not responding"),
+        ([fault(KILLED), fault(KILLED, "end")], "no vote is known: it is not responding"),
+        ([fault(KILLED, time=1e6)], "no vote is known: it is not responding"),
     ],
 )
 def test_a_missing_vote_names_the_fault_that_was_in_force(events, text):
@@ -93,8 +93,8 @@ def test_what_is_swarmtuis_own_cites_no_paper(reason):
     ("table", "fault_after_s", "now_after_s", "text"),
     [
         (PARTED, -1, 6.5, "a new leader gives n1 6 s to report"),
-        (PARTED, 2, 3, "n1 counts as down after 3 s of silence"),
-        (KILLED, -1, 0.5, "n1 counts as down once the leader finds its port closed"),
+        (PARTED, 2, 3, "n1 is marked down after 3 s of silence"),
+        (KILLED, -1, 0.5, "n1 is marked down once the leader finds its port closed"),
     ],
 )
 def test_the_wait_that_applies_to_a_lost_node_is_named(table, fault_after_s, now_after_s, text):

@@ -78,8 +78,12 @@ def test_a_winner_is_not_called_first_when_another_was_refused_before():
             "5.4.1",
         ),
         (Why("voted", vote="n5", mine=7), "it already voted for n5 in term 7", "5.2"),
-        (Why("living-leader", voter="n4", leader="n1", age_ms=40), "it heard its leader n1 only 40 ms ago", "6"),
-        (Why("living-leader/itself", voter="n4", age_ms=40), "it leads, and heard a majority only 40 ms ago", "6"),
+        (Why("living-leader", voter="n4", leader="n1", age_ms=40), "it heard from its leader n1 only 40 ms ago", "6"),
+        (
+            Why("living-leader/itself", voter="n4", age_ms=40),
+            "it is the leader and heard from a majority only 40 ms ago",
+            "6",
+        ),
         (Why("old-term/vote", asked=6, mine=7), "n2 asked in term 6, and it is in term 7 already", "5.1"),
         (Why("peer-says", said="{a newer reason}"), "{a newer reason}", "5.2"),
     ],
@@ -121,15 +125,15 @@ def test_an_entry_is_the_committed_one_whatever_a_minority_holds():
     for part in (
         "in term 7: put a = 2",
         "on disk at n3, n4 and n5",
-        "n2 had another entry 41 (term 6: put a = 1)",
-        "n1    has another, of term 6",
+        "n2 had a different entry 41 (term 6: put a = 1)",
+        "n1    has a different entry from term 6",
         "n2    does not have it: its log ends at 40",
         "n3    does not answer",
     ):
         assert part in text
     assert "on 1 of 5 managers" in explain_entry(42, {"n1": copies["n1"]}, known).answer[1]
     assert "the longest log ends at 43" in explain_entry(44, {}, known).answer[0]
-    assert given_up([lost, attrs.evolve(lost, node="n1")]) == "n1 and n2 gave up entries 41 to 43: never committed"
+    assert given_up([lost, attrs.evolve(lost, node="n1")]) == "n1 and n2 discarded entries 41 to 43: never committed"
 
 
 def test_a_leader_knows_the_holders_of_its_own_recent_commits_only():

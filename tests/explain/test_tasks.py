@@ -37,12 +37,12 @@ def test_each_node_has_its_reason_with_numbers():
     cluster.drain("n2")
     cluster.run(1)
     assert reasons(cluster) == {
-        "n1": "taken for web.1; no more: a task reserves 3 CPUs, and 1 of 4 are free",
-        "n2": "not taken: it is drained",
-        "n3": "not taken: needs node.labels.zone != c, and it has c",
+        "n1": "chosen for web.1; no more: a task reserves 3 CPUs, and 1 of 4 are free",
+        "n2": "not eligible: it is drained",
+        "n3": "not eligible: needs node.labels.zone != c, and it has c",
     }
     pending = explain_task(cluster.tasks()[-1], facts_of(cluster))
-    assert pending.answer[0].startswith("web.2 does not run yet: no suitable node")
+    assert pending.answer[0].startswith("web.2 is not running yet: no suitable node")
     assert len(pending.rows) == 3
 
 
@@ -55,13 +55,13 @@ def test_the_next_task_goes_to_a_node_that_was_called_first_choice(spread):
     cluster = started(4, 1, spread=spread)
     assert (
         reasons(cluster)["n4"]
-        == f"fits; {'after n2: 1 in zone a, against 0' if spread else 'first choice for the next'}"
+        == f"fits; {'after n2: 1 in zone a, against 0' if spread else 'first choice for the next task'}"
     )
     for replicas in range(2, 9):
         said = reasons(cluster)
         cluster.scale("web", replicas)
         cluster.run(0.1)
-        assert said[cluster.placed[-1][1]].endswith("first choice for the next")
+        assert said[cluster.placed[-1][1]].endswith("first choice for the next task")
 
 
 def test_a_task_on_a_silent_node_waits_for_the_timeout_whatever_an_earlier_drain_left_in_its_slot():
@@ -73,8 +73,8 @@ def test_a_task_on_a_silent_node_waits_for_the_timeout_whatever_an_earlier_drain
     cluster.activate("n1")
     cluster.pause("n1")
     cluster.run(1)
-    assert why_not_moved(task, facts_of(cluster)) == "n1 counts as down after 3 s of silence"
-    assert why_not_moved(task, attrs.evolve(facts_of(cluster), leader="")) == "no manager leads"
+    assert why_not_moved(task, facts_of(cluster)) == "n1 is marked down after 3 s of silence"
+    assert why_not_moved(task, attrs.evolve(facts_of(cluster), leader="")) == "there is no leader"
 
 
 def test_a_successor_waits_for_the_old_task_to_stop():

@@ -56,7 +56,7 @@ def test_the_example_for_teachers_is_a_lesson():
         ('until = "n1.last > commit"', "write {commit}"),
         ('until = "n1.trem > 2"', "did you mean n1.term"),
         ('then = "{n9.term}"', "no such node"),
-        ('remember = { term = "term" }', "means something already"),
+        ('remember = { term = "term" }', "is already defined"),
         ('within = "1h"', "at most 600s"),
         ('pane = "task"', "did you mean tasks"),
         ('untill = "term > 1"', "did you mean until"),

@@ -68,7 +68,7 @@ MUTATIONS = (
         name="write-vouches-for-a-log-that-was-replaced",
         rule="a write from before a snapshot vouches for nothing behind it",
         file="swarmtui/raft/log.py",
-        old="        for write in self._outstanding:\n            write.vouches = 0",
+        old="        for write in self._outstanding:\n            write.covers = 0",
         new="        pass",
         tests=GUARDS,
     ),

@@ -37,7 +37,7 @@ MUTATIONS = (
         name="notice-for-what-an-append-has-told",
         rule="a commit is told once: by the Append that follows it, or else by a message of its own",
         file="swarmtui/raft/leader.py",
-        old="        if has_sent and self.notice_at is not None and self.replication.has_told(self.core.log.commit):\n",
+        old="        if has_sent and self.notice_at is not None and self.replication.has_sent_commit(self.core.log.commit):\n",
         new="        if False:\n",
         tests=RAFT,
     ),
@@ -180,9 +180,9 @@ MUTATIONS = (
         name="overwritten-write-vouches",
         rule="the report of a write that was overwritten makes nothing durable",
         file="swarmtui/raft/log.py",
-        old="""            write.vouches = min(write.vouches, after)
+        old="""            write.covers = min(write.covers, after)
 """,
-        new="""            write.vouches = write.vouches
+        new="""            write.covers = write.covers
 """,
         tests=(*RAFT, *SIMULATOR),
     ),
@@ -206,7 +206,7 @@ MUTATIONS = (
         name="read-without-quorum",
         rule="a read is confirmed by a quorum that answered after it was asked for",
         file="swarmtui/raft/leader.py",
-        old="self.reads.confirm(core.members.quorum.agreed(rounds, 0))",
+        old="self.reads.confirm(core.members.quorum.majority_value(rounds, 0))",
         new="self.reads.confirm(self.reads.number)",
         tests=SIMULATOR,
     ),
@@ -291,8 +291,8 @@ MUTATIONS = (
         name="no-pre-vote",
         rule="a node that was cut off raises nobody's term",
         file="swarmtui/raft/core.py",
-        old="        if transfer:\n            self.stand(cause, transfer=True)",
-        new="        if True:\n            self.stand(cause, transfer=True)",
+        old="        if transfer:\n            self.become_candidate(cause, transfer=True)",
+        new="        if True:\n            self.become_candidate(cause, transfer=True)",
         tests=RAFT,
     ),
     Mutation(

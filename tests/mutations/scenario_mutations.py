@@ -26,8 +26,8 @@ MUTATIONS = (
         name="S13-stand-without-asking",
         rule="a node that can send and not hear raises no term and deposes nobody",
         file="swarmtui/raft/core.py",
-        old="        if transfer:\n            self.stand(cause, transfer=True)",
-        new="        if True:\n            self.stand(cause, transfer=True)",
+        old="        if transfer:\n            self.become_candidate(cause, transfer=True)",
+        new="        if True:\n            self.become_candidate(cause, transfer=True)",
         tests=(script("S13_one_way_cut_of_a_follower"),),
     ),
     Mutation(
@@ -69,9 +69,9 @@ MUTATIONS = (
         name="S26-overwritten-write-vouches",
         rule="the report of a write that was overwritten makes nothing durable",
         file="swarmtui/raft/log.py",
-        old="""            write.vouches = min(write.vouches, after)
+        old="""            write.covers = min(write.covers, after)
 """,
-        new="""            write.vouches = write.vouches
+        new="""            write.covers = write.covers
 """,
         tests=(f"{SCENARIOS}test_S26_report_of_an_overwritten_write_makes_nothing_durable",),
     ),
@@ -103,7 +103,7 @@ MUTATIONS = (
         name="S46-read-without-quorum",
         rule="a read is confirmed by a quorum that answered after it was asked for",
         file="swarmtui/raft/leader.py",
-        old="self.reads.confirm(core.members.quorum.agreed(rounds, 0))",
+        old="self.reads.confirm(core.members.quorum.majority_value(rounds, 0))",
         new="self.reads.confirm(self.reads.number)",
         tests=(script("S46_deposed_leader_reads"),),
     ),

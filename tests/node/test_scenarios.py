@@ -93,7 +93,7 @@ async def test_S12_writes_of_a_leader_that_lost_its_majority_are_unknown(nursery
     began = trio.current_time()
     (outcome,) = await consensus.proposals.submit([put("b")], term, 2 * TIMEOUT_S)
     assert life.left.is_set()
-    assert "lost contact to a quorum: 1 of 3 voters heard within 500 ms, 2 needed" in life.roles[before].cause
+    assert "lost contact with a quorum: 1 of 3 voters heard within 500 ms, 2 needed" in life.roles[before].cause
     assert trio.current_time() - began == 2 * TIMEOUT_S
     assert outcome.fate is Fate.UNKNOWN
     (refused,) = await consensus.proposals.submit([put("c")], term, 5.0)
@@ -114,9 +114,9 @@ async def test_refusals_and_step_downs_are_events_with_rule_and_operands(nursery
     refused = [event for event in consensus._raft_events._events.after(0) if event.kind == "refused"]
     node = {"node": "n1"}
     assert [(event.text, event.data["rule"], event.data["operands"]) for event in refused] == [
-        ("write refused: asked for term 7, this node leads term 2", "wrong-term", {"asked": 7, "mine": 2}),
-        ("write refused: n1 does not lead, no leader is known", "not-leader", node),
-        ("write refused: n1 does not lead, no leader is known", "not-leader", node),
+        ("write refused: the request is for term 7, but this node leads term 2", "wrong-term", {"asked": 7, "mine": 2}),
+        ("write refused: n1 is not the leader, no leader is known", "not-leader", node),
+        ("write refused: n1 is not the leader, no leader is known", "not-leader", node),
     ]
     assert [event.data["untold"] for event in refused] == [0, 0, 0]
     votes = {
@@ -152,9 +152,9 @@ async def test_a_refused_transfer_names_a_worker_as_people_do(nursery, autojump_
     consensus.transfer(worker.id, told.append)
     await trio.testing.wait_all_tasks_blocked()
     (event,) = [event for event in consensus._raft_events._events.after(0) if event.kind == "refused"]
-    assert event.text == "transfer refused: n4 is no voter in contact to hand over to"
+    assert event.text == "transfer refused: n4 is not a voter in contact to hand over to"
     assert (event.data["rule"], event.data["operands"]) == ("transfer", {"heir": "n4"})
-    assert told == ["n4 is no voter in contact to hand over to"]
+    assert told == ["n4 is not a voter in contact to hand over to"]
 
 
 async def test_a_dropped_message_names_its_sender_as_people_do(nursery, autojump_clock):

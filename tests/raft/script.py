@@ -72,10 +72,10 @@ from swarmtui.raft.inputs import (
 from swarmtui.raft.messages import AnyMessage, SnapshotMark
 from swarmtui.raft.options import RaftOptions
 from swarmtui.raft.text import effect_line
-from tests.raft.script_status import status_line
 from swarmtui.sim.disk import DropLog, Ruin, SaveSnapshot, SimulatedDisk, checksum
 from swarmtui.sim.machine import StateMachine
 from tests.raft.script_messages import Messages
+from tests.raft.script_status import status_line
 
 SETTLE_ROUNDS_MAX = 200
 LIVE_STEP_S = 0.01

@@ -94,7 +94,7 @@ def test_transfer_hands_over_at_once(trio):
     target = next(id for id in trio.cores if id != leader)
     trio.feed(leader, TransferAsked(7, target))
     assert trio.leader == target
-    assert of(trio, target, RoleChanged)[-1].cause == "asked by transfer"
+    assert of(trio, target, RoleChanged)[-1].cause == "leadership transfer"
 
 
 def test_reads_are_ready_on_every_manager(trio):
@@ -114,7 +114,7 @@ def test_leader_without_quorum_refuses_then_steps_down(trio):
     trio.down.update(others)
     trio.run(1.0, until=lambda: not trio.leader)
     assert not trio.leader
-    assert "lost contact to a quorum: 1 of 3" in of(trio, leader, RoleChanged)[-1].cause
+    assert "lost contact with a quorum: 1 of 3" in of(trio, leader, RoleChanged)[-1].cause
 
 
 def test_leader_tells_within_two_heartbeats_that_no_majority_answers_and_that_it_does_again(make_cluster):
@@ -134,7 +134,7 @@ def test_leader_tells_within_two_heartbeats_that_no_majority_answers_and_that_it
     began = trio.now
     trio.run(2, until=lambda: bool(told()))
     assert trio.now - began <= 2 * 0.5
-    assert told() == ["hears no majority: lost contact to a quorum: 2 of 5 voters heard within 1000 ms, 3 needed"]
+    assert told() == ["hears no majority: lost contact with a quorum: 2 of 5 voters heard within 1000 ms, 3 needed"]
     cut_off = core.status(trio.now)
     assert (cut_off.role, cut_off.holds_quorum, cut_off.heard) == ("leader", False, tuple(sorted((leader, follower))))
     trio.cut.clear()

@@ -16,7 +16,7 @@ from swarmtui.raft.changes import (
     InvalidChange,
     Move,
     Remove,
-    left,
+    leave_joint,
     next_configuration,
     promoted,
     subject,
@@ -107,9 +107,9 @@ def check_step(now: Configuration, then: Configuration) -> None:
     assert not why_not_next(now, then)
     assert quorums_meet(now, then)
     if then.is_joint:
-        assert not why_not_next(then, left(then))
-        assert quorums_meet(then, left(then))
-    changed = {one.id for one in now.voters} ^ {one.id for one in left(then).voters}
+        assert not why_not_next(then, leave_joint(then))
+        assert quorums_meet(then, leave_joint(then))
+    changed = {one.id for one in now.voters} ^ {one.id for one in leave_joint(then).voters}
     assert then.is_joint == (len(changed) > 1)
     assert set(now.removed) <= set(then.removed)
     assert decode_configuration(encode_configuration(then)) == then
@@ -128,13 +128,13 @@ def test_any_wish_is_refused_or_a_safe_step(now, wished):
 def test_a_wish_does_what_it_says(now, wished):
     """By role of each id in the end, promotions made: the naive account of what was wished."""
     try:
-        then = left(next_configuration(now, wished))
+        then = leave_joint(next_configuration(now, wished))
     except InvalidChange:
         return
     named = {subject(change) for change in wished}
     entering = {subject(change) for change in wished if isinstance(change, AddVoter)}
     try:
-        then = left(promoted(then, entering))
+        then = leave_joint(promoted(then, entering))
     except InvalidChange:
         return
     voters, learners = {one.id for one in then.voters}, {one.id for one in then.learners}
@@ -188,7 +188,7 @@ def test_replaced_voter_stays_until_the_other_may_vote():
     assert str(wanted) == "voters n1 n2 n3 learners n4+(for n3)"
     joint = promoted(wanted, ["n4"])
     assert str(joint) == "voters n1 n2 n4 outgoing n1 n2 n3"
-    assert (str(left(joint)), left(joint).removed) == ("voters n1 n2 n4", ("n3",))
+    assert (str(leave_joint(joint)), leave_joint(joint).removed) == ("voters n1 n2 n4", ("n3",))
 
 
 def test_more_leave_than_join():
@@ -224,19 +224,19 @@ def test_address_changes_and_identity_stays():
 @pytest.mark.parametrize(
     ("change", "reason"),
     [
-        ((), "nothing is to be changed"),
+        ((), "no changes requested"),
         ((Remove("n1"), Remove("n1")), "a member is named twice: n1 n1"),
         ((Remove("n1"), Remove("n2")), "a configuration needs at least one voter"),
-        ((Remove("n7"),), "n7 is no member"),
-        ((Remove("n9"),), "n9 is no member, it was removed"),
-        ((Demote("n3"),), "n3 is a learner already"),
-        ((Demote("n7"),), "n7 is no member"),
-        ((AddLearner(member("n1")),), "n1 is a voter already"),
-        ((AddVoter(member("n1")),), "n1 is a voter already"),
-        ((AddLearner(member("n3")),), "n3 is a learner already"),
+        ((Remove("n7"),), "n7 is not a member"),
+        ((Remove("n9"),), "n9 is not a member, it was removed"),
+        ((Demote("n3"),), "n3 is already a learner"),
+        ((Demote("n7"),), "n7 is not a member"),
+        ((AddLearner(member("n1")),), "n1 is already a voter"),
+        ((AddVoter(member("n1")),), "n1 is already a voter"),
+        ((AddLearner(member("n3")),), "n3 is already a learner"),
         ((AddVoter(member("n9")),), "n9 (n9) was removed; it can only return as a new member"),
-        ((Move(member("n7")),), "n7 (n7) is no member"),
-        ((Move(member("n1")),), "n1 is at an1 already"),
+        ((Move(member("n7")),), "n7 (n7) is not a member"),
+        ((Move(member("n1")),), "n1 is already at an1"),
         (tuple(AddLearner(Member(f"m{i}", f"m{i}", "")) for i in range(30)), "33 members, at most 31"),
     ],
 )
@@ -269,15 +269,15 @@ def test_removals_are_kept_for_ever_and_bounded():
 
 def test_who_waits_already_is_told_so():
     waiting = next_configuration(configuration("123"), (AddVoter(member("n4")),))
-    with pytest.raises(InvalidChange, match="n4 is to vote already, once it has caught up"):
+    with pytest.raises(InvalidChange, match="n4 is already waiting to be promoted"):
         next_configuration(waiting, (AddVoter(member("n4")),))
-    with pytest.raises(InvalidChange, match="n3 was not to vote"):
+    with pytest.raises(InvalidChange, match="n3 is not waiting to be promoted"):
         promoted(configuration("12", "3"), ["n3"])
 
 
 def test_nothing_is_changed_before_a_joint_configuration_is_left():
     joint = next_configuration(configuration("12345"), (Remove("n5"), Demote("n4")))
-    with pytest.raises(InvalidChange, match="a joint configuration is left before anything else changes"):
+    with pytest.raises(InvalidChange, match="cannot change members during a joint configuration"):
         next_configuration(joint, (AddLearner(member("n6")),))
 
 
@@ -288,16 +288,16 @@ def test_nothing_is_changed_before_a_joint_configuration_is_left():
     ("now", "wanted", "reason"),
     [
         (configuration("123"), configuration("145"), "4 voters change at once: that needs a joint configuration"),
-        (configuration("12", removed=("n3",)), configuration("12"), "n3 was removed for ever"),
+        (configuration("12", removed=("n3",)), configuration("12"), "n3 was removed permanently"),
         (
             configuration("12"),
             Configuration(members("34"), outgoing=members("13")),
-            "the outgoing half must be the voters of now",
+            "the outgoing half must be the current voters",
         ),
         (
             Configuration(members("34"), outgoing=members("12")),
             configuration("12"),
-            "a joint configuration can only be left for its new voters",
+            "a joint configuration must be followed by its new voters",
         ),
     ],
 )

@@ -74,7 +74,7 @@ def test_second_leader_of_a_term_stops_the_node(trio):
 def test_entries_that_do_not_follow_one_another_are_dropped(trio, entries):
     trio.feed("n1", Received(append(entries=entries)))
     assert trio.cores["n1"].log.last == 1
-    assert any("entries do not follow one another" in line for line in said(trio, "n1"))
+    assert any("entries are not consecutive" in line for line in said(trio, "n1"))
 
 
 def test_acknowledgement_beyond_the_log_is_dropped(trio):
@@ -93,7 +93,7 @@ def test_acknowledgement_beyond_the_log_is_dropped(trio):
     )
     trio.feed(leader.node_id, Received(lie))
     assert progress.match == 2
-    assert any("acknowledges 50, our log ends at 2" in line for line in said(trio, leader.node_id))
+    assert any("acknowledges 50, but the leader's log ends at 2" in line for line in said(trio, leader.node_id))
 
 
 # ---- what is asked of a leader ----
@@ -125,7 +125,7 @@ def test_reads_that_wait_are_bounded(make_cluster):
         core = cluster.cores[id]
         for ticket in range(3):
             core.feed(ReadAsked(ticket), cluster.now)
-        assert [str(e.reason) for e in core.drain() if isinstance(e, ReadRefused)] == ["2 reads wait already"]
+        assert [str(e.reason) for e in core.drain() if isinstance(e, ReadRefused)] == ["2 reads are already pending"]
 
 
 def test_reads_that_wait_to_be_applied_are_bounded(make_cluster):
@@ -142,7 +142,7 @@ def test_reads_that_wait_to_be_applied_are_bounded(make_cluster):
         for ticket in range(5):
             cluster.feed(id, ReadAsked(ticket))
         refused = [(e.ticket, e.reason) for e in cluster.effects[id] if isinstance(e, ReadRefused)]
-        assert refused == [(ticket, "2 reads wait already") for ticket in (2, 3, 4)]
+        assert refused == [(ticket, "2 reads are already pending") for ticket in (2, 3, 4)]
 
 
 def test_read_that_the_leader_does_not_answer_is_refused(trio):

@@ -147,7 +147,7 @@ class LogAgainstModel(RuleBasedStateMachine):
         log = self.log
         for after in range(log.base, log.last + 1):
             weight = sum(ENTRY_OVERHEAD_BYTES + len(e.data) for i, e in self.model.items() if i > after)
-            assert log.bytes_behind(after) == weight
+            assert log.bytes_after(after) == weight
         batch = log.batch(log.first, 100)
         assert list(batch) == log.between(log.first, log.base + len(batch))
         assert sum(ENTRY_OVERHEAD_BYTES + len(e.data) for e in batch[:-1]) <= 100

@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.raft import log_changes
-from swarmtui.raft.changes import AddLearner, AddVoter, Demote, Move, Remove, left
+from swarmtui.raft.changes import AddLearner, AddVoter, Demote, Move, Remove
 from swarmtui.raft.configuration import Configuration, Member, encode_configuration
 from swarmtui.raft.effects import (
     Accepted,
@@ -71,7 +71,7 @@ def test_voter_that_joins_is_caught_up_and_promoted_by_itself(led):
         (4, "voters n1 n2 n3 n4", True),
     ]
     roles = [(told.role, told.cause) for told in trio.told("n4", RoleChanged)]
-    assert roles[-2:] == [(Role.LEARNER, "heard from leader n1"), (Role.FOLLOWER, "made a voter")]
+    assert roles[-2:] == [(Role.LEARNER, "heard from leader n1"), (Role.FOLLOWER, "promoted to voter")]
 
 
 def test_new_leader_goes_on_with_a_promotion(led):
@@ -117,7 +117,7 @@ def test_replacement_is_one_request_and_never_weakens_the_cluster(led):
         "voters n1 n2 n4 outgoing n1 n2 n3",
         "voters n1 n2 n4",
     ]
-    assert [told.reason for told in trio.told("n3", Expelled)] == ["n1 says: removed by the configuration of index 5"]
+    assert [told.reason for told in trio.told("n3", Expelled)] == ["n1 reports that this node was removed at index 5"]
 
 
 def test_replaced_leader_hands_over_when_its_replacement_is_ready(led):
@@ -149,7 +149,7 @@ def test_who_leaves_with_a_joint_configuration_is_heard_until_that_is_left_and_c
     joint = Configuration((two,), outgoing=(one,), learners=(three,), removed=("n1",))
     entries = tuple(
         Entry(index, 1, EntryKind.CONFIGURATION, encode_configuration(known))
-        for index, known in enumerate((Configuration((one,)), joint, left(joint)), start=1)
+        for index, known in enumerate((Configuration((one,)), joint, leave_joint(joint)), start=1)
     )
     for commit, barred in ((2, set()), (3, {"n1"})):
         core = cluster.make("n3", Restored(HardState(1, "", commit), None, Configuration((one,)), entries))
@@ -199,7 +199,7 @@ def test_promotion_waits_for_a_quorum_of_the_voters_then(led):
     trio.run(0.7)
     leader = trio.cores["n1"]
     leader.role.membership.catching_up["n4"].ready = True
-    leader.role.membership.go_on()
+    leader.role.membership.advance()
     trio.settle()
     assert str([told for told in trio.told("n1", Narrate) if told.what == "promotion waits"][-1]) == (
         "promotion waits of=n4: after this change a majority is 3 of 4 voters (n1 n2 n3 n4), "
@@ -232,11 +232,14 @@ def test_S38_no_change_before_an_entry_of_the_own_term(led):
     trio.isolate("n2")
     trio.down.add("n1")
     core = trio.cores["n2"]
-    core.follow(5, "", "test")
-    core.lead("test", {})
+    core.become_follower(5, "", "test")
+    core.become_leader("test", {})
     answer = MembersAsked(7, 5, (Remove("n3"),))
     trio.feed("n2", answer)
-    assert refused(trio.told("n2", Refused)[-1]) == ("own-term", "index 3, this leader's first, is not committed")
+    assert refused(trio.told("n2", Refused)[-1]) == (
+        "own-term",
+        "the leader's first entry (index 3) is not committed yet",
+    )
 
 
 def test_S44_second_change_waits_for_the_first_and_is_told_so(led):
@@ -256,8 +259,8 @@ def test_joint_configuration_is_a_change_in_flight(led):
 @pytest.mark.parametrize(
     ("change", "rule", "reason"),
     [
-        (Remove("n9"), "members", "n9 is no member"),
-        (AddVoter(member(2)), "members", "n2 is a voter already"),
+        (Remove("n9"), "members", "n9 is not a member"),
+        (AddVoter(member(2)), "members", "n2 is already a voter"),
     ],
 )
 def test_change_without_sense_is_refused(led, change, rule, reason):
@@ -267,9 +270,12 @@ def test_change_without_sense_is_refused(led, change, rule, reason):
 def test_only_the_leader_of_that_term_changes_members(led):
     trio = led(3)
     trio.feed("n2", MembersAsked(1, 2, (Remove("n3"),)))
-    assert refused(trio.told("n2", Refused)[-1]) == ("not-leader", "n2 does not lead, the leader is n1")
+    assert refused(trio.told("n2", Refused)[-1]) == ("not-leader", "n2 is not the leader, the leader is n1")
     trio.feed("n1", MembersAsked(1, 1, (Remove("n3"),)))
-    assert refused(trio.told("n1", Refused)[-1]) == ("wrong-term", "asked for term 1, this node leads term 2")
+    assert refused(trio.told("n1", Refused)[-1]) == (
+        "wrong-term",
+        "the request is for term 1, but this node leads term 2",
+    )
 
 
 def test_members_are_not_changed_by_a_proposal(led):
@@ -282,7 +288,7 @@ def test_members_are_not_changed_by_a_proposal(led):
 def test_change_during_a_transfer_is_refused(led):
     trio = led(3)
     trio.cores["n1"].role.transfer.target = "n2"
-    assert refused(trio.ask(AddLearner(N4))) == ("transfer", "leadership is being handed to n2")
+    assert refused(trio.ask(AddLearner(N4))) == ("transfer", "leadership is being transferred to n2")
 
 
 # ---- the guard ----
@@ -338,7 +344,7 @@ def test_leader_that_would_leave_hands_over_first(led):
     trio = led(3)
     assert refused(trio.ask(Remove("n1"))) == (
         "leader-leaves",
-        "n1 leads and would leave: leadership is being handed to n3, ask again there",
+        "n1 leads and would leave: leadership is being transferred to n3, ask again there",
     )
     trio.run(0.3)
     assert trio.leader == "n3"
@@ -386,7 +392,7 @@ def test_S14_removed_node_is_told_at_once_and_on_every_word(led):
     assert not trio.told("n3", Expelled), "the notice was lost"
     trio.cut = set()
     trio.run(3)
-    assert [told.reason for told in trio.told("n3", Expelled)] == ["n1 says: removed by the configuration of index 3"]
+    assert [told.reason for told in trio.told("n3", Expelled)] == ["n1 reports that this node was removed at index 3"]
     assert trio.cores["n3"].role.kind is Role.FOLLOWER, "it believes to be a voter, and stands no more"
     assert trio.cores["n3"].status(trio.now).expelled
     asked = len([told for told in trio.told("n3", Send) if isinstance(told.message, VoteRequest)])
@@ -454,7 +460,7 @@ def test_removed_node_knows_it_at_its_next_start(led):
         "n3", Restored(HardState(2, "", 2), None, Configuration((member(1),)), (Entry(1, 1, EntryKind.NOOP), entry))
     )
     (expelled,) = [effect for effect in core.drain() if isinstance(effect, Expelled)]
-    assert expelled.reason == "removed from the members by the configuration of index 2"
+    assert expelled.reason == "removed from the cluster by the configuration at index 2"
 
 
 def test_S41_leader_that_leaves_with_a_joint_configuration_leads_until_that_is_committed(led):
@@ -474,7 +480,7 @@ def test_S41_leader_that_leaves_with_a_joint_configuration_leads_until_that_is_c
     assert five.told("n2", Expelled)
     assert five.leader in ("n4", "n5")
     assert five.voters(five.leader) == "n1 n4 n5"
-    assert [told.cause for told in five.told(five.leader, RoleChanged)][-2] == "asked by transfer"
+    assert [told.cause for told in five.told(five.leader, RoleChanged)][-2] == "leadership transfer"
 
 
 def test_S41_leader_that_leaves_does_not_count_itself(led):
@@ -557,7 +563,7 @@ def test_leaving_a_joint_configuration_is_idempotent(led):
     leader = five.cores["n1"]
     last = leader.log.last
     for _ in range(3):
-        leader.role.membership.go_on()
+        leader.role.membership.advance()
         leader.role.membership.on_commit()
     five.run(0.3)
     assert leader.log.last == last

@@ -77,9 +77,9 @@ def test_every_reason_of_the_table_is_given_somewhere_and_is_one_line():
 def test_effects_and_steps_take_reasons_and_no_texts():
     for effect in (Refused, ReadRefused, RoleChanged, Expelled):
         assert get_type_hints(effect)["why"] is Why
-    for method in (RaftCore.follow, RaftCore.announce, RaftCore.drop):
+    for method in (RaftCore.become_follower, RaftCore.announce, RaftCore.drop):
         assert inspect.signature(method).parameters["why"].annotation == "Why"
-    for method in (RaftCore.begin_election, RaftCore.stand, RaftCore.lead, Candidate.__init__):
+    for method in (RaftCore.begin_election, RaftCore.become_candidate, RaftCore.become_leader, Candidate.__init__):
         assert inspect.signature(method).parameters["cause"].annotation == "Why"
     narrated = [
         (path.name, call.lineno)
@@ -117,7 +117,7 @@ def test_refusals_and_step_downs_of_a_cluster_name_rule_and_operands(trio):
     left = told["n1"][-1]
     assert left.why.name == "contact-lost"
     assert left.why.operands == {"heard": "1 of 3", "needed": "2", "patience_ms": 500, "hears": ["n1"]}
-    assert left.cause == "lost contact to a quorum: 1 of 3 voters heard within 500 ms, 2 needed"
+    assert left.cause == "lost contact with a quorum: 1 of 3 voters heard within 500 ms, 2 needed"
 
 
 def refused_vote(trio, why):
@@ -149,7 +149,7 @@ def test_who_asked_to_read_is_told_the_rule_and_the_operands_of_the_refusal(trio
 
 def test_a_refusal_without_a_reason_is_told_as_one(trio):
     told = refused_vote(trio, None)
-    assert str(told) == "pre-vote refused by=n2: n2 gives no reason"
+    assert str(told) == "pre-vote refused by=n2: n2 gave no reason"
 
 
 def test_a_narrated_reason_follows_its_figures():

@@ -157,7 +157,7 @@ def test_S24_acknowledgement_of_a_former_life_counts_for_nothing(trio):
     trio.feed(leader.node_id, Proposed(1, leader.term, (b"x",)))
     index, former = leader.log.last, leader.progress[peer].session
     for members in ([leader.node_id, silent], list(trio.cores)):
-        leader.role.replication.meet(members)  # whoever was removed for ever cannot, but a demoted one comes back
+        leader.role.replication.set_peers(members)  # whoever was removed for ever cannot, but a demoted one comes back
     trio.settle()
     progress = leader.progress[peer]
     assert progress.session != former
