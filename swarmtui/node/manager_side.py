@@ -283,7 +283,10 @@ class ManagerSide:
     def _role_changed(self, effect: RoleChanged) -> None:
         names = {member.id: member.name for member in self.consensus.status().configuration.members}
         leader = names.get(effect.leader, effect.leader)
-        text = f"{self.node.name} {effect.role} of term {effect.term}"
+        if effect.role is Role.PRE_CANDIDATE:
+            text = f"{self.node.name} pre-candidate for term {effect.term + 1}"
+        else:
+            text = f"{self.node.name} {effect.role} of term {effect.term}"
         if effect.leader and effect.leader != self.node.id:
             text += f", leader {leader}"
         core = self.consensus.core

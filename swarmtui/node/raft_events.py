@@ -29,7 +29,7 @@ class RaftEvents:
 
     def narrate(self, effect: Narrate) -> None:
         if effect.what == "dropped" and effect.why is not None:
-            what = f"{effect.operands['kind']} of {self._name_of(effect.operands['source'])}"
+            what = f"{effect.operands['kind']} from {self._name_of(effect.operands['source'])}"
             self._refusals.tell(what, effect.why, effect.term)
         elif effect.entries:  # as text at once: the ring of events must not keep their bytes alive
             data = {

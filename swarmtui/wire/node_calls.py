@@ -46,7 +46,7 @@ class PeerReport:
     heard_s: float | None
     connected: bool
     lag: int = 0  # entries that it does not have durably, as the leader knows
-    catch_up: str = ""  # how far a learner is that shall vote: `round 2 to 9, last 730 ms`, `ready`, `pauses 3.2 s`
+    catch_up: str = ""  # a learner's progress: `round 2 to 9, last 730 ms`, `ready`, `retrying in 3.2 s`
 
 
 @attrs.frozen

@@ -90,7 +90,7 @@ def test_after_a_partition_the_lost_write_is_named_and_every_event_has_an_answer
     facts = cluster.ask(everything)
     assert all(explain_event(event, facts).rules for event in facts.events)
     cluster.run("kill", "-y", "n1", "n2", "n3")
-    assert f"{old} gave up" in explained(cluster, "event", "truncated")
+    assert f"{old} discarded" in explained(cluster, "event", "truncated")
 
 
 @pytest.mark.soak

@@ -46,5 +46,5 @@ def test_an_event_that_is_ahead_of_the_records():
     for event, words in ((reported, "not committed yet"), (recorded, f"Entry {task.version} is committed")):
         said = " ".join(explain_event(event, earlier).answer)
         assert words in said
-        assert "does not run yet" not in said
+        assert "is not running yet" not in said
         assert explain_event(event, facts).answer[1].startswith("Now: web.1 has been running")

@@ -84,7 +84,7 @@ def test_a_winner_is_not_called_first_when_another_was_refused_before():
             "it is the leader and heard from a majority only 40 ms ago",
             "6",
         ),
-        (Why("old-term/vote", asked=6, mine=7), "n2 asked in term 6, and it is in term 7 already", "5.1"),
+        (Why("old-term/vote", asked=6, mine=7), "n2's term 6 is older than its own term 7", "5.1"),
         (Why("peer-says", said="{a newer reason}"), "{a newer reason}", "5.2"),
     ],
 )
@@ -101,7 +101,7 @@ def test_split_votes_are_counted_and_terms_that_nobody_knows_are_said_to_be_so()
     assert explain_term(7, known).answer == [
         "Nobody won term 7: n1 and n2 split the votes. 3 of 5 votes are needed, and n1 got 2, n2 got 1."
     ]
-    assert "among the events that are kept" in explain_term(5, known).answer[0]
+    assert "retained events include no election" in explain_term(5, known).answer[0]
     assert "has not begun" in explain_term(9, known).answer[0]
 
 
@@ -128,7 +128,7 @@ def test_an_entry_is_the_committed_one_whatever_a_minority_holds():
         "n2 had a different entry 41 (term 6: put a = 1)",
         "n1    has a different entry from term 6",
         "n2    does not have it: its log ends at 40",
-        "n3    does not answer",
+        "n3    not responding",
     ):
         assert part in text
     assert "on 1 of 5 managers" in explain_entry(42, {"n1": copies["n1"]}, known).answer[1]

@@ -47,7 +47,7 @@ def test_each_node_has_its_reason_with_numbers():
 
 
 def test_a_global_task_is_not_in_its_own_way():
-    assert set(reasons(started(3, None, cpus=3)).values()) == {"taken: it fits"}
+    assert set(reasons(started(3, None, cpus=3)).values()) == {"chosen: eligible"}
 
 
 @pytest.mark.parametrize("spread", [(), ("node.labels.zone",)])
@@ -55,7 +55,7 @@ def test_the_next_task_goes_to_a_node_that_was_called_first_choice(spread):
     cluster = started(4, 1, spread=spread)
     assert (
         reasons(cluster)["n4"]
-        == f"fits; {'after n2: 1 in zone a, against 0' if spread else 'first choice for the next task'}"
+        == f"eligible; {'after n2: 1 in zone a versus 0' if spread else 'first choice for the next task'}"
     )
     for replicas in range(2, 9):
         said = reasons(cluster)

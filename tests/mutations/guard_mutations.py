@@ -92,7 +92,7 @@ MUTATIONS = (
         name="older-writes-behind-the-snapshot",
         rule="what came before a snapshot is written before it",
         file="swarmtui/raft/incoming.py",
-        old="    core.write_now()  # the disk gets everything older first\n",
+        old="    core.write_now()  # earlier changes must reach the disk first\n",
         new="",
         tests=GUARDS,
     ),

@@ -62,8 +62,8 @@ MUTATIONS = (
         name="simulated-change-before-own-term",
         rule="no change of the members before an entry of the leader's term is committed",
         file="swarmtui/raft/membership.py",
-        old="if core.log.commit < self.first_index:  # the bug",
-        new="if False:  # the bug",
+        old="if core.log.commit < self.first_index:  # prevents",
+        new="if False:  # prevents",
         tests=SIMULATOR,
     ),
     Mutation(

@@ -152,9 +152,9 @@ async def test_a_refused_transfer_names_a_worker_as_people_do(nursery, autojump_
     consensus.transfer(worker.id, told.append)
     await trio.testing.wait_all_tasks_blocked()
     (event,) = [event for event in consensus._raft_events._events.after(0) if event.kind == "refused"]
-    assert event.text == "transfer refused: n4 is not a voter in contact to hand over to"
+    assert event.text == "transfer refused: n4 is not a reachable voter"
     assert (event.data["rule"], event.data["operands"]) == ("transfer", {"heir": "n4"})
-    assert told == ["n4 is not a voter in contact to hand over to"]
+    assert told == ["n4 is not a reachable voter"]
 
 
 async def test_a_dropped_message_names_its_sender_as_people_do(nursery, autojump_clock):
@@ -165,4 +165,4 @@ async def test_a_dropped_message_names_its_sender_as_people_do(nursery, autojump
     consensus.feed(Received(stray))
     await trio.testing.wait_all_tasks_blocked()
     (event,) = [event for event in consensus._raft_events._events.after(0) if event.kind == "refused"]
-    assert event.text == "VoteReply of n4 refused: of cluster another"
+    assert event.text == "VoteReply from n4 refused: from cluster another"

@@ -262,7 +262,7 @@ def test_removals_are_kept_for_ever_and_bounded():
     full = next_configuration(almost, (Remove("n3"),))
     assert len(encode_configuration(full)) < 27 * REMOVED_MAX < ENTRY_BYTES_MAX
     for changes in ((Remove("n2"),), (AddVoter(member("n4")), Remove("n2"))):
-        with pytest.raises(InvalidChange, match="100000 members were removed for ever, and no more than 100000 are"):
+        with pytest.raises(InvalidChange, match="100000 members have been removed, the limit is 100000"):
             next_configuration(full, changes)
     assert after(full, Demote("n2")) == "voters n1 learners n2"
 

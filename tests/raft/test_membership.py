@@ -183,7 +183,7 @@ def test_silent_learner_is_given_up_once_and_promoted_when_it_comes(led):
     trio.run(20)
     given_up = [told for told in trio.told("n1", Narrate) if told.what == "catching up given up"]
     assert [str(told) for told in given_up] == [
-        "catching up given up who=n4: no answer for 5000 ms; it stays a learner for now"
+        "catching up given up (n4): no answer for 5000 ms; it stays a learner for now"
     ]
     assert trio.voters("n1") == "n1 n2 n3"
     trio.join(N4)
@@ -202,7 +202,7 @@ def test_promotion_waits_for_a_quorum_of_the_voters_then(led):
     leader.role.membership.advance()
     trio.settle()
     assert str([told for told in trio.told("n1", Narrate) if told.what == "promotion waits"][-1]) == (
-        "promotion waits of=n4: after this change a majority is 3 of 4 voters (n1 n2 n3 n4), "
+        "promotion waits for n4: after this change a majority is 3 of 4 voters (n1 n2 n3 n4), "
         "and 2 of them answer: n1 n2"
     )
     trio.run(0.1)
@@ -344,7 +344,7 @@ def test_leader_that_would_leave_hands_over_first(led):
     trio = led(3)
     assert refused(trio.ask(Remove("n1"))) == (
         "leader-leaves",
-        "n1 leads and would leave: leadership is being transferred to n3, ask again there",
+        "n1 is the leader and must first transfer leadership to n3; retry there",
     )
     trio.run(0.3)
     assert trio.leader == "n3"
@@ -523,7 +523,7 @@ def test_S39_joint_configuration_commits_in_both_halves(led, down):
 def test_S39_joint_configuration_elects_in_both_halves(led, down):
     """Voters n1 n2 n3, outgoing all five; everybody knows it, nobody leads."""
     five = led(5)
-    five.cores["n1"].role.membership.go_on = lambda: None
+    five.cores["n1"].role.membership.advance = lambda: None
     five.ask(Remove("n4"), Remove("n5"))
     five.run(0.2)
     assert {five.voters(id) for id in five.cores} == {"n1 n2 n3 / n1 n2 n3 n4 n5"}
@@ -544,7 +544,7 @@ def test_S39_leader_fails_at_each_stage_of_a_joint_change(led, stage):
     five = led(5)
     five.isolate("n1", *{"only the leader has it": (), "a follower has it": ("n3",), "committed": ("n2", "n3")}[stage])
     leader = five.cores["n1"]
-    leader.role.membership.go_on = lambda: None  # it fails before it leaves the joint configuration
+    leader.role.membership.advance = lambda: None  # it fails before it leaves the joint configuration
     five.ask(Demote("n4"), Remove("n5"))
     assert leader.log.commit == (3 if stage == "committed" else 2)
     five.down.add("n1")

@@ -149,9 +149,9 @@ def test_who_asked_to_read_is_told_the_rule_and_the_operands_of_the_refusal(trio
 
 def test_a_refusal_without_a_reason_is_told_as_one(trio):
     told = refused_vote(trio, None)
-    assert str(told) == "pre-vote refused by=n2: n2 gave no reason"
+    assert str(told) == "pre-vote refused by n2: n2 gave no reason"
 
 
 def test_a_narrated_reason_follows_its_figures():
     told = effects.Narrate("election", "vote refused", 3, 9, {"to": "n2"}, Why("voted", vote="n1", mine=3))
-    assert str(told) == "vote refused to=n2: voted for n1 in term 3"
+    assert str(told) == "vote refused to n2: voted for n1 in term 3"
