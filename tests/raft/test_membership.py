@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.raft import log_changes
-from swarmtui.raft.changes import AddLearner, AddVoter, Demote, Move, Remove
+from swarmtui.raft.changes import AddLearner, AddVoter, Demote, Move, Remove, leave_joint
 from swarmtui.raft.configuration import Configuration, Member, encode_configuration
 from swarmtui.raft.effects import (
     Accepted,
