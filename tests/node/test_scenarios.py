@@ -137,7 +137,7 @@ async def test_of_one_reason_there_is_one_event_in_a_while(autojump_clock):
     assert [event.text for event in events.after(0)] == [
         "read refused: no leader is known",
         "write refused: no leader is known",
-        "read refused: no leader is known (999 times since it was told last)",
+        "read refused: no leader is known (999 more since the last report)",
     ]
 
 
