@@ -1,4 +1,4 @@
-"""A request that is sent again is applied once: over deaths of leaders, snapshots and a power cut (docs/internals/raft.md, S51 and S52)."""
+"""A request that is sent again is applied once: over deaths of leaders, snapshots and a power cut (docs/internals/raft-tests.md, S51 and S52)."""
 
 import os
 import signal

@@ -2,7 +2,7 @@
 
 Each bug is planted in a temporary copy of the package and its tests, so nothing here is touched. First the same tests run
 without any bug: they must be green, so that what turns red later is red because of its bug. Tables are the modules
-`*_mutations.py` beside this file, one per room and one of the scenarios of docs/internals/raft.md, which name the one test that must
+`*_mutations.py` beside this file, one per room and one of the scenarios of docs/internals/raft-tests.md, which name the one test that must
 turn red; each has a tuple MUTATIONS. Exit code 1 if a bug went unnoticed.
 """
 

@@ -1,4 +1,4 @@
-"""Scenarios of docs/internals/raft.md that need a node's waiting rooms around the core: what those who wait are told."""
+"""Scenarios of docs/internals/raft-tests.md that need a node's waiting rooms around the core: what those who wait are told."""
 
 import attrs
 import trio

@@ -1,5 +1,4 @@
-"""docs/internals/raft.md says nothing that is not there: every test, script, mutation, file and invariant that it names exists, and
-none of the sixty scenarios and thirty-four bugs is missing."""
+"""Checks that the Raft pages list every scenario and bug, and that everything they name exists."""
 
 from __future__ import annotations
 
@@ -12,7 +11,7 @@ from tests.mutations.__main__ import load
 from tests.raft.script import scripts
 
 ROOT = Path(__file__).parents[2]
-PAGE = (ROOT / "docs/internals/raft.md").read_text()
+PAGE = "".join((ROOT / "docs/internals" / name).read_text() for name in ("raft.md", "raft-tests.md"))
 SCENARIOS = [f"S{number:02}" for number in range(1, 61)]
 BUGS = [f"B{number:02}" for number in range(1, 35)]
 
@@ -58,8 +57,6 @@ def exists(name: str) -> bool:
         return (ROOT / name.split()[2].replace(".", "/") / "__main__.py").exists()
     if "/" in name:
         return (ROOT / name).exists() or (ROOT / "swarmtui" / name).exists()
-    if name == "HardState":
-        return name in (ROOT / "swarmtui/raft/effects.py").read_text()
     return name in named_tests() | invariants() | {mutation.name for mutation in load()}
 
 

@@ -1,4 +1,4 @@
-"""Scenarios of the core that read better as a program than as a golden script; docs/internals/raft.md has the table of all sixty.
+"""Scenarios of the core that read better as a program than as a golden script; docs/internals/raft-tests.md has the table of all sixty.
 
 Each is named for its number and opens with given, when, then.
 """

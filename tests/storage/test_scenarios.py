@@ -1,4 +1,4 @@
-"""S53 to S57 of docs/internals/raft.md and what else can happen to a disk: each with its decided outcome.
+"""S53 to S57 of docs/internals/raft-tests.md and what else can happen to a disk: each with its decided outcome.
 
 | what                                                | outcome                                                              |
 |-----------------------------------------------------|----------------------------------------------------------------------|

@@ -1,4 +1,4 @@
-"""Scenarios of docs/internals/raft.md that are the store's: what a client sends again is applied once, and what was forgotten never."""
+"""Scenarios of docs/internals/raft-tests.md that are the store's: what a client sends again is applied once, and what was forgotten never."""
 
 from __future__ import annotations
 
