@@ -28,9 +28,12 @@ Every node maintains these invariants:
 Consensus Algorithm"), and "dissertation" to Ongaro's "Consensus: Bridging Theory and Practice". The paper's names map
 to the code as follows:
 
-    RequestVote       VoteRequest, VoteReply           currentTerm, votedFor      Ballot.term, Ballot.vote
-    AppendEntries     Append, AppendReply              commitIndex, lastApplied   Log.commit, RaftState.applied
-    InstallSnapshot   SnapshotChunk, SnapshotReply     nextIndex, matchIndex      Progress.next, Progress.match
+- RequestVote: `VoteRequest` and `VoteReply`
+- AppendEntries: `Append` and `AppendReply`
+- InstallSnapshot: `SnapshotChunk` and `SnapshotReply`
+- currentTerm, votedFor: `Ballot.term`, `Ballot.vote`
+- commitIndex, lastApplied: `Log.commit`, `RaftState.applied`
+- nextIndex, matchIndex: `Progress.next`, `Progress.match`
 
 Start with `follower`, `candidate`, `voting` and `leader`. `core` imports the roles, and the roles import the shared
 `state`. docs/internals/raft.md is a guide to the other modules.
