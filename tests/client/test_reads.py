@@ -160,7 +160,7 @@ async def test_enough_managers_but_no_leader_is_another_word(world):
 
 @pytest.mark.parametrize(("running", "error"), [(5, NoLeader), (2, NoQuorum)])
 async def test_which_reads_raise_without_a_leader(world, running, error):
-    """As docs/reference/python.md lists them."""
+    """As docs/guides/python.md lists them."""
     await world.start(leader="")
     for node in world.nodes.values():
         node.stale, node.heard = True, tuple(f"n{number}" for number in range(1, running + 1))

@@ -55,7 +55,7 @@ def test_every_key_of_the_cluster_file_is_explained_and_no_other(table: str) -> 
 )
 def test_so_is_every_key_of_a_table_within_a_service(table: str, keys: tuple[str, ...]) -> None:
     text = (ROOT / "docs/reference/cluster-file.md").read_text()
-    rows = text.split(f"| key of `{table}` | default | unit | example |\n")[1].split("\n\n")[0].splitlines()
+    rows = text.split(f"| key of `{table}` | default | type | example |\n")[1].split("\n\n")[0].splitlines()
     assert {key for row in rows for key in re.findall(r"`(\w+)`", row.split("|")[1])} == set(keys)
 
 
