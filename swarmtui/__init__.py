@@ -1,4 +1,4 @@
-"""swarmtui: Docker swarm mode's brain in Python that one can read.
+"""A readable Python implementation of Docker Swarm's control plane.
 
     import swarmtui
 
