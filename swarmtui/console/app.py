@@ -1,4 +1,4 @@
-"""The application's keys: from a key or a typed line to a command, and to what is looked at."""
+"""Binds the console's keys and typed commands to their handlers."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class ConsoleApp(ClusterApp):
             if key.key != "tab"
         ),
         *(Binding(key, KEY_BY_ID[id].action, show=False, priority=True) for key, id in ALIASES.items()),
-        Binding("ctrl+c", "leave_hint", "leave", show=False, system=True),
+        Binding("ctrl+c", "leave_hint", "quit", show=False, system=True),
         Binding("0", "pane(0)", "the nodes", id="pane.nodes", show=False, priority=True),
     ]
 
@@ -71,7 +71,7 @@ class ConsoleApp(ClusterApp):
 
     def on_ready(self) -> None:
         if self._key_problems:
-            self.notify("\n".join(self._key_problems), severity="warning", title="Keys left out", timeout=15)
+            self.notify("\n".join(self._key_problems), severity="warning", title="Ignored key bindings", timeout=15)
 
     # ------------------------------------------------------------------------------------------------------- orders
 
@@ -107,7 +107,7 @@ class ConsoleApp(ClusterApp):
             return
         target = self.cluster.target
         if target is None or target.kind != "node":
-            self.notify("choose a node first (0): the cut goes between it and the others")
+            self.notify("select a node first (0) to partition it from the others")
             return
 
         def cut(order: Order | None) -> None:
@@ -186,7 +186,7 @@ class ConsoleApp(ClusterApp):
             for path in paths:
                 save_screen(self, path)
         except OSError as error:
-            self.notify(f"{error.filename or 'the file'} cannot be written: {error.strerror}", severity="error")
+            self.notify(f"cannot write {error.filename or 'the file'}: {error.strerror}", severity="error")
         else:
             self.notify(f"saved {' and '.join(path.name for path in paths)} in {paths[0].absolute().parent}")
 
@@ -196,7 +196,7 @@ class ConsoleApp(ClusterApp):
     def action_help(self) -> None:
         self.push_screen(
             TextPage(
-                "Keys and signs",
+                "Keys and symbols",
                 help_lines(watch=self.watch_only, replay=self.IS_REPLAY, lesson=self.IS_LESSON, own_keys=self.own_keys),
                 ascii_only=self.speaks_ascii,
             )
@@ -206,7 +206,7 @@ class ConsoleApp(ClusterApp):
         self.exit(0)
 
     def action_leave_hint(self) -> None:
-        self.notify("q leaves; the cluster keeps running")
+        self.notify("press q to quit; the cluster keeps running")
 
     def action_step_back(self) -> None:
         """Esc: put away the answer with the filter or the full screen; without these, the banner. Where keys act stays as it is."""
@@ -261,7 +261,7 @@ class ConsoleApp(ClusterApp):
 
     def action_filter(self) -> None:
         self._typed_from = self.cluster.place
-        self.cluster.command_line.open("/", self.cluster.active_pane.filter, "words that a row must hold")
+        self.cluster.command_line.open("/", self.cluster.active_pane.filter, "text to filter rows by")
 
     def on_command_line_filtered(self, message: CommandLine.Filtered) -> None:
         self.cluster.panes[self.cluster.active].set_filter(message.words)

@@ -1,4 +1,4 @@
-"""What the application needs of whatever stands behind it: a live cluster, a script in a test, nothing in a replay.
+"""Defines the console's interface to its data source: a live cluster, a test double, or none in a replay.
 
 All calls are made from Textual's loop and return at once, or are awaited there. Observations
 come through the sink given to `start`, in the same thread, at any time.

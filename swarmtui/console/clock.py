@@ -1,4 +1,4 @@
-"""The console's clock: seconds since the epoch that never jump, so that durations on the screen are true.
+"""Provides a monotonic clock in seconds since the epoch, so that displayed durations are correct.
 
 It runs with the monotonic clock and is set by the wall clock once; when both have drifted apart by more than a second (the
 machine slept, or its time was set), it is set anew.

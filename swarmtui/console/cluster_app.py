@@ -1,4 +1,4 @@
-"""The application as far as it looks: it observes, folds, and paints the cluster screen by the one timer."""
+"""Feeds observations into the model and repaints the cluster screen on a timer."""
 
 from __future__ import annotations
 
@@ -180,7 +180,7 @@ class ClusterApp(App[int]):
         try:
             self.recorder.flush()
         except RecordingError as error:
-            self.notify(str(error), severity="error", title="the recording has ended")
+            self.notify(str(error), severity="error", title="Recording stopped")
         if self._tick % LOG_END_TICKS == 0:
             self.call_later(self._ask_log_ends)  # behind what the screen asks for: a node's last question counts
         if self.listener.target is None and self.cluster.output_view.display:

@@ -1,4 +1,4 @@
-"""The Cluster screen: status on top, the nodes, what came of the last fault, the panes, and which key next."""
+"""Lays out the main screen: status line, nodes, banner, panes and key bar."""
 
 from __future__ import annotations
 
@@ -253,10 +253,10 @@ class ClusterScreen(Screen[None]):
         """Why a key found nothing to act upon, and what to do. It stays in sight for a while, so it tells of the key, not of
         what is chosen: that may be something else by then."""
         if self._has_choice:
-            return "that key did nothing: what was chosen has gone; ↑ ↓ choose"
+            return "key ignored: the selection no longer exists; select with ↑ ↓"
         if isinstance(place := self.place, ListPane) and self._view is not None and place.is_unknown(self._view):
-            return "that key did nothing: what is here is not known yet; press it again"
-        return "that key acts on a node, a service or a task: 0, 2 and 3 go there"
+            return "key ignored: this pane is still loading; try again"
+        return "select a node (0), service (2) or task (3) first"
 
     @property
     def _has_choice(self) -> bool:

@@ -1,4 +1,4 @@
-"""Everything that is known of one node, service or task, as lines of a page."""
+"""Builds the detail page for a node, service or task."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def detail_lines(target: Target, picture: Picture, *, utc: bool = False) -> list
         return _service(service, picture)
     if target.kind == "task" and (task := picture.task(target.id)) is not None:
         return _fields(_task_fields(task, picture, utc))
-    return [f"{target.name} is gone"]
+    return [f"{target.name} no longer exists"]
 
 
 def _node(node: NodeRow, picture: Picture) -> list[str]:
@@ -47,7 +47,7 @@ def _node(node: NodeRow, picture: Picture) -> list[str]:
             fields.append(("voted for", standing.vote or "nobody in this term"))
             fields.append(("follows", "" if standing.follows == node.name else standing.follows or "nobody"))
         if node.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED):  # a follower talks with its leader only
-            fields.append(("reaches", f"{node.reached}/{picture.quorum.voters} managers, itself included"))
+            fields.append(("reaches", f"{node.reached}/{picture.quorum.voters} managers, including itself"))
     lines = [*_fields(fields), "", "tasks"]
     return lines + ([f"  {_task_line(task)}" for task in node.tasks] or ["  none"])
 
@@ -56,10 +56,10 @@ def _service(service: ServiceRow, picture: Picture) -> list[str]:
     lines = _fields(
         [
             ("state", service.text),
-            ("running", f"{service.running} of {service.wanted} wanted, {service.mode}"),
+            ("running", f"{service.running} of {service.wanted} desired, {service.mode}"),
             ("image", service.image),
             ("version", service.version),
-            ("before", service.version_before),
+            ("previous", service.version_before),
             ("address", service.address),
             ("ports", service.ports),
             *_usage((task for task in picture.tasks if task.service == service.name), picture),
@@ -81,7 +81,7 @@ def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, 
     since = f" for {elapsed(picture.now - task.since)}, since {clock_text(task.since, utc=utc)}" if task.since else ""
     return [
         ("state", f"{glyph} {word}{since}"),
-        ("wanted", task.desired.word.lower()),
+        ("desired", task.desired.word.lower()),
         ("why", task.why),
         ("exit code", "" if task.exit_code is None else str(task.exit_code)),
         ("restarts", str(task.restarts)),

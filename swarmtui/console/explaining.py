@@ -1,4 +1,4 @@
-"""`e`: why the chosen thing is as the view shows it. Nobody is asked, so it answers in the past and in a recording too."""
+"""Explains the selection for the `e` key. It uses only the view, so it also works in history and recordings."""
 
 from __future__ import annotations
 

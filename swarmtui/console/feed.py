@@ -1,4 +1,4 @@
-"""The buffer between the network and the screen: observations in at any rate, taken out by the one paint timer.
+"""Buffers observations from the network until the next repaint.
 
 Bounded. Past the bound the marks that a later mark of the same node has overtaken are shed first, then whatever is oldest;
 how many were shed is said, never hidden.

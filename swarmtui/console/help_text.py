@@ -1,4 +1,4 @@
-"""The help, made from the table of keys and from the very looks that the panes use."""
+"""Builds the help page from the key table and the panes' symbols."""
 
 from __future__ import annotations
 
@@ -42,9 +42,7 @@ def help_lines(
 ) -> list[str]:
     """Everything one needs to know on one page."""
     lines: list[str] = []
-    reworded = (
-        {"app.leave": "leave; this deletes the lesson's cluster" if lesson else "leave"} if lesson or replay else {}
-    )
+    reworded = {"app.leave": "quit and delete the lesson's cluster" if lesson else "quit"} if lesson or replay else {}
     moves = [move for move in MOVES if not (lesson and "pgdn" in move[0])]
 
     def section(title: str, rows: list[tuple[str, str]]) -> None:
@@ -59,61 +57,59 @@ def help_lines(
         ]
 
     if lesson:
-        section(
-            "THE LESSON", [("pgdn  .", "run the step, or go on"), ("pgup", "read earlier pages; nothing is undone")]
-        )
+        section("LESSON", [("pgdn  .", "run the step or continue"), ("pgup", "read earlier pages; nothing is undone")])
     if own_keys:
-        section("YOUR OWN", [(own.shown, own.help) for own in own_keys])
+        section("CUSTOM KEYS", [(own.shown, own.help) for own in own_keys])
     if replay:
         steps = rows_of(key for key in TIME_KEYS if key.id != "time.record")
-        section("A RECORDING", [("space", "play or pause"), ("+  -", "faster and slower"), *steps])
+        section("PLAYBACK", [("space", "play or pause"), ("+  -", "faster or slower"), *steps])
     elif watch:
         lines += [
             "READ-ONLY",
-            "  Nothing can be changed from here; values of environments are not",
-            "  shown, those of kv are.",
+            "  This console cannot change the cluster. Environment values are",
+            "  hidden; kv values are visible.",
             "",
         ]
     else:
         section(
-            "CHANGE what is chosen where the title is filled",
+            "CHANGE the selection in the pane with the highlighted title",
             rows_of(CHANGE_KEYS),
         )
         section("HEAL", rows_of(HEAL_KEYS))
         section("SLOW MOTION", rows_of(PACE_KEYS))
     section("SERVICES AND THEIR OUTPUT", rows_of((*SERVICE_KEYS, *OUTPUT_KEYS)))
-    section("LOOK", rows_of((*LOOK_KEYS, *QUIET_KEYS)) + moves)
+    section("VIEW", rows_of((*LOOK_KEYS, *QUIET_KEYS)) + moves)
     if not replay:
-        section("BACK IN TIME; space returns", rows_of(TIME_KEYS))
-    lines.append("A NODE")
+        section("HISTORY (space returns to the live view)", rows_of(TIME_KEYS))
+    lines.append("NODES")
     lines.extend("  " + "   ".join(f"{LOOKS[one].glyph} {LOOKS[one].word}" for one in row) for row in SIGNS_OF_NODES)
     lines.extend(
         [
-            "  LEADER?   says that it leads, but has no quorum, or a later term leads",
-            "  ? silent  does not answer; silence is not death",
+            "  LEADER?   claims to lead, but has no quorum or a stale term",
+            "  ? silent  not responding, but may still be running",
             "  bar       ▇ committed   ▒ appended   · missing",
-            "  timer     ▮▮▮▯▯ until it calls an election",
-            "  tasks     a letter each, filled while it runs; ✗ lost with the node",
-            "  lane      ━ leads   ─ follows   ╍ leads without a quorum",
-            "            △ ▲ asks for votes   ✗ ends   ‖ pauses",
+            "  timer     ▮▮▮▯▯ time left until the election timeout",
+            "  tasks     one letter each, filled while running; ✗ lost with its node",
+            "  lane      ━ leader   ─ follower   ╍ leader without a quorum",
+            "            △ ▲ requesting votes   ✗ exited   ‖ paused",
             "",
-            "A SERVICE",
-            "  crashing  from its third end in a row until it has run for a minute",
+            "SERVICES",
+            "  crashing  exited three times in a row; clears after a minute's uptime",
             "",
-            "A TASK",
-            "  ? unknown is to stop, on a node that the managers do not reach:",
-            "            paused or cut off, it may run on",
-            "  path      seen as: N new   A assigned   P preparing   S starting",
+            "TASKS",
+            "  ? unknown should stop, but its node is unreachable (paused or",
+            "            partitioned), so it may still be running",
+            "  path      states seen: N new   A assigned   P preparing   S starting",
             "            R running   C complete   F failed   X shut down",
             "  output    ! a line on standard error",
             "",
-            "THE LOG",
-            "  a column for each manager, with the term that this very node holds",
+            "RAFT LOG",
+            "  one column per manager, showing the entry's term in its log",
             "  dim: all managers agree; where they differ,",
-            "  filled: committed there   bare: appended there",
-            "  ·: not there   ▤: in a snapshot   …: it has not told yet",
+            "  filled: committed   plain: appended but not committed",
+            "  ·: missing   ▤: in a snapshot   …: not reported yet",
             "  two rows with one index: logs conflict; the loser is struck out",
-            "  no change: refused, or done before",
+            "  no change: the write was rejected or already applied",
         ]
     )
     return lines

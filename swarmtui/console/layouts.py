@@ -1,4 +1,4 @@
-"""Which panes stand on the screen: a layout for services and one for Raft, remembered in the cluster's directory."""
+"""Defines the services and Raft layouts, and saves the user's choice in the cluster's directory."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The console with a lesson under it. Page Down, Page Up and `.` are the lesson's: they are what a presenter's remote sends."""
+"""Runs the console with a lesson panel, driven by the keys of a presenter's remote: Page Down, Page Up and `.`."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ class LessonApp(ConsoleApp):
 
     def action_leave_hint(self) -> None:
         self.cluster.pick(0)
-        self.notify("q leaves, and deletes the lesson's cluster")
+        self.notify("press q to quit and delete the lesson's cluster")
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
         if event.input is self.panel.answer:

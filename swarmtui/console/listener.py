@@ -1,4 +1,4 @@
-"""Whose output is listened to: that of all tasks, or of some tasks, services and nodes, as they come and go."""
+"""Tracks which tasks' output to follow as tasks start and exit."""
 
 from __future__ import annotations
 

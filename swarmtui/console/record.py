@@ -1,4 +1,4 @@
-"""`swarmtui record`: the console's link and its recorder, with no screen."""
+"""Implements `swarmtui record`, which records a cluster without opening the console."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ async def record(order: MakeRecording, out: Output) -> None:
     hangup = () if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN else (signal.SIGHUP,)  # not under nohup
     with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM, *hangup) as signals:
         recorder.start(order.file, clock.now())
-        out.show(Note(f"recording {model.manifest.name} to {order.file}; Ctrl-C ends it"))
+        out.show(Note(f"recording {model.manifest.name} to {order.file}; press Ctrl-C to stop"))
         async with trio.open_nursery() as nursery:
             nursery.cancel_scope.deadline = trio.current_time() + (math.inf if order.for_s is None else order.for_s)
             nursery.start_soon(link.observe, observe)
@@ -46,4 +46,6 @@ async def record(order: MakeRecording, out: Output) -> None:
                     break
             nursery.cancel_scope.cancel()
         recorder.stop()
-    out.show(Line(f"recorded {recorder.events:,} events; to see them: swarmtui replay {shlex.quote(str(order.file))}"))
+    out.show(
+        Line(f"recorded {recorder.events:,} events; play them with: swarmtui replay {shlex.quote(str(order.file))}")
+    )

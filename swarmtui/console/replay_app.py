@@ -1,4 +1,4 @@
-"""`swarmtui replay`: the same console on a recording, or one frame of it."""
+"""Implements `swarmtui replay`, which plays a recording in the console or prints one frame."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ class ReplayApp(ConsoleApp):
         self.orders.is_read_only("record")
 
     def action_leave_hint(self) -> None:
-        self.notify("q leaves")
+        self.notify("press q to quit")
 
 
 def replay(order: OpenReplay, out: Output) -> int:

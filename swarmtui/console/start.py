@@ -1,4 +1,4 @@
-"""Opening the console fast.
+"""Starts the console, showing the first frame as early as possible.
 
 Nothing that is made before the first frame is garbage, so it is not collected until then: hundreds of thousands of objects
 come from the imports of Textual and of this package and stay for ever, and looking through them again and again costs a
@@ -82,5 +82,5 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
     app.run()
     code = app.return_code or finish()
     if code == 0:
-        sys.stdout.write(f"{manifest.name} keeps running; swarmtui console comes back, swarmtui down stops it\n")
+        sys.stdout.write(f"{manifest.name} keeps running; swarmtui console reconnects, swarmtui down stops it\n")
     return code

@@ -1,4 +1,4 @@
-"""Changing themes while the console runs. Files are read anew each time, so an edited theme shows itself at once; the last
+"""Switches themes while the console runs. Files are reloaded each time, so edits appear immediately; the last
 choice is remembered for the next time.
 """
 
@@ -56,7 +56,7 @@ class ThemeSwitcher:
         if name in self._themes.names:
             self._apply(name)
         else:
-            self._app.notify(f"no theme {name}; there are {', '.join(self._themes.names)}", severity="warning")
+            self._app.notify(f"unknown theme {name!r}; available: {', '.join(self._themes.names)}", severity="warning")
 
     def _read(self) -> None:
         self._themes = load_themes()
@@ -65,7 +65,7 @@ class ThemeSwitcher:
     def warn_of_bad_files(self) -> None:
         """Say which files could not be used."""
         if self._themes.problems:
-            self._app.notify("\n".join(self._themes.problems), severity="warning", title="Theme left out")
+            self._app.notify("\n".join(self._themes.problems), severity="warning", title="Ignored theme")
 
     def _apply(self, name: str) -> None:
         self._app.register_theme(next(theme for theme in self._themes.themes if theme.name == name))

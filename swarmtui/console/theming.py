@@ -1,4 +1,4 @@
-"""Themes as data: each `themes/NAME.toml` is a Textual theme with the console's own variables.
+"""Loads each `themes/NAME.toml` as a Textual theme with the console's own variables.
 
 In a wheel the files lie beside this module; in a checkout they are the repository's `themes/`. One's own go into
 `$XDG_CONFIG_HOME/swarmtui/themes`. A file that cannot be used is reported with its reason and left out.
@@ -86,11 +86,11 @@ def parse_theme(name: str, text: str) -> Theme:
     dark = data.pop("dark", True)
     title = data.pop("name", name)
     if not isinstance(variables, dict):
-        raise broken("variables", "variables is a table of colours: [variables]")
+        raise broken("variables", "variables must be a table of colours: [variables]")
     if not isinstance(dark, bool):
         raise broken("dark", "dark must be true or false")
     if not isinstance(title, str) or not title:
-        raise broken("name", "name must be a text")
+        raise broken("name", "name must be a string")
     missing = [key for key in REQUIRED_COLOURS if key not in data]
     if missing:
         raise BrokenTheme(f"theme {name}: {', '.join(missing)} missing")
@@ -103,7 +103,7 @@ def parse_theme(name: str, text: str) -> Theme:
             try:
                 Color.parse(value if isinstance(value, str) else "")
             except ColorParseError:
-                raise broken(prefix + key, f"{key} = {value!r} is no colour") from None
+                raise broken(prefix + key, f"{key} = {value!r} is not a valid colour") from None
     return Theme(name=title, dark=dark, variables={**VARIABLE_DEFAULTS, **variables}, **data)
 
 
@@ -138,7 +138,7 @@ def load_themes(files: Iterable[tuple[str, str | OSError]] | None = None) -> The
     problems = []
     for name, text in theme_files() if files is None else files:
         if isinstance(text, OSError):
-            problems.append(f"theme {name} cannot be read: {text.strerror or text}")
+            problems.append(f"cannot read theme {name}: {text.strerror or text}")
             continue
         try:
             theme = parse_theme(name, text)

@@ -1,4 +1,4 @@
-"""The view: one moment as the panes are given it, live or held."""
+"""Defines the view: the live or held moment that is passed to the panes."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Turns keys and typed lines into commands: builds, confirms and runs them."""
+"""Handles keys and typed commands: confirms, runs and reports on them."""

@@ -1,4 +1,4 @@
-"""What a command answered, as a sentence: in a shell `web` or `91` is for the next program, here it is read by a person."""
+"""Turns a command's bare output, such as `web` or `91`, into a sentence."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ _DONE = {
     "pause": "{} paused",
     "resume": "{} resumed",
     "drain": "{} drained",
-    "activate": "{} may have tasks again",
+    "activate": "{} activated",
     "update": "{} updated",
-    "rollback": "{} is back at the version before",
+    "rollback": "{} rolled back",
     "rm": "{} removed",
     "delete": "{} deleted",
-    "create": "created, with the id {}",
-    "put": "written, as version {}",
-    "cas": "written, as version {}",
+    "create": "created with ID {}",
+    "put": "written as version {}",
+    "cas": "written as version {}",
 }
 
 

@@ -1,4 +1,4 @@
-"""What is proposed after `:`. The grammar is that of the shells' completion; names come from the screen, or from the cluster."""
+"""Completes commands after `:`, using the shell completion grammar and the cluster's names."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A developer's keys: deploy, go back, scale, a shell, the browser, whose output and how; and the user's own."""
+"""Handles the keys for services and their output, and the keys from `keys.toml`."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ class DeveloperKeys:
         """The chosen service, or that of the chosen task; else that is said."""
         service = self._app.live_picture().service(self._variables().get("SERVICE", ""))
         if service is None:
-            self._app.notify("that key acts on a service or a task: choose one in pane 2 or 3")
+            self._app.notify("select a service or task first (pane 2 or 3)")
         return service
 
     # ----------------------------------------------------------------------------------------------------- changes
@@ -93,7 +93,9 @@ class DeveloperKeys:
         ):
             self._orders.carry_out(Order(("exec", word, "--", *SHELL), shown=f"exec {word} -- $SHELL"))
         else:
-            self._app.notify(f"{target.name} does not run; :run {self._variables()['SERVICE']} sh has its surroundings")
+            self._app.notify(
+                f"{target.name} is not running; :run {self._variables()['SERVICE']} sh opens a shell with its environment"
+            )
 
     def as_in_k9s(self) -> None:
         place = self._screen.place
@@ -110,7 +112,7 @@ class DeveloperKeys:
     async def own(self, key: OwnKey) -> None:
         app, variables = self._app, self._variables()
         if missing := [name for name in key.variables if name not in variables]:
-            app.notify(f"{key.shown} needs ${missing[0]}: choose something that has one")
+            app.notify(f"{key.shown} needs ${missing[0]}: select something that has one")
         elif key.built_in is not None:
             await app.run_action(key.built_in.action)
         elif key.command:
@@ -127,14 +129,14 @@ class DeveloperKeys:
         if address := self._variables().get("ADDRESS") or service.address:
             self._app.run_worker(self._browse(f"http://{address}/"))
         else:
-            self._app.notify(f"{service.name} publishes no port")
+            self._app.notify(f"{service.name} has no published port")
 
     async def _browse(self, url: str) -> None:
         if await open_in_browser(url):
             self._app.notify(f"opened {url} in the browser")
         else:
             self._app.copy_to_clipboard(url)
-            self._app.notify(f"no browser here: {url} is sent to the terminal's clipboard")
+            self._app.notify(f"no browser found: sent {url} to the terminal's clipboard")
 
     def previous(self) -> None:
         target = self._screen.target
@@ -143,7 +145,7 @@ class DeveloperKeys:
         elif task := last_ended(target, self._app.live_picture()):
             self._listen_to(Target("task", task.name, task.id))
         else:
-            self._app.notify(f"no attempt of {target.name} has ended")
+            self._app.notify(f"{target.name} has no previous attempt")
 
     def wrap(self) -> None:
         if not self._screen.output_view.display:

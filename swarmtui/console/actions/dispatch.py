@@ -1,4 +1,4 @@
-"""Where every order passes, from a key or typed: asked if it must be, shown, run, and told how it ended."""
+"""Runs every command, from a key or typed: asks for confirmation if needed, echoes it and shows the result."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class OrderDispatch:
     def carry_out(self, order: Order, *, typed: bool = False) -> None:
         """Ask if it must be asked, show the command line, run it, and say how it ended."""
         if order.words[0] == "up" and "--watch" in order.words:
-            self._app.notify("up --watch stays: run it in another terminal")
+            self._app.notify("up --watch keeps running: run it in another terminal")
         elif order not in self._app.under_way:  # else the key was pressed twice
             self._app.under_way.add(order)
             self._app.run_worker(self._carry_out(order, typed), group="orders", exit_on_error=False)
@@ -80,7 +80,7 @@ class OrderDispatch:
     def is_read_only(self, what: str) -> bool:
         """Whether this certificate may only look; then it is said."""
         if self._app.watch_only:
-            self._app.notify(f"read-only: {what} changes the cluster; the console without --watch may do it")
+            self._app.notify(f"read-only: {what} changes the cluster; open the console without --watch")
         return self._app.watch_only
 
     async def _may_be_done(self, order: Order) -> bool:

@@ -1,4 +1,4 @@
-"""The application's keys for time: hold, step, go to, mark, record."""
+"""Handles the history keys: hold, step, go to, mark and record."""
 
 from __future__ import annotations
 
@@ -44,19 +44,19 @@ class HistoryKeys:
 
     def go_to(self) -> None:
         again = f"; enter: {self._last_typed}" if self._last_typed else ""
-        self._prompt(GO_TO, f"14:02:11, -30s, +2m, or words of an event{again}")
+        self._prompt(GO_TO, f"14:02:11, -30s, +2m, or text to find in events{again}")
 
     def marker(self) -> None:
         app = self._app
         self._marked_at = app.travel.ends if app.held is None else app.held.moment  # not when the title is done
-        self._prompt(MARK, "a title for this moment")
+        self._prompt(MARK, "marker title")
 
     def entered(self, sign: str, text: str) -> None:
         """Handles the text typed after `@` or `m`."""
         app = self._app
         if sign == MARK:
             app.observe(EventSeen(app.travel.mark(text, self._marked_at)))
-            app.notify("marker set; { and } come back to it")
+            app.notify("marker set; { and } jump between markers")
         elif text or self._last_typed:
             self._last_typed = text or self._last_typed
             self._move(partial(app.travel.go_to, self._last_typed))
@@ -68,11 +68,11 @@ class HistoryKeys:
         try:
             if (path := app.recorder.path) is not None:
                 app.recorder.stop()
-                app.notify(f"recorded; to see it: swarmtui replay {path}")
+                app.notify(f"recording saved; play it with: swarmtui replay {path}")
             else:
                 (free,) = free_names(app.model.manifest.name, app.now(), (RECORDING_SUFFIX,))
                 app.recorder.start(Path(os.path.expanduser(name)) if name else free, app.now())
-                app.notify(f"recording to {app.recorder.path}; m sets a marker, ctrl+r ends it")
+                app.notify(f"recording to {app.recorder.path}; m sets a marker, ctrl+r stops recording")
         except RecordingError as error:
             app.notify(str(error), severity="error")
         app.paint()
@@ -88,7 +88,7 @@ class HistoryKeys:
             move()
         except NoSuchMoment as error:
             self._waiting_move = move if self._reads_journals else None
-            app.notify("reading what the nodes have kept …" if self._reads_journals else str(error))
+            app.notify("reading the nodes' journals …" if self._reads_journals else str(error))
         else:
             app.clear_notifications()  # they would hide what the banner said then
         app.paint()

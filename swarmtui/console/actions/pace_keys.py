@@ -1,4 +1,4 @@
-"""The keys for slow motion: every press counts, however late the host answers."""
+"""Handles the slow motion keys, counting every press even if the host responds late."""
 
 from __future__ import annotations
 
@@ -29,7 +29,9 @@ class PaceKeys:
             self._wanted = pace_of(app.model.host)
         before, self._wanted = self._wanted, stepped(self._wanted, steps)
         if self._wanted == before:
-            app.notify("this is full speed; - is slow motion" if steps < 0 else "this is the slowest pace; + is faster")
+            app.notify(
+                "already at full speed; - slows down" if steps < 0 else "already at the slowest pace; + speeds up"
+            )
         elif not self._is_sending:
             self._is_sending = True
             app.run_worker(self._send(), group="orders", exit_on_error=False)

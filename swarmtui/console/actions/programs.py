@@ -1,4 +1,4 @@
-"""Other programs that the console starts: on its terminal, behind it, or in the browser."""
+"""Starts other programs on the console's terminal, in the background or in the browser."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ async def run_on_terminal(
                 if await _lend(argv, variables) or waits:
                     await _lend(["sh", "-c", _WAIT], {})
             except (OSError, ValueError) as error:
-                return Answer(1, error=f"it cannot be started: {error}")
+                return Answer(1, error=f"cannot start the program: {error}")
             return Answer(0)
     finally:
         app.screen_diff.forget()
@@ -77,7 +77,7 @@ async def run_behind(argv: Sequence[str]) -> Answer:
                 file.seek(max(0, file.seek(0, os.SEEK_END) - OUTPUT_BYTES_MAX))
                 texts.append(file.read().decode(errors="replace").splitlines())
     except (OSError, ValueError) as error:
-        return Answer(1, error=f"it cannot be started: {error}")
+        return Answer(1, error=f"cannot start the program: {error}")
     failures = [line.removeprefix("swarmtui: ") for line in texts[1] if line.startswith("swarmtui: ")]
     notes = [line for line in texts[1] if not _PROGRESS.match(line)]
     return Answer(code, tuple(texts[0]), "\n".join(failures or notes))

@@ -1,4 +1,4 @@
-"""What an order may do, judged by the registry before it is given: one arithmetic for keys, typed words and the shell.
+"""Predicts a command's effect before it runs, with the same rules as the command line.
 
 The registry wants to see the cluster as `status` tells it; here it is made from what is on the screen, so that a key is
 answered at once.

@@ -1,6 +1,5 @@
-"""history: the same picture for any earlier moment, of a living cluster or of a recording.
+"""Rebuilds the console's picture for any earlier moment of a live cluster or a recording.
 
-The model is a fold of observations, so a past moment is a kept state and the observations behind it, folded again (`timeline`).
-They come from the console's own link, from the nodes' journals for the time before it was opened (`journals`), or from a file
-(`recorder`). `travel` knows which moment is shown, and `replay` moves it by itself. Nothing here knows Textual.
+`timeline` restores a checkpoint and applies the observations after it. They come from the live connection, the nodes'
+`journals` or a file (`recorder`). `travel` tracks the moment shown and `replay` advances it. Nothing here uses Textual.
 """

@@ -1,4 +1,4 @@
-"""A stretch of the timeline: the state before it, its observations, and an index of its events."""
+"""Stores one segment of the timeline: its initial state, its observations and an index of its events."""
 
 from __future__ import annotations
 

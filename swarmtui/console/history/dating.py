@@ -1,4 +1,4 @@
-"""Observations in the order in which things happened.
+"""Orders observations by the time they happened.
 
 Each node is heard over a connection of its own, so a vote may arrive before the candidacy that asked for it. Live nobody can
 tell; step by step everybody would.

@@ -1,4 +1,4 @@
-"""The time before the console was opened: the journals of nodes and host as the observations that it would have made."""
+"""Converts node and host journals into observations, for the time before the console opened."""
 
 from __future__ import annotations
 

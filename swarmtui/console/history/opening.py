@@ -1,4 +1,4 @@
-"""The observations with which a recording opens: folded, they give the picture that the console showed at its start."""
+"""Builds a recording's first observations, which reproduce the console's state when recording began."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Objects put away small, to be had again as a copy. The bytes never leave this process."""
+"""Stores objects compactly and restores copies of them. The bytes never leave this process."""
 
 from __future__ import annotations
 

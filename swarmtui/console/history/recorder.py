@@ -1,4 +1,4 @@
-"""Observations into a recording and out of it.
+"""Writes observations to a recording and reads them back.
 
 A recording is handed to others, so it holds what an observer's certificate is shown, whoever records, and nothing that tasks print.
 """

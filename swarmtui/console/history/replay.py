@@ -1,4 +1,4 @@
-"""Travel through a recording, where time can also run by itself.
+"""Plays a recording and seeks within it.
 
 The file is read a little with each tick, so that a long one opens at once. One that does not fit into the timeline is read on as the
 view moves forward, and its beginning is dropped.
@@ -104,7 +104,7 @@ class Replay(Travel):
             is_mistyped = isinstance(error.__cause__, ValueError)
             if is_mistyped or (self.is_read and not self.timeline.has_forgotten):
                 raise
-            raise NoSuchMoment(f"{error}; only that part is in memory now, and replay --at opens any other") from None
+            raise NoSuchMoment(f"{error}; only that range is loaded; use replay --at to open another") from None
 
     def _search(self, words: str, moment: float, direction: int = 1) -> None:
         super()._search(words, moment, direction)

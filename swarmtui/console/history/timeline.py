@@ -1,4 +1,4 @@
-"""All that was observed, and the state at any moment of it: the nearest kept state, and what came behind it folded again.
+"""Stores observations and rebuilds the state at any time from the nearest earlier checkpoint.
 
 A *moment* is seconds since the epoch that never fall: where the clock was put back they run on, and `clock` gives the time of day.
 """

@@ -1,4 +1,4 @@
-"""Which moment is shown, and the ways to another one."""
+"""Tracks which moment is shown and moves to another."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ class Travel:
     def step(self, direction: int, words: str = "") -> None:
         """To the next event (1) or the one before (-1), of those that hold these words."""
         found = self.timeline.next_event(self.hold().moment, direction, words)
-        self._show_found(found, direction, f"event with {words!r}" if words else "event")
+        self._show_found(found, direction, f"event matching {words!r}" if words else "event")
 
     def leap(self, direction: int) -> None:
         found = self.timeline.next_landmark(self.hold().moment, direction)
@@ -99,7 +99,7 @@ class Travel:
             if (found := self.timeline.next_event(start, direction, words)) is not None:
                 self.show(found)
                 return
-        raise NoSuchMoment(f"no event with {words!r} {self._span()}")
+        raise NoSuchMoment(f"no event matching {words!r} {self._span()}")
 
     def _span(self) -> str:
         view = self.time_view()

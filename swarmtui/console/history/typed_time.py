@@ -1,4 +1,4 @@
-"""A time as people type it: `14:02`, `14:02:11.4`, `-30s`, `+2m`."""
+"""Parses typed times: `14:02`, `14:02:11.4`, `-30s`, `+2m`."""
 
 from __future__ import annotations
 
@@ -26,5 +26,5 @@ def seconds_to(text: str, shown: float, *, utc: bool = False) -> float | None:
             hour=int(hour), minute=int(minute), second=int(second or 0), microsecond=microsecond
         )
     except ValueError:
-        raise ValueError(f"{text} is no time of day; write it as 14:02:11") from None
+        raise ValueError(f"invalid time {text!r}: expected a time such as 14:02:11") from None
     return min(((typed + timedelta(days)).timestamp() - shown for days in (-1, 0, 1)), key=abs)

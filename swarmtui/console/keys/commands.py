@@ -1,4 +1,4 @@
-"""From a key and what it points at to the very words of the command line, and to the question that must be asked first.
+"""Translates a key and its target into a command, and builds the confirmation question.
 
 Pure. A key never does anything of its own: it writes a command, shows it, and runs it through the one registry.
 """
@@ -74,13 +74,13 @@ def order_for(action: str, target: Target | None, picture: Picture) -> Order | N
     """The command of a change key for this target, as the cluster stands."""
     if action in ("undo", "heal"):
         if not picture.faults and picture.host_answers:
-            return NoOrder("nothing is broken: there is no fault to heal")
+            return NoOrder("no faults to heal")
         return Order((action,))
     if target is None:
         return NoOrder("")
     word = word_for(target, picture)
     if word is None:
-        return NoOrder(f"{target.name} is gone: choose again")
+        return NoOrder(f"{target.name} no longer exists: select something else")
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
         return _node_order(action, node, word)
     if action == "drain":
@@ -90,7 +90,7 @@ def order_for(action: str, target: Target | None, picture: Picture) -> Order | N
         return Order(("start", word))
     task = picture.task(target.id) if target.kind == "task" else None
     if task is not None and task.state.is_terminal:
-        return NoOrder(f"this attempt of {task.name} is over; the one that runs stands above it")
+        return NoOrder(f"this attempt of {task.name} has exited; the current one is listed above it")
     return Order((action, word))
 
 
@@ -117,7 +117,7 @@ def _node_order(action: str, node: NodeRow, word: str) -> Order | NoOrder:
             return Order(("resume", word))
         return Order(("start" if condition.is_dead else "restart", word))
     if condition.is_dead:
-        return NoOrder(f"{node.name} is {LOOKS[condition].word.lower()} already: R brings it back")
+        return NoOrder(f"{node.name} is already {LOOKS[condition].word.lower()}: R starts it")
     if action == "pause":
         return Order(("resume" if condition is NodeCondition.PAUSED else "pause", word))
     return Order((action, word))
@@ -147,9 +147,9 @@ def question_for(
     names = " ".join(order.words[1:])
     lines: list[str] = []
     if held_at:
-        lines.append(f"The view shows {held_at}; this goes live and acts on the cluster as it is now.")
+        lines.append(f"The view shows {held_at}; this returns to the live view and acts on the current cluster.")
         lines.extend(
-            f"{node.name} is {LOOKS[node.condition].word} by now."
+            f"{node.name} is now {LOOKS[node.condition].word}."
             for node in picture.nodes
             if node.name in order.words[1:]
         )
@@ -161,15 +161,15 @@ def question_for(
             f"Managers up: {voters.before} of {voters.voters} becomes {voters.after} of {voters.voters};"
             f" {voters.needed} are needed."
         )
-        lines.append("The quorum is lost: no writes until one is back.")
-        lines.append("Running tasks go on.")
+        lines.append("Quorum will be lost: no writes until it is restored.")
+        lines.append("Tasks keep running.")
     elif effect.loses_quorum:
         lines.append(effect.text)
     if verb == "partition":
         sides = sides_of(parse_sides(order.words[1:]), [node.name for node in picture.nodes])
         lines.extend(side_sentence(side, picture) for side in sides)
     lines.extend(_ending_lines(effect))
-    way_back = UNDO.get(order.words[0], undo) or "there is none"
+    way_back = UNDO.get(order.words[0], undo) or "not possible"
     if verb == "stop" and all(map(picture.service, order.words[1:])):
         way_back = "R starts it again"
     return Question(f"{order.words[0].capitalize()} {names}?", verb, tuple(lines), way_back, order)
@@ -184,20 +184,20 @@ def _ending_lines(effect: Effect) -> Iterator[str]:
         yield f"{more} more {'service loses its' if more == 1 else 'services lose their'} last replica too."
     if endings and not effect.loses_quorum and all(ending.comes_back for ending in endings):
         yield (
-            "They come back as soon as the cluster places them again."
+            "They restart as soon as they are rescheduled."
             if len(endings) > 1
-            else "It comes back as soon as the cluster places it again."
+            else "It restarts as soon as it is rescheduled."
         )
 
 
 UNDO = {
-    "kill": "R brings it back with its disk",
-    "stop": "R brings it back with its disk",
-    "pause": "P lets it go on",
-    "restart": "it comes back by itself",
-    "partition": "u heals the cut",
-    "cut": "u heals the cut",
-    "drain": "D lets tasks come again",
+    "kill": "R starts it again with its data",
+    "stop": "R starts it again with its data",
+    "pause": "P resumes it",
+    "restart": "it restarts automatically",
+    "partition": "u heals the partition",
+    "cut": "u restores the link",
+    "drain": "D activates it again",
 }
 
 
@@ -207,5 +207,5 @@ def side_sentence(side: Sequence[str], picture: Picture) -> str:
     up = [node.name for node in picture.managers if node.condition.answers]
     here = [name for name in side if name in up]
     needed = picture.quorum.needed
-    verdict = "writes go on" if len(here) >= needed else "no writes"
+    verdict = "writes continue" if len(here) >= needed else "no writes"
     return f"{' '.join(side)}: {len(here)} of {len(managers)} managers, {needed} needed: {verdict}"

@@ -1,4 +1,4 @@
-"""Every key in one table: the application's bindings, the key bar and the help are all made from it.
+"""Lists every built-in key. The bindings, the key bar and the help are generated from this table.
 
 Lower case looks, upper case changes (but for `u`). A key means the same in every pane, but for `s`, which is k9s's.
 """
@@ -29,7 +29,7 @@ CHANGE_KEYS: tuple[Key, ...] = (
         "K",
         "order('kill')",
         "kill",
-        "kill it: SIGKILL, as a machine that loses power",
+        "kill with SIGKILL, like a power failure",
         changes=True,
     ),
     Key(
@@ -38,78 +38,80 @@ CHANGE_KEYS: tuple[Key, ...] = (
         "S",
         "order('stop')",
         "stop",
-        "stop it in order: a leader hands over, tasks end first",
+        "stop gracefully: transfer leadership and stop tasks first",
         changes=True,
     ),
-    Key("target.pause", "P", "P", "order('pause')", "pause", "pause it and its tasks, or let it go on", changes=True),
-    Key("target.restart", "R", "R", "order('restart')", "restart", "bring it back, or restart it", changes=True),
-    Key("node.partition", "X", "X", "partition", "partition", "cut the network between two sides", changes=True),
+    Key("target.pause", "P", "P", "order('pause')", "pause", "pause or resume, including its tasks", changes=True),
+    Key("target.restart", "R", "R", "order('restart')", "restart", "start or restart", changes=True),
+    Key("node.partition", "X", "X", "partition", "partition", "split the network into two groups", changes=True),
     Key(
         "node.drain",
         "D",
         "D",
         "order('drain')",
         "drain",
-        "move all tasks away from the node, or let them come again",
+        "drain the node of tasks, or activate it again",
         changes=True,
     ),
 )
 HEAL_KEYS: tuple[Key, ...] = (
     Key("fault.undo", "u", "u", "order('undo')", "undo", "undo the last fault", changes=True),
-    Key("fault.heal", "H", "H", "order('heal')", "heal all", "heal everything that is broken", changes=True),
+    Key("fault.heal", "H", "H", "order('heal')", "heal all", "heal all faults", changes=True),
 )
 PACE_KEYS: tuple[Key, ...] = (
     Key(
-        "pace.slower", "minus", "-", "pace(1)", "", "slow motion: all timers 2, 5, 10 … 100 times as long", changes=True
+        "pace.slower", "minus", "-", "pace(1)", "", "slow motion: timers run 2, 5, 10 … 100 times slower", changes=True
     ),
-    Key("pace.faster", "plus", "+", "pace(-1)", "", "faster again, up to full speed", changes=True),
+    Key("pace.faster", "plus", "+", "pace(-1)", "", "faster, up to full speed", changes=True),
 )
 SERVICE_KEYS: tuple[Key, ...] = (
     Key("service.deploy", "U", "U", "work('deploy')", "deploy", "swarmtui up: deploy what changed in the file", True),
-    Key("service.rollback", "B", "B", "work('rollback')", "back", "back to the service's version before", True),
-    Key("service.scale", "N", "N", "work('scale')", "scale", "scale the service: type the number", True),
-    Key("service.shell", "E", "E", "work('shell')", "shell", "a shell beside the task, or in its container", True),
+    Key("service.rollback", "B", "B", "work('rollback')", "rollback", "roll back to the previous version", True),
+    Key("service.scale", "N", "N", "work('scale')", "scale", "scale the service: enter the number of replicas", True),
+    Key(
+        "service.shell", "E", "E", "work('shell')", "shell", "open a shell in the task's environment or container", True
+    ),
     Key("service.browse", "o", "o", "work('browse')", "open", "open its address in the browser"),
 )
 OUTPUT_KEYS: tuple[Key, ...] = (
-    Key("view.full", "f", "f", "work('full_screen')", "full", "this pane on the whole screen, and back"),
-    Key("output.wrap", "w", "w", "work('wrap')", "wrap", "wrap long lines, or cut them"),
-    Key("output.previous", "p", "p", "work('previous')", "crashed", "the output of the attempt that crashed last"),
-    Key("view.follow", "f5", "F5", "work('follow')", "", "follow the newest line, or stay"),
+    Key("view.full", "f", "f", "work('full_screen')", "full", "toggle full screen for this pane"),
+    Key("output.wrap", "w", "w", "work('wrap')", "wrap", "toggle line wrapping"),
+    Key("output.previous", "p", "p", "work('previous')", "crashed", "show the output of the last crashed attempt"),
+    Key("view.follow", "f5", "F5", "work('follow')", "", "toggle following new lines"),
 )
 LOOK_KEYS: tuple[Key, ...] = (
-    Key("view.output", "l", "l", "output", "output", "what the task, service or node prints"),
-    Key("view.why", "e", "e", "explain", "why", "why? of the banner, or the chosen node, task, entry or event"),
-    Key("view.hold", "space", "space", "hold", "hold", "hold the view still; the cluster runs on"),
-    Key("view.filter", "slash", "/", "filter", "filter", "only the rows of this pane that hold some words"),
-    Key("app.command", "colon", ":", "command", "command", "any command of the command line; tab completes it"),
-    Key("view.layout", "v", "v", "work('layout')", "layout", "the layout for services, or that for Raft"),
-    Key("view.theme", "t", "t", "theme", "theme", "the next theme"),
-    Key("app.help", "question_mark", "?", "help", "help", "this help"),
-    Key("app.leave", "q", "q", "leave", "leave", "leave; the cluster keeps running"),
+    Key("view.output", "l", "l", "output", "output", "show the output of the task, service or node"),
+    Key("view.why", "e", "e", "explain", "why", "explain the banner or selected node, task, entry or event"),
+    Key("view.hold", "space", "space", "hold", "hold", "freeze the view; the cluster keeps running"),
+    Key("view.filter", "slash", "/", "filter", "filter", "filter the rows of this pane"),
+    Key("app.command", "colon", ":", "command", "command", "run any swarmtui command; tab completes"),
+    Key("view.layout", "v", "v", "work('layout')", "layout", "switch between the services and Raft layouts"),
+    Key("view.theme", "t", "t", "theme", "theme", "switch to the next theme"),
+    Key("app.help", "question_mark", "?", "help", "help", "show this help"),
+    Key("app.leave", "q", "q", "leave", "quit", "quit; the cluster keeps running"),
 )
 TIME_KEYS: tuple[Key, ...] = (
-    Key("time.back", "left_square_bracket", "[  ]", "step(-1)", "", "back and on by one event"),
+    Key("time.back", "left_square_bracket", "[  ]", "step(-1)", "", "previous or next event"),
     Key("time.on", "right_square_bracket", "", "step(1)", "", ""),
-    Key("time.leap_back", "left_curly_bracket", "{  }", "leap(-1)", "", "back and on by election, fault or marker"),
+    Key("time.leap_back", "left_curly_bracket", "{  }", "leap(-1)", "", "previous or next election, fault or marker"),
     Key("time.leap_on", "right_curly_bracket", "", "leap(1)", "", ""),
     Key("time.go_to", "at", "@", "go_to", "", "go to a time, or search the events"),
-    Key("time.marker", "m", "m", "marker", "", "set a marker on this moment"),
-    Key("time.record", "ctrl+r", "ctrl+r", "record", "", "start or end a recording; :record FILE names the file"),
+    Key("time.marker", "m", "m", "marker", "", "set a marker at this time"),
+    Key("time.record", "ctrl+r", "ctrl+r", "record", "", "start or stop recording; :record FILE names the file"),
 )
 QUIET_KEYS: tuple[Key, ...] = (
-    Key("view.detail", "enter", "enter", "detail", "detail", "all that is known of the node, service or task"),
-    Key("pane.raft", "1", "0  1–5", "pane(1)", "", "the nodes; the panes Raft, Services, Tasks, Output, Events"),
+    Key("view.detail", "enter", "enter", "detail", "detail", "show details of the node, service or task"),
+    Key("pane.raft", "1", "0  1–5", "pane(1)", "", "go to Nodes, Raft, Services, Tasks, Output, Events"),
     Key("pane.services", "2", "", "pane(2)", "", ""),
     Key("pane.tasks", "3", "", "pane(3)", "", ""),
     Key("pane.output", "4", "", "pane(4)", "", ""),
     Key("pane.events", "5", "", "pane(5)", "", ""),
-    Key("pane.next", "tab", "tab", "next_pane", "", "between the nodes and the panes"),
-    Key("tasks.past", "a", "a", "past", "all", "all: attempts that ended; in Output, all services"),
+    Key("pane.next", "tab", "tab", "next_pane", "", "switch between the nodes and the panes"),
+    Key("tasks.past", "a", "a", "past", "all", "show all past attempts; in Output, all services"),
     Key("habit.k9s", "s", "s", "work('as_in_k9s')", "", "as in k9s: scale a service, shell in a task, follow"),
     Key("habit.restart", "r", "", "work('restart_hint')", "", ""),
     Key("view.save", "ctrl+s", "ctrl+s", "save", "", "save the screen as SVG and text; :save FILE names the file"),
-    Key("view.back", "escape", "esc", "step_back", "", "put away the answer, filter, full screen, banner"),
+    Key("view.back", "escape", "esc", "step_back", "", "close the message, filter, full screen or banner"),
 )
 MOVE_KEYS = (  # as Textual writes them, with the action
     ("up,k", "move(-1)"),
@@ -125,9 +127,9 @@ MOVE_KEYS = (  # as Textual writes them, with the action
 )
 MOVES = (
     ("↑ ↓  j k", "move"),
-    ("← →", "the rest of rows that are too long, and back"),
-    ("pgup pgdn", "by pages"),
-    ("home end", "to the ends; at the bottom the newest is followed"),
+    ("← →", "scroll long rows sideways"),
+    ("pgup pgdn", "scroll by page"),
+    ("home end", "go to the top, or to the bottom and follow new rows"),
 )
 KEYS: tuple[Key, ...] = (
     CHANGE_KEYS + SERVICE_KEYS + OUTPUT_KEYS + HEAL_KEYS + PACE_KEYS + LOOK_KEYS + TIME_KEYS + QUIET_KEYS

@@ -1,4 +1,4 @@
-"""The user's own keys, from `keys.toml` beside their themes. An entry that cannot be used is named and left out."""
+"""Loads the user's key bindings from `keys.toml`. Invalid entries are reported and ignored."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ class OwnKey:
 
     @property
     def help(self) -> str:
-        return self.built_in.help if self.built_in else " ".join(self.command) or self.shell or "switched off"
+        return self.built_in.help if self.built_in else " ".join(self.command) or self.shell or "disabled"
 
     @property
     def variables(self) -> list[str]:
@@ -66,7 +66,7 @@ def load_own_keys() -> tuple[list[OwnKey], list[str]]:
     except (FileNotFoundError, NotADirectoryError):
         return [], []
     except (OSError, ValueError, RecursionError) as error:
-        return [], [f"{FILE_NAME} cannot be read: {error}"]
+        return [], [f"cannot read {FILE_NAME}: {error}"]
 
 
 def parse_own_keys(text: str) -> tuple[list[OwnKey], list[str]]:
@@ -89,16 +89,16 @@ def _entry(name: str, value: object) -> OwnKey:
         case str():
             actions = {known.id: known for known in KEYS}
             if value not in actions:
-                raise ValueError(f"no action {value!r}; {nearest(value, actions)}")
+                raise ValueError(f"unknown action {value!r}; {nearest(value, actions)}")
             return OwnKey(key, name, actions[value])
         case {"command": str(line), **rest} if line.strip() and rest.keys() <= {"label"}:
             for variable in Template(line).get_identifiers():
                 if variable not in VARIABLES:
-                    raise ValueError(f"no variable ${variable}; {nearest(variable, VARIABLES)}")
+                    raise ValueError(f"unknown variable ${variable}; {nearest(variable, VARIABLES)}")
             return OwnKey(key, name, command=tuple(shlex.split(line)), label=one_line(str(rest.get("label", ""))))
         case {"shell": str(line), **rest} if line.strip() and rest.keys() <= {"label"}:
             return OwnKey(key, name, shell=line, label=one_line(str(rest.get("label", ""))))
-    raise ValueError(f'{name} takes the name of an action, {{ command = "…" }} or {{ shell = "…" }}')
+    raise ValueError(f'invalid binding for {name}: expected an action name, {{ command = "…" }} or {{ shell = "…" }}')
 
 
 def _key(name: str) -> str:
@@ -107,9 +107,9 @@ def _key(name: str) -> str:
     if re.fullmatch(r"\S", name) and name.isprintable():
         key = next(iter(Binding.make_bindings([(name, "")]))).key
     elif (key := name.lower()) not in _NAMED:
-        raise ValueError(f"{name!r} is no key; write a character, or a name such as ctrl+d or F8")
+        raise ValueError(f"invalid key {name!r}: expected a character or a name such as ctrl+d or F8")
     if key in _SENT_AS:
         raise ValueError(f"most terminals send {_SENT_AS[key]} for {name}")
     if key in RESERVED:
-        raise ValueError(f"{name} keeps its meaning")
+        raise ValueError(f"{name} cannot be rebound")
     return key

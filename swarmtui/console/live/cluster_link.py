@@ -1,4 +1,4 @@
-"""The living cluster as the console's backend: every node observed side by side, in trio.
+"""Connects the console to a running cluster and observes all nodes concurrently, in trio.
 
     each node   its report, then its marks and events for ever; lost, it is dialled again; nodes come and go
     records     from the most advanced manager that answers, another one when that falls behind or silent
@@ -214,7 +214,7 @@ class ClusterLink:
                         self._say(EventSeen(item))
                         if item.data.get("what") == MEMBERS_EVENT or item.text.startswith(MEMBERS_EVENT):
                             await self._report(cluster, node)  # who votes is in its report
-                self._say(NodeLost(node, "the connection ended"))
+                self._say(NodeLost(node, "connection closed"))
             except Failure as error:
                 if self._starting is not None and not started:
                     await trio.sleep(STARTING_RETRY_S)
@@ -304,9 +304,9 @@ class ClusterLink:
         try:
             now_here = read_manifest(cluster.directory)
         except NoCluster:
-            return "its directory is gone: leave with q"
+            return "its directory no longer exists: press q to quit"
         if now_here.id != cluster.manifest.id:
-            return "another cluster has taken its directory: leave with q and open the console again"
+            return "another cluster now uses its directory: press q and reopen the console"
         return ""
 
 

@@ -1,4 +1,4 @@
-"""Questions for ranges of nodes' logs: one at a time of each node, always the latest request, never more than a few a second."""
+"""Requests Raft log ranges from nodes: rate-limited, one at a time per node, and only the latest request."""
 
 from __future__ import annotations
 

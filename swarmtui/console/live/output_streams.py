@@ -1,4 +1,4 @@
-"""The output of tasks, followed: one stream for each task that is listened to, begun again when it breaks."""
+"""Follows task output with one stream per task, reconnecting when a stream fails."""
 
 from __future__ import annotations
 

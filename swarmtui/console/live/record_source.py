@@ -1,4 +1,4 @@
-"""From which manager records are read: the leader that holds a quorum, else the one that has applied most."""
+"""Chooses the manager to read records from: the leader with a quorum, or else the most up-to-date one."""
 
 from __future__ import annotations
 

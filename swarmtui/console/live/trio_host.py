@@ -1,4 +1,4 @@
-"""The one place where trio and asyncio meet: trio as a guest on Textual's loop.
+"""Runs trio in guest mode on Textual's asyncio loop.
 
 Textual runs on asyncio, the client on trio. `trio.lowlevel.start_guest_run` lets trio schedule its tasks through the loop
 of the host, in the same thread, so that a plain function call is all it takes to hand something over:
@@ -72,7 +72,7 @@ class TrioHost:
         self._send = None
         for future in tuple(self._open):  # also those whose question never left the channel
             if not future.done():
-                future.set_exception(TrioStopped("the connection to the cluster has ended"))
+                future.set_exception(TrioStopped("the connection to the cluster was closed"))
         assert self._done is not None
         if not self._done.done():
             self._done.set_result(None)
@@ -96,7 +96,7 @@ class TrioHost:
                 future.set_exception(error)
         except BaseException:  # cancelled: we are leaving
             if not future.done():
-                future.set_exception(TrioStopped("the console is leaving"))
+                future.set_exception(TrioStopped("the console is exiting"))
             raise
         else:
             if not future.done():
@@ -105,7 +105,7 @@ class TrioHost:
     async def ask(self, function: Callable[[], Awaitable[T]]) -> T:
         """Run an async function in trio and wait, in asyncio, for what it returns or raises."""
         if self._send is None:
-            raise TrioStopped("the connection to the cluster is not running")
+            raise TrioStopped("not connected to the cluster")
         future: asyncio.Future[T] = asyncio.get_running_loop().create_future()
         self._open.add(future)
         future.add_done_callback(self._open.discard)
@@ -113,7 +113,7 @@ class TrioHost:
             self._send.send_nowait((function, future))
         except (trio.WouldBlock, trio.BrokenResourceError, trio.ClosedResourceError) as error:
             future.cancel()
-            raise TrioStopped("the connection to the cluster takes no more questions") from error
+            raise TrioStopped("the connection to the cluster is not accepting requests") from error
         return await future
 
     async def stop(self) -> None:

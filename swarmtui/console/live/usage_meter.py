@@ -1,4 +1,4 @@
-"""What running tasks use, measured as `swarmtui stats` does and told as observations."""
+"""Measures the CPU and memory of running tasks, as `swarmtui stats` does."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""modals: what is asked and explained on top of the screen. Esc always leaves, and nothing is done."""
+"""Dialogs shown on top of the main screen. Esc always closes them without making changes."""

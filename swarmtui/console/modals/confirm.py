@@ -1,4 +1,4 @@
-"""The question before a step that would lose the quorum or a last replica: with the arithmetic, the focus on No."""
+"""Asks for confirmation before a command that would lose quorum or a last replica. The default is No."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class Confirm(Dialog[bool]):
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("y", "answer(True)", "yes", show=False, priority=True),
         Binding("n,escape,q", "answer(False)", "no", show=False, priority=True),
-        Binding("left,right,up,down,h,l", "app.focus_next", "the other", show=False, priority=True),
+        Binding("left,right,up,down,h,l", "app.focus_next", "next button", show=False, priority=True),
     ]
 
     def __init__(self, question: Question) -> None:

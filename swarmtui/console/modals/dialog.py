@@ -1,4 +1,4 @@
-"""A screen on top of another, which shows through in its shade."""
+"""Provides the base class for dialogs, which dim the screen below them."""
 
 from __future__ import annotations
 

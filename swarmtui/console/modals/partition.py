@@ -1,4 +1,4 @@
-"""Cutting the network in two: who stands on which side, and what each side can do then."""
+"""Lets the user split the nodes into two groups and shows which group can still write."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ class Partition(Dialog[Order | None]):
     """Nodes in a row; space moves the marked one to the other side. Enter gives the order, esc none."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
-        Binding("left,h,up,k", "move(-1)", "the node before", show=False, priority=True),
-        Binding("right,l,down,j,tab", "move(1)", "the next node", show=False, priority=True),
-        Binding("space,X,x", "switch", "to the other side", show=False, priority=True),
+        Binding("left,h,up,k", "move(-1)", "previous node", show=False, priority=True),
+        Binding("right,l,down,j,tab", "move(1)", "next node", show=False, priority=True),
+        Binding("space,X,x", "switch", "switch side", show=False, priority=True),
         Binding("enter,y", "cut", "cut", show=False, priority=True),
         Binding("escape,n,q", "leave", "leave", show=False, priority=True),
     ]
@@ -34,12 +34,14 @@ class Partition(Dialog[Order | None]):
 
     def compose(self) -> ComposeResult:
         with Vertical(id="partition", classes="dialog") as dialog:
-            dialog.border_title = "Cut the network"
+            dialog.border_title = "Partition the network"
             yield Label("", id="sides", markup=True)
             yield Label("", id="side-one", markup=False, classes="dialog--line")
             yield Label("", id="side-two", markup=False, classes="dialog--line")
             yield Label("", id="same", markup=False, classes="dialog--quiet")
-            yield Label("← → node   space other side   enter cut   esc leave", markup=False, classes="dialog--quiet")
+            yield Label(
+                "← → node   space switch side   enter apply   esc cancel", markup=False, classes="dialog--quiet"
+            )
 
     def on_mount(self) -> None:
         self.app.clear_notifications()  # an answer would be shown again, over the top lines

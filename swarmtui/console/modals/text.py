@@ -1,4 +1,4 @@
-"""A page of text on top of the screen: the help, what a command printed, or all that is known of something, as it is now."""
+"""Shows a scrollable page of text: help, command output or live details."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class TextPage(Dialog[None]):
     for again and again while it is open."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
-        Binding("escape,q,enter,space,question_mark", "leave", "leave", show=False, priority=True),
+        Binding("escape,q,enter,space,question_mark", "leave", "close", show=False, priority=True),
         Binding("colon", "command", "the next command", show=False, priority=True),
         Binding("down,j", "scroll(1)", "down", show=False, priority=True),
         Binding("up,k", "scroll(-1)", "up", show=False, priority=True),

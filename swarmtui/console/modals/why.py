@@ -1,4 +1,4 @@
-"""The answer to `e`, as of the moment it was pressed: text that changed while it is read would be of no use."""
+"""Shows the explanation for the `e` key, frozen so that it does not change while being read."""
 
 from __future__ import annotations
 

@@ -1,6 +1,5 @@
-"""model: what the console knows, as a pure fold of observations.
+"""Computes the console's state from observations, without Textual, trio, I/O or a clock.
 
-`Model.fold(observation, now)` takes one observation; `Model.picture(now)` gives the frozen picture that the panes draw.
-`now` is always given (seconds since the epoch, of the console's clock), so the same observations at the same times give the
-same picture. Nothing here knows textual, trio, a socket or a clock.
+`Model.fold(observation, now)` applies one observation; `Model.picture(now)` returns the immutable picture that the panes draw.
+The caller passes `now` (seconds since the epoch), so the same observations at the same times give the same picture.
 """

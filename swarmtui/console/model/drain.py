@@ -1,4 +1,4 @@
-"""What came of a drain, for the banner: which tasks went where in how long, and what the others wait for."""
+"""Summarises a drain for the banner: which tasks were replaced, where and how quickly."""
 
 from __future__ import annotations
 
@@ -47,7 +47,10 @@ class Drain:
             name for name in self.nodes if (one := situation.nodes.get(name)) and one.availability is Availability.DRAIN
         ]
         if not drained:
-            told = (f"{names} no longer drained → running tasks stay where they are", "`service rebalance` moves them")
+            told = (
+                f"{names} no longer drained → running tasks stay where they are",
+                "`service rebalance` spreads them out",
+            )
             return Banner(told, settled=True, ink="good", since=self.began)
         parts = [f"{names} drained → {self._tasks()}"]
         if self.bound:
@@ -60,10 +63,10 @@ class Drain:
     def _tasks(self) -> str:
         total, moved = len(self.slots), len(self.moved)
         if not total:
-            return "no task had to move"
-        count = f"{'' if moved == total else f'{moved} of '}{total} {'task' if total == 1 else 'tasks'} moved"
+            return "no tasks to replace"
+        count = f"{'' if moved == total else f'{moved} of '}{total} {'task' if total == 1 else 'tasks'} replaced"
         if not moved:
             return count
         targets = {node for node, _ in self.moved.values()}
         where = listed(targets) if len(targets) <= TARGETS_NAMED else f"{len(targets)} nodes"
-        return f"{count} to {where} in {measured(max(after_s for _, after_s in self.moved.values()))}"
+        return f"{count} on {where} in {measured(max(after_s for _, after_s in self.moved.values()))}"

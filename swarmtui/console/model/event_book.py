@@ -1,4 +1,4 @@
-"""Events as lines, newest last, bounded; and how many come in a second."""
+"""Keeps a bounded list of recent events and measures the event rate."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What is broken on purpose, which key heals it, and who is cut off from whom."""
+"""Describes injected faults, the key that heals each, and which nodes are partitioned."""
 
 from __future__ import annotations
 

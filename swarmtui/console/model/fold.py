@@ -1,4 +1,4 @@
-"""The fold itself: observations in, pictures out.
+"""Folds observations into the model and produces pictures of it.
 
 `Model` holds what was heard and judges nothing until a picture is asked for, but for two things that cannot wait: lanes
 (they are history) and incidents (their figures are taken from the observation that carries them). Only `fold` changes it, and a

@@ -1,4 +1,4 @@
-"""One fault and what came of it, in measured figures, for the banner.
+"""Measures the consequences of one fault, for the banner.
 
 An incident opens when something is broken (or breaks) and remembers how the cluster stood. From then on it only compares:
 who leads now and since when, when the first entry of the new term was committed, which wanted tasks of the lost nodes run
@@ -94,7 +94,7 @@ class Incident:
         if self.loses_tasks and (self.slots or self.bound):
             parts.append(self._tasks(quorum))
         if quorum.health is Health.NO_QUORUM:
-            parts.append("running tasks go on")
+            parts.append("tasks keep running")
         if minority_leader is None or quorum.held:
             parts.append(self._outlook(quorum))
         if quorum.health in (Health.NO_QUORUM, Health.UNKNOWN):
@@ -129,7 +129,7 @@ class Incident:
             return f"writes stopped for {measured(self.writes_after_s)}"
         if self.leader_after:
             return None
-        return "writes went on"
+        return "writes continued"
 
     def _tasks(self, quorum: Quorum) -> str:
         """One number for all that ran there, and why what has not moved waits."""
@@ -137,7 +137,7 @@ class Incident:
         noun = "task" if total == 1 else "tasks"
         took = f" in {measured(max(self.moved.values()))}" if moved else ""
         if moved == total:
-            return f"{total} {noun} moved{took}"
+            return f"{total} {noun} replaced{took}"
         why = ""
         if moved < len(self.slots):
             why = "" if quorum.held else " for a leader"
@@ -146,17 +146,17 @@ class Incident:
         if not moved and why:
             return f"{total} {noun} {'waits' if total == 1 else 'wait'}{why}"
         if not why:
-            return f"{moved} of {total} {noun} moved{took}"
+            return f"{moved} of {total} {noun} replaced{took}"
         left = total - moved
         who = self.bound[0].rpartition(".")[0] if left == len(self.bound) == 1 else str(left)
-        return f"{moved} of {total} {noun} moved{took}, {who} {'waits' if left == 1 else 'wait'}{why}"
+        return f"{moved} of {total} {noun} replaced{took}, {who} {'waits' if left == 1 else 'wait'}{why}"
 
     def _outlook(self, quorum: Quorum) -> str:
         if quorum.health is Health.NO_QUORUM:
             missing = quorum.needed - quorum.up
             return f"{missing} must come back"
         if quorum.health is Health.UNKNOWN:
-            return "no node answers"
+            return "no node is responding"
         left = quorum.may_fail
         if not left:
             return "one more failure stops writes"
@@ -187,6 +187,6 @@ VERBS: Mapping[str, tuple[str, bool]] = {
     "partition": ("cut off", True),
     "cut": ("cut", False),
     "link": ("slowed", False),
-    "exit": ("ended by itself", True),
+    "exit": ("exited unexpectedly", True),
 }
 """By kind of fault: the word for it, and whether the nodes it hits lose their tasks to others sooner or later."""

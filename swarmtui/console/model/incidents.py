@@ -1,4 +1,4 @@
-"""What the banner tells: the last thing that broke or was healed, and what came of it.
+"""Tracks the latest fault, recovery or drain, which the banner reports.
 
 Faults that are new in the host's report open an incident, those that have ended a recovery; a node that ends by itself is an
 incident that no command caused.
@@ -110,7 +110,7 @@ class Incidents:
         if not is_first:
             for power in report.nodes:
                 if power.name in fresh:
-                    self.open(power.since or state.now, "ended by itself", (power.name,), True, state)
+                    self.open(power.since or state.now, "exited unexpectedly", (power.name,), True, state)
 
     def open(
         self, began: float, verb: str, nodes: tuple[str, ...], loses_tasks: bool, state: ClusterState, subject: str = ""

@@ -1,4 +1,4 @@
-"""A job as a row. Nothing is missing of one that waits for its time or has done its work."""
+"""Builds the row for a job. A scheduled or completed job counts as healthy."""
 
 from __future__ import annotations
 

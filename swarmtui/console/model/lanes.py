@@ -1,4 +1,4 @@
-"""The last sixty seconds of one node as a lane: a thin line while it follows, a thick one while it leads.
+"""Records a node's role over the last sixty seconds, for its lane in the node strip.
 
 Only changes are kept. A lane of any width is cut from them into buckets that are aligned to the clock, so that a lane
 moves by whole cells and never flickers between two readings of the same past.

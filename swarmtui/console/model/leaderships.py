@@ -1,4 +1,4 @@
-"""Who led when, by term: so that an incident that is heard of late still knows who led before it and after.
+"""Records each term's leader, so that an incident reported late can find the leaders before and after it.
 
 The times are those that the nodes themselves gave. A term has one leader; its first commit is when writes went on, since a
 leader commits nothing before an entry of its own term (Raft, 5.4.2).

@@ -1,4 +1,4 @@
-"""The replicated log as every node itself holds it: what to show, and what to ask for next.
+"""Tracks each manager's Raft log: the rows to show and the ranges to request next.
 
 Marks say how far each node is; the entries themselves are asked of each node for the rows on the screen, and only those. A
 cell shows the term that this node gave for this index, never one that was inferred from another node: in a partition

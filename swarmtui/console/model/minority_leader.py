@@ -1,4 +1,4 @@
-"""A leader without its majority, in the moments before the others have another one: who waits, and for how long."""
+"""Describes a leader that has lost its majority, until the other managers elect a new one."""
 
 from __future__ import annotations
 
@@ -20,18 +20,18 @@ class MinorityLeader:
 
     @property
     def sentence(self) -> str:
-        """`n5 is on the side without a majority: its writes wait`."""
+        """`n5 is in the minority: it cannot commit`."""
         if self.is_cut_off:
-            return f"{self.name} is on the side without a majority: its writes wait"
-        return f"{self.name} reaches {self.reached} of {self.voters} managers: its writes wait"
+            return f"{self.name} is in the minority: it cannot commit"
+        return f"{self.name} reaches {self.reached} of {self.voters} managers: it cannot commit"
 
     @property
     def outlook(self) -> str:
-        """`the others will elect in 2 to 4 s`."""
+        """`election expected in 2 to 4 s`."""
         if self.elects_in_s is None:
-            return "the others will elect"
+            return "election expected"
         soonest, latest = self.elects_in_s
         low, high = int(soonest), math.ceil(latest)
         if high <= 1:
-            return "the others will elect within a second"
-        return f"the others will elect {f'in {low} to {high}' if low else f'within {high}'} s"
+            return "election expected within a second"
+        return f"election expected {f'in {low} to {high}' if low else f'within {high}'} s"

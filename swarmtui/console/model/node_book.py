@@ -1,4 +1,4 @@
-"""What is known of each node, and the judgement what it is: one line of reasoning for every word on the node strip.
+"""Tracks what is known about each node and derives its condition.
 
 Evidence is weighed by its time. The host knows what it did to a process; a node's own mark knows better if it is later;
 an ended connection says nothing but silence, unless a dial was refused.

@@ -1,4 +1,4 @@
-"""What a node is at this moment, as one word that the eye can take in: glyph, word and ink."""
+"""Defines the node conditions and the symbol, label and colour of each."""
 
 from __future__ import annotations
 

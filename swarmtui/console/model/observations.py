@@ -1,4 +1,4 @@
-"""What the model folds: one class for each thing that a link may see.
+"""Defines the observations that a backend passes to the model.
 
 `node` is always a node's name.
 """

@@ -1,4 +1,4 @@
-"""What tasks print, merged into one stream, bounded, each line with whose it is."""
+"""Merges task output into one bounded stream, labelling each line with its task."""
 
 from __future__ import annotations
 

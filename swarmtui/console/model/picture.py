@@ -1,4 +1,4 @@
-"""The frozen picture: everything that the panes draw of one moment."""
+"""Defines the picture: the immutable state that the panes draw."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The banner's "why": who won and by what, which entries were given up, why a task has not moved. The words are `explain`'s."""
+"""Adds reasons from `explain` to the banner: election results, discarded entries and pending tasks."""
 
 from __future__ import annotations
 
@@ -79,4 +79,4 @@ def _waiting(of: Incident | Drain, facts: Facts) -> str:
     name = next((name for name in of.slots if name not in of.moved), "")
     old = facts.tasks.get(of.slots[name]) if name else None
     why = why_not_moved(old, facts) if old is not None else ""
-    return f"{name} has not moved: {why}" if why else ""
+    return f"{name} not replaced yet: {why}" if why else ""

@@ -1,4 +1,4 @@
-"""The cluster's records as of the newest log index that any manager told.
+"""Keeps the cluster's records at the highest log index that any manager reported.
 
 Records come from one manager at a time, and the next one may know less. Each step of what a manager tells says as of which
 index it is whole, so whatever is older than what is known already can be passed over.

@@ -1,4 +1,4 @@
-"""What came of healing: who is back after how long, and how the cluster stands now, for the banner."""
+"""Measures the recovery after a fault is healed, for the banner."""
 
 from __future__ import annotations
 

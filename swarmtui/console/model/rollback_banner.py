@@ -1,4 +1,4 @@
-"""The banner for a rollback: afterwards the service looks healthy, and nothing else says that its update was undone."""
+"""Reports a rollback in the banner, because the service looks healthy afterwards."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The letter and colour of each service. They stay whatever services come and go, because people have learnt them."""
+"""Assigns each service a letter and colour that stay the same as other services come and go."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""All services as rows, with the counts and troubles that `status` reports for the same records."""
+"""Builds all service rows, with the same counts and problems that `status` reports."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Services and tasks as rows: is each service at its wanted count, and if not, why.
+"""Builds service and task rows, including why a service is below its desired count.
 
 A task counts as running only while its node is not known to be dead or paused: the store learns of it later than the eye
 should. Whether a service is in trouble is decided by `commands.query.service_health`; this module only words the progress of the others.
@@ -286,7 +286,7 @@ def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tup
     running, wanted = replicas.running, replicas.wanted - replicas.completed
     wanted_tasks = [task for task in tasks if not task.past]
     if service.stopped and not running:
-        how = "left out by up" if service.left_out else f"stopped with swarmtui stop {service.name}"
+        how = "not started by up" if service.left_out else f"stopped with swarmtui stop {service.name}"
         return ServiceState.STOPPED, how
     update = current_update(service)
     if update is not None:
@@ -301,7 +301,7 @@ def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tup
     if not running and replicas.completed:
         return ServiceState.COMPLETE, "complete"
     if not wanted:
-        return ServiceState.EMPTY, "nothing wanted"
+        return ServiceState.EMPTY, "no tasks desired"
     return ServiceState.RUNNING, next((task.error for task in wanted_tasks if task.error), "running")
 
 

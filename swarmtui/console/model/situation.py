@@ -1,4 +1,4 @@
-"""The cluster judged at one moment: who lives, who leads, who is parted from whom, and may it write.
+"""Assesses the cluster at one moment: live nodes, leader, partitions and quorum.
 
 Made anew whenever it is asked for, from what is known of the nodes and of the links; each answer is worked out once.
 """

@@ -1,5 +1,5 @@
-"""panes: what the eye sees, one widget a file, each named for it.
+"""The console's widgets, one per file.
 
-A pane draws lines: a pure function from the view, a width and a height to spans of text with the name of an ink. What an
-ink looks like is said once, in console.tcss, by theme variables. Only lines that changed are painted again.
+Each pane turns a view, a width and a height into lines of text spans. A span names its style (an "ink"), which console.tcss
+defines with theme variables. Only changed lines are repainted.
 """

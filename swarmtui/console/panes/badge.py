@@ -1,4 +1,4 @@
-"""The largest word on the screen: how the cluster stands, its services included."""
+"""Chooses the health badge for the cluster and its services."""
 
 from __future__ import annotations
 

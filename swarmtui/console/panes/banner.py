@@ -1,4 +1,4 @@
-"""After a fault: one sentence that sums up what came of it, in measured figures."""
+"""Draws the banner, which summarises the consequences of the last fault."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ class BannerLine(LineWidget):
         picture = view.picture
         if picture.connection is Connection.STALE and picture.connection_since is not None:
             since = clock_text(picture.connection_since, utc=view.utc)
-            parts = [f"no node answers since {since}", "this is the last known state"]
+            parts = [f"all nodes unreachable since {since}", "showing the last known state"]
             parts += [picture.gone] if picture.gone else ["retrying", "`swarmtui up` starts the nodes"]
             return _lines(parts, "bad", "?", width)
         if picture.connection is Connection.DOWN:
@@ -59,15 +59,15 @@ class BannerLine(LineWidget):
         if picture.connection is Connection.MISMATCH:
             return _lines(
                 [
-                    picture.connection_reason or "the nodes speak another version of the protocol",
-                    "update the older side",
+                    picture.connection_reason or "the nodes use a different protocol version",
+                    "upgrade the older swarmtui",
                 ],
                 "bad",
                 "✗",
                 width,
             )
         if picture.connection is Connection.CONNECTING:
-            return _lines(["connecting", picture.connection_reason or "no node has answered yet"], "quiet", "?", width)
+            return _lines(["connecting", picture.connection_reason or "no node has responded yet"], "quiet", "?", width)
         banner = picture.banner
         is_past = view.time is not None and view.time.is_past
         if banner is None or (banner.since <= self._dismissed_since and not is_past):
@@ -79,7 +79,7 @@ class BannerLine(LineWidget):
         parts = list(banner.parts)
         if banner.settled and banner.ink == "good":  # a green tick beside `n4 killed` read as praise
             parts[0] = re.sub(
-                r"(killed|stopped|paused|ended|cut off) → ", r"\1: cluster recovered → ", parts[0], count=1
+                r"(killed|stopped|paused|cut off) → ", r"\1: cluster recovered → ", parts[0], count=1
             )
         if parts[-1].endswith("may fail") and _rows(parts, width, LINES_MAX)[-1].endswith("…"):
             parts.pop()  # the status line says it too

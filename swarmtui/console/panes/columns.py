@@ -1,4 +1,4 @@
-"""The figures of services and tasks as columns, as many as there is room for."""
+"""Formats the columns of the service and task tables, as many as fit."""
 
 from __future__ import annotations
 

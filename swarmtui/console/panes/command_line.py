@@ -1,4 +1,4 @@
-"""The line at the bottom where commands and filters are typed."""
+"""Provides the input line for commands and filters."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ class CommandLine(Horizontal):
 
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("escape,ctrl+c", "leave", "leave", show=False, priority=True),
-        Binding("tab", "take", "what is proposed", show=False, priority=True),
-        Binding("up", "older", "the command before", show=False, priority=True),
-        Binding("down", "newer", "the command after", show=False, priority=True),
+        Binding("tab", "take", "complete", show=False, priority=True),
+        Binding("up", "older", "previous command", show=False, priority=True),
+        Binding("down", "newer", "next command", show=False, priority=True),
     ]
 
     class Entered(Message):

@@ -1,4 +1,4 @@
-"""Events: what happened, one line each, the newest last."""
+"""Draws the Events pane, newest event last."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class EventStream(StreamPane):
         return None if self.chosen_row is None else self.events[self.chosen_row]
 
     def empty(self) -> str:
-        return "nothing has happened since the console came"
+        return "no events since the console opened"
 
     def row(self, position: int, width: int) -> Line:
         event = self.events[position]

@@ -1,4 +1,4 @@
-"""Lines, spans and inks: the small language in which panes say what they draw.
+"""Defines the panes' drawing primitives: lines, spans and inks (named styles).
 
 An ink is a name for a meaning (`leader`, `down`, `term-3-fill`), never a colour: console.tcss gives each its colours from the
 theme's variables through the component class `ink--NAME`.

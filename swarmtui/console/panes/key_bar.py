@@ -1,4 +1,4 @@
-"""Which key next: the change keys for what is chosen, and the others below them."""
+"""Draws the key bar: keys for the selection on the first line, general keys on the second."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ LOOKS = (*(key for key in LOOK_KEYS if key not in ALWAYS), KEY_BY_ID["view.full"
 
 
 class KeyBar(LineWidget):
-    """Two lines. The words follow the target: `P resume` on a paused node, `R bring back` on a dead one."""
+    """Two lines. The words follow the target: `P resume` on a paused node, `R start` on a dead one."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -54,10 +54,10 @@ class KeyBar(LineWidget):
     def _changes(self, view: View, width: int) -> Line:
         pen = Pen(width).skip()
         if view.watch:
-            return pen.write("watching only: this certificate may change nothing", "quiet").line()
+            return pen.write("read-only: this certificate cannot change the cluster", "quiet").line()
         target = self.target
         if target is None and not self.is_output:
-            pen.write("choose a target ▸", "quiet")
+            pen.write("select a target ▸", "quiet")
             _write_keys(pen, [*(((ARROWS, "here"),) if self.has_choice else ()), *PLACES_TO_CHOOSE])
             return self._with_echo(pen, view)
         pen.write(shorten(target.name, 14) if target else "output", "strong").write(" ▸", "quiet")
@@ -119,7 +119,7 @@ def key_word(key_id: str, word: str, target: Target | None, view: View) -> str:
     if node is None:
         return word
     if node.condition.is_dead:
-        return {"target.restart": "bring back", "node.drain": _drain_word(node.availability)}.get(key_id, "")
+        return {"target.restart": "start", "node.drain": _drain_word(node.availability)}.get(key_id, "")
     if node.condition is NodeCondition.PAUSED:
         return {"target.pause": "resume", "target.restart": "", "target.stop": ""}.get(key_id, word)
     if key_id == "node.drain":

@@ -1,4 +1,4 @@
-"""The open page of a lesson under the cluster: its text, a line to answer in, and what the next key does."""
+"""Draws the current lesson page: its text, answer field and keys."""
 
 from __future__ import annotations
 

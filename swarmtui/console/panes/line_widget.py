@@ -1,4 +1,4 @@
-"""The widget underneath every pane: draws lines, and repaints those that changed and no others."""
+"""Provides the base widget for panes, which repaints only the lines that changed."""
 
 from __future__ import annotations
 

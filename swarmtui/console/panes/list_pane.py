@@ -1,4 +1,4 @@
-"""What the five panes below the node strip share: a title when they stand alone, a header, rows, a cursor and a filter."""
+"""Provides the base class for the five list panes: title, header, rows, cursor and filter."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The replicated log, newest last: one column for each manager, with the term that this very node holds.
+"""Draws the Raft log, with one column per manager showing each entry's term on that manager.
 
 A cell is filled when the node itself knows the entry to be committed, so that one sees a commit travel a heartbeat later.
 A row on which all managers agree is dim. Where logs differ, each entry of that index has a row, and the one that loses stays,

@@ -1,4 +1,4 @@
-"""One row for each node: role, term, commit and last, election timer, its tasks as blocks, and its last sixty seconds."""
+"""Draws one row per node: role, term, log indexes, election timer, tasks and recent history."""
 
 from __future__ import annotations
 

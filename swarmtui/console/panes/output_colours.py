@@ -1,4 +1,4 @@
-"""A program's own colours as spans."""
+"""Converts the ANSI colours in task output into spans."""
 
 from __future__ import annotations
 

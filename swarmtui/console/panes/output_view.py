@@ -1,4 +1,4 @@
-"""What tasks print: all of them, or those that were chosen, merged by time, each line with whose it is.
+"""Draws the Output pane: the selected tasks' output, merged by time.
 
 `!` marks a line on standard error.
 """
@@ -11,6 +11,7 @@ from typing import ClassVar
 
 from rich.cells import chop_cells
 
+from swarmtui.commands.framework.docker_text import counted
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputRow
 from swarmtui.console.panes.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.panes.list_pane import MARGIN, matches
@@ -71,13 +72,13 @@ class OutputView(StreamPane):
 
     def detail(self) -> list[Span]:
         whose = [(f" {self._target} ", "strong")] if self._target else []
-        left_out = [(f" without {self._left_out:,} tasks ", "warn")] if self._left_out else []
+        left_out = [(f" {counted(self._left_out, 'task')} not shown ", "warn")] if self._left_out else []
         return [*whose, *left_out, *super().detail()]
 
     def empty(self) -> str:
         if self.view is not None and self.view.time is not None and self.view.time.speed is not None:
-            return "a recording does not hold what tasks print"
-        return one_line(self._missing[0]) if self._missing else f"nothing from {self._target or 'any task'} yet"
+            return "recordings do not include task output"
+        return one_line(self._missing[0]) if self._missing else f"no output from {self._target or 'any task'} yet"
 
     def row(self, position: int, width: int) -> Line:
         row, number, text = self.rows[position]

@@ -1,4 +1,4 @@
-"""Services: is each at its wanted count, and if not, why."""
+"""Draws the Services pane: each service's task count and any problem."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ class ServiceList(ListPane):
         return self.services[self.chosen_row] if self.chosen_row is not None else None
 
     def empty(self) -> str:
-        return "no services   :service create makes one, U takes them from the project's file"
+        return "no services   :service create adds one, U deploys the project file"
 
     def header(self, width: int) -> Line:
         pen = Pen(width).skip(3).field("service", _name_width(width, self.services), "quiet").skip()

@@ -1,4 +1,4 @@
-"""The order of a table's rows, chosen by clicking a column title."""
+"""Sorts a table by the column whose title was clicked."""
 
 from __future__ import annotations
 

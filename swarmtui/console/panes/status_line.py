@@ -1,4 +1,4 @@
-"""The top of the screen: may it write, who leads, is each service at its count, what is broken, and is this live."""
+"""Draws the status lines: quorum, leader, service health, faults and connection state."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def connection_span(view: View) -> Span:
         return past_span(view, view.time)
     if view.held_at is not None:
         behind = f" · {view.behind:,} behind" if view.behind else ""
-        behind = behind if view.answers else " · no node answers now"
+        behind = behind if view.answers else " · nodes unreachable"
         return f" ‖ HELD {clock_text(view.held_at, utc=view.utc)}{behind} ", "held-fill"
     if picture.connection is Connection.STALE and picture.connection_since is not None:
         return f" ? STALE since {clock_text(picture.connection_since, utc=view.utc)} ", "bad-fill"
@@ -91,7 +91,7 @@ def leader_line(view: View, width: int) -> Line:
     pen = Pen(width).skip()
     lead = picture.leadership
     if picture.connection is Connection.DOWN:
-        pen.write("nothing runs; what it knows is kept on disk", "quiet")
+        pen.write("not running; its state is saved on disk", "quiet")
     elif picture.connection is not Connection.LIVE:
         pen.write("? leader unknown", "quiet")
     elif lead.name:
@@ -111,7 +111,7 @@ def leader_line(view: View, width: int) -> Line:
     if not picture.host_answers and picture.host_reason and picture.connection is not Connection.DOWN:
         return pen.right([("? host silent ", "warn")]).line()
     if view.shed:
-        return pen.right([(f"{view.shed:,} left out: too fast ", "warn")]).line()
+        return pen.right([(f"{view.shed:,} updates dropped ", "warn")]).line()
     return pen.right([(f"{picture.event_rate:,.0f} events/s ", "quiet")]).line()
 
 
@@ -124,7 +124,7 @@ def service_spans(picture: Picture) -> list[Span]:
     if picture.connection is not Connection.LIVE:
         return [(f"? {counted(len(picture.services), 'service')} when last seen", "quiet")]
     if picture.quorum.health is Health.NO_QUORUM:  # no manager can write down what becomes of them
-        return [(f"? {counted(len(picture.services), 'service')} as last written", "quiet")]
+        return [(f"? {counted(len(picture.services), 'service')} (last known state)", "quiet")]
     amiss = picture.unhealthy_services
     if not amiss:
         return [("● ", "good"), (_all_running(picture.services), "")]
@@ -156,7 +156,7 @@ def faults_line(view: View, width: int) -> Line:
     picture = view.picture
     if not picture.faults:
         return Pen(width).write(" no faults" if picture.host_answers else "", "quiet").line()
-    pen = Pen(width).write(" broken ", "bad-fill")
+    pen = Pen(width).write(" faults ", "bad-fill")
     tail: list[Span] = [(" u", "key"), (" undo ", "quiet"), (" H", "key"), (" heal all ", "quiet")]
     if view.watch:  # no key of ours heals anything
         tail = []

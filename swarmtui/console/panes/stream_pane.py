@@ -1,4 +1,4 @@
-"""What the log, the output and the events share: new rows come at the bottom, and are followed until the user goes up."""
+"""Provides the base class for panes that follow new rows until the user scrolls up."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The names of the panes on a narrow screen, the shown one marked; at its right end the last command line, or details."""
+"""Draws the pane tabs on a narrow screen, with the last command or pane details on the right."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tasks: every slot's attempt that is wanted, and under it the last few that ended, with why."""
+"""Draws the Tasks pane: each slot's current task, followed by its recent attempts."""
 
 from __future__ import annotations
 
@@ -71,9 +71,9 @@ class TaskList(ListPane):
     def detail(self) -> list[Span]:
         spans = super().detail()
         if not self.with_past:
-            spans.append((" living only ", "quiet"))
+            spans.append((" current only ", "quiet"))
         elif self._left_out:
-            spans += [(" a", "key"), (f" {self._left_out:,} more ended ", "quiet")]
+            spans += [(" a", "key"), (f" {self._left_out:,} more exited ", "quiet")]
         return spans
 
     def empty(self) -> str:

@@ -1,4 +1,4 @@
-"""In the place of the key bar while the view is held: the keys that move through time, and where in it the view stands."""
+"""Draws the history keys and the timeline position while the view is held."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def keys_line(time: TimeView, width: int) -> Line:
         ("@", "go to"),
         *([] if time.speed is None else [("+ -", "speed")]),
         ("e", "why"),
-        ("q", "leave"),
+        ("q", "quit"),
         ("?", "help"),
         ("m", "marker"),
     ]

@@ -1,4 +1,4 @@
-"""Below 60x16: one line with the state of the cluster, and how large the window must be."""
+"""Shows the cluster's state and the required size when the window is smaller than 60x16."""
 
 from __future__ import annotations
 

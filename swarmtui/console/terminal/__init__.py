@@ -1,1 +1,1 @@
-"""The terminal below the console: minimal repaints, hangups and screenshots."""
+"""Terminal support: minimal repaints, hangup handling and screenshots."""

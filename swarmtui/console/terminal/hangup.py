@@ -1,4 +1,4 @@
-"""Leaving in order on a signal, and for certain when the terminal has gone.
+"""Exits gracefully on a signal, and forces an exit if the terminal has closed.
 
 Textual leaves the alternate screen on when it is killed politely, so SIGTERM and SIGHUP are answered by an ordinary exit.
 A terminal that is closed takes more: Textual writes in a thread of its own, which the first failed write ends; the queue

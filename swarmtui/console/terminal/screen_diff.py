@@ -1,4 +1,4 @@
-"""Only the cells that changed go to the terminal.
+"""Sends only changed cells to the terminal.
 
 Textual sends a changed line whole, with both colours before every word. A log that moves up by one entry changes every line,
 but only a few digits of each.

@@ -1,4 +1,4 @@
-"""The screen as a file: an SVG picture, or plain text."""
+"""Saves the screen as SVG or plain text."""
 
 from __future__ import annotations
 
