@@ -29,7 +29,7 @@ import psutil
 
 ROOT = Path(__file__).parents[2]
 COLUMNS, ROWS = 160, 48
-HELP_TEXT = b"Keys and signs"
+HELP_TEXT = b"Keys and symbols"
 KEYS_PRESSED = 10
 
 

@@ -129,7 +129,7 @@ class Connection:
         if self.is_open:
             self.is_open = False
             self.number += 1
-            self.onlooker.hear(self.node.id, NodeLost(self.node.id, "the connection ended"))
+            self.onlooker.hear(self.node.id, NodeLost(self.node.id, "connection closed"))
             self.onlooker.cluster.after(self.onlooker.rng.uniform(0.01, REDIAL_S), self.dial)
 
     def close(self) -> None:

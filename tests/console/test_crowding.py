@@ -29,12 +29,12 @@ def test_tasks_that_ended_well_give_way_to_the_living(ui):
         screen = await seen(app, pilot, "3")
         assert screen.count("● running") == 2
         assert "○ complete" in screen
-        assert "more ended" in screen
+        assert "more exited" in screen
         assert "└" not in screen  # no slot has two attempts
         assert "job.2 " not in screen
         assert "job.2 " in await seen(app, pilot, "a")
         assert "○ complete" not in await seen(app, pilot, "a")
-        assert "more ended" in await seen(app, pilot, "a")
+        assert "more exited" in await seen(app, pilot, "a")
         app.cluster.task_list.set_filter("complete")
         assert "job.2 " in await seen(app, pilot, "home")
 

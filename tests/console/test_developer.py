@@ -42,7 +42,7 @@ def test_deploy_a_bad_version_read_why_go_back_scale_and_look_inside(tmp_path):
             terminal.type("", "2/2 services running", " MB ", "job done", f"127.0.0.1:{port}")
             file.write_text(FILE.format(version="v2", port=port))
             terminal.type("U", "▌ web: update paused", "!KeyError: 'v2'")
-            terminal.type("B", "web is back at the version before", "HEALTHY")
+            terminal.type("B", "web rolled back", "HEALTHY")
             terminal.type("N3\r", "web scaled to 3", "3/3")
             terminal.type("o", "in the browser")
             assert (tmp_path / "opened").read_text() == f"http://127.0.0.1:{port}/\n"
@@ -52,7 +52,7 @@ def test_deploy_a_bad_version_read_why_go_back_scale_and_look_inside(tmp_path):
             terminal.type("\r", "HEALTHY")
             terminal.type("x", f"at=127.0.0.1:{port}", "enter returns")
             terminal.type("\r", "HEALTHY")
-            terminal.type("3:kv put a 91\r", "written, as version", "━ 3 Tasks")
+            terminal.type("3:kv put a 91\r", "written as version", "━ 3 Tasks")
             terminal.type("0:kv get a\r", "a is 91", "━ 0 Nodes")
             terminal.type(":logs worker\r", "━ 4 Output", " worker ━")
             terminal.type("q", "shop keeps running")

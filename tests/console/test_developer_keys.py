@@ -52,7 +52,7 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
         await see(app, pilot, "$ swarmtui service rollback web\n▌ swarmtui service rollback web\n")
         lines = screen_text(app).splitlines()
         assert cluster.ran == [("service", "scale", "web=3"), ("service", "rollback", "web")]
-        assert "web is back at the version before" in lines[app.cluster.banner.region.bottom - 1]  # it covers no pane
+        assert "web rolled back" in lines[app.cluster.banner.region.bottom - 1]  # it covers no pane
         cluster.change(web[1], TaskState.FAILED, "task: non-zero exit (1): KeyError")
         cluster.say_records()
         await pilot.press("p")
@@ -136,11 +136,11 @@ def test_own_keys_take_the_place_of_built_in_ones(ui, tmp_path):
         ('hyper = "target.kill"', "'hyper' is no key"),
         ('"ctrl+h" = ""', "most terminals send backspace for ctrl+h"),
         ('return = ""', "send enter"),
-        ('"<any>" = ""', "is no key"),
-        ('":" = ""', "keeps its meaning"),
-        ("x = 3", "line 2: x takes the name of an action"),
+        ('"<any>" = ""', "invalid key"),
+        ('":" = ""', "cannot be rebound"),
+        ("x = 3", "line 2: invalid binding for x: expected an action name"),
         ('x = { command = "a", shell = "b" }', "x takes"),
-        ('x = { command = "ps $SERVIC" }', "no variable $SERVIC"),
+        ('x = { command = "ps $SERVIC" }', "unknown variable $SERVIC"),
         ('x = { command = "ps \'" }', "No closing quotation"),
     ],
 )
@@ -165,7 +165,7 @@ def test_no_key_is_given_twice():
     ("words", "lines", "said"),
     [
         ("kv get ticker", ["91"], ["ticker is 91"]),
-        ("kv put a b", ["91"], ["written, as version 91"]),
+        ("kv put a b", ["91"], ["written as version 91"]),
         ("service rm web api", ["web", "api"], ["web, api removed"]),
         ("service ls -q", ["a", "b"], ["a", "b"]),
         ("kill --help", ["Options:"], ["Options:"]),

@@ -74,7 +74,7 @@ def test_keys_turn_around_on_a_node_that_was_broken(ui) -> None:
         await settle(app, pilot)
         await pilot.press("K")
         await settle(app, pilot)
-        assert "R bring back" in " ".join(shown(app).split())
+        assert "R start" in " ".join(shown(app).split())
         await pilot.press("K", "R")
         await settle(app, pilot)
         await pilot.press("D")
@@ -256,7 +256,7 @@ def test_a_held_view_is_not_healthy_once_no_node_answers(ui) -> None:
         cluster.step(5.0)
         await settle(app, pilot)
         assert "HEALTHY" not in shown(app)
-        assert "no node answers now" in shown(app)
+        assert "nodes unreachable" in shown(app)
 
     ui(scene)
 

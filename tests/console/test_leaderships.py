@@ -53,7 +53,7 @@ def test_a_fault_heard_of_after_the_election_is_measured_all_the_same(observed) 
 
 
 def test_a_cluster_that_comes_back_late_is_measured_all_the_same(observed) -> None:
-    """It read "n2 still leads term 8, writes went on" after 40 s without any node."""
+    """It read "n2 still leads term 8, writes continued" after 40 s without any node."""
     cluster = observed.cluster
     observed.model.fold(HostSeen(None, "gone"), observed.now)
     for name in cluster.nodes:

@@ -38,8 +38,8 @@ def test_a_lesson_by_its_keys():
             cluster.open()
             assert "Lesson 2: Kill the leader" in await after()
             await after("?")
-            assert "deletes the lesson's cluster" in app.screen.text
-            assert "by pages" not in app.screen.text
+            assert "delete the lesson's cluster" in app.screen.text
+            assert "by page" not in app.screen.text
             await after("escape")
             assert "runs: kv put colour blue" in await after("pagedown", "K", "q", "enter")
             assert not any(call.args[0].run for call in play.call_args_list)

@@ -89,7 +89,7 @@ def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
     assert picture.banner.parts == (
         "n1 killed → n3 leads term 8 after 83 ms",
         "writes stopped for 96 ms",
-        "1 of 2 tasks moved in 0.6 s, agent waits for n1",
+        "1 of 2 tasks replaced in 0.6 s, agent waits for n1",
         "1 more may fail",
     )
     assert picture.banner.settled
@@ -108,8 +108,8 @@ def test_a_follower_that_dies_stops_no_writes(observed) -> None:
     observed.cluster.step(1.0, writes=1)
     assert observed.picture().banner.parts == (
         "n4 killed → n1 still leads term 7",
-        "writes went on",
-        "1 of 2 tasks moved in 0.6 s, agent waits for n4",
+        "writes continued",
+        "1 of 2 tasks replaced in 0.6 s, agent waits for n4",
         "1 more may fail",
     )
 
@@ -121,7 +121,7 @@ def test_losing_the_quorum_says_what_is_needed_and_that_tasks_go_on(observed) ->
     picture = observed.picture()
     assert picture.quorum.health is Health.NO_QUORUM
     assert picture.quorum.sentence == "2 of 5 up, 3 needed: no writes"
-    assert "running tasks go on" in picture.banner.parts
+    assert "tasks keep running" in picture.banner.parts
     assert picture.banner.ink == "bad"
 
 

@@ -40,12 +40,12 @@ def test_no_key_meets_the_neighbour_of_what_has_gone(ui) -> None:
         cluster.services = tuple(service for service in cluster.services if service.name != "flaky")
         cluster.say_records(reset=True)
         await settle(app, pilot)
-        assert "choose a target ▸ ↑ ↓ here 0 nodes" in " ".join(shown(app).split())
+        assert "select a target ▸ ↑ ↓ here 0 nodes" in " ".join(shown(app).split())
         await pilot.press("K")
         await settle(app, pilot)
         assert cluster.ran == []
         assert [note.message for note in app._notifications] == [
-            "that key did nothing: what was chosen has gone; ↑ ↓ choose"
+            "key ignored: the selection no longer exists; select with ↑ ↓"
         ]
         await pilot.press("down", "K")
         await asked(app, pilot, Confirm)
@@ -71,7 +71,7 @@ def test_where_nothing_is_chosen_change_keys_do_nothing(ui) -> None:
             await settle(app, pilot)
             assert cluster.ran == []
             assert not app.screen.is_modal
-            assert "choose a target ▸ 0 nodes 2 services 3 tasks" in " ".join(shown(app).split())
+            assert "select a target ▸ 0 nodes 2 services 3 tasks" in " ".join(shown(app).split())
         await pilot.press("0", "K")
         await settle(app, pilot)
         assert cluster.ran == [("kill", "n1")]
@@ -101,7 +101,7 @@ def test_what_is_said_in_between_can_be_read_on_a_terminal_that_speaks_ascii_onl
         await pilot.press("K")
         await settle(app, pilot)
         assert [note.message for note in app._notifications] == [
-            "that key did nothing: what was chosen has gone; ^ v choose"
+            "key ignored: the selection no longer exists; select with ^ v"
         ]
 
     ui(scene, ascii_only=True, toasts=True)
@@ -144,7 +144,7 @@ def test_a_held_view_asks_before_it_kills_what_it_shows(ui) -> None:
         cluster.order("pause", "n4")
         await pilot.press("K")
         await asked(app, pilot, Confirm)
-        assert app.screen.question.lines[1] == "n4 is PAUSED by now."
+        assert app.screen.question.lines[1] == "n4 is now PAUSED."
         await pilot.press("n")
         await settle(app, pilot)
         assert cluster.ran == []
@@ -215,7 +215,7 @@ def test_an_attempt_that_is_over_does_not_stand_for_the_one_after_it(observed) -
     observed.cluster.place("flaky", 1, "n3", observed.now)
     observed.cluster.say_records()
     refused = order_for("kill", Target("task", "flaky.1", flaky.id), observed.picture())
-    assert refused.reason == "this attempt of flaky.1 is over; the one that runs stands above it"
+    assert refused.reason == "this attempt of flaky.1 has exited; the current one is listed above it"
 
 
 def test_nothing_is_asked_where_nothing_is_at_stake(observed) -> None:

@@ -154,7 +154,7 @@ def test_one_that_is_too_long_for_memory_plays_to_its_end_and_opens_anywhere(tmp
     replay.read_on(math.inf)
     with pytest.raises(NoSuchMoment, match="--at"):
         replay.go_to("event 890.")
-    with pytest.raises(NoSuchMoment, match=r"write it as 14:02:11$"):
+    with pytest.raises(NoSuchMoment, match=r"expected a time such as 14:02:11$"):
         replay.go_to("25:00")
     replay.toggle()
     while replay.time_view().is_playing:
@@ -171,7 +171,7 @@ def test_the_keys_of_a_replay(tmp_path: Path) -> None:
     async def scene() -> None:
         async with app.run_test() as pilot:
             screen = await press(app, pilot, "K", "-", "4")
-            assert all(words in screen for words in ("‖ REPLAY", "0.5x", "HEALTHY", "what tasks print"))
+            assert all(words in screen for words in ("‖ REPLAY", "0.5x", "HEALTHY", "do not include task output"))
             assert app.screen is app.cluster
             await pilot.press("space")
             clock[0] += 3

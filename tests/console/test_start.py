@@ -84,6 +84,6 @@ def test_before_any_node_has_answered_nothing_is_said_to_be_missing():
                 assert "not known yet" in words
                 assert "no " not in words
             await pilot.press("2")
-            assert cluster.why_no_target == "that key did nothing: what is here is not known yet; press it again"
+            assert cluster.why_no_target == "key ignored: this pane is still loading; try again"
 
     asyncio.run(perform())

@@ -117,7 +117,7 @@ def dark() -> str:
 @pytest.mark.parametrize(
     ("old", "new", "reason"),
     [
-        ('primary = "#82aaff"', 'primary = "blurple"', "primary = 'blurple' is no colour"),
+        ('primary = "#82aaff"', 'primary = "blurple"', "primary = 'blurple' is not a valid colour"),
         ('quiet = "', 'quieter = "', "unknown quieter"),
         ("dark = true", 'dark = "yes"', "dark must be true or false"),
     ],
@@ -135,7 +135,7 @@ def test_a_bad_value_is_named(old: str, new: str, reason: str) -> None:
         (b"%sprimary\n", "theme mine: line 42: is no valid TOML: Expected '=' after a key in a key/value pair"),
         (b"%squieter = '#fff'\n", "theme mine, line 42: unknown quieter; did you mean quiet?"),
         (b"%schip = 3\n", "theme mine: line 42: is no valid TOML: 'chip' is given a second time; keep one"),
-        (b"variables = 3\n", "theme mine, line 1: variables is a table of colours: [variables]"),
+        (b"variables = 3\n", "theme mine, line 1: variables must be a table of colours: [variables]"),
     ],
 )
 def test_a_file_that_cannot_be_used_says_why_and_where(
@@ -157,7 +157,7 @@ def test_a_pipe_among_a_users_themes_is_said_and_left_out(tmp_path: Path, monkey
     os.mkfifo(tmp_path / "swarmtui" / "themes" / "mine.toml")
     monkeypatch.setattr("swarmtui.console.theming.platformdirs.user_config_path", lambda name: tmp_path / name)
     monkeypatch.setattr("swarmtui.parsing.user_files.WRITER_LIMIT_S", 0.0)
-    assert load_themes().problems == ("theme mine cannot be read: it is a pipe that nobody writes to",)
+    assert load_themes().problems == ("cannot read theme mine: it is a pipe that nobody writes to",)
 
 
 def test_a_users_theme_is_found_and_replaces_one_of_the_same_name(
@@ -210,7 +210,7 @@ def test_a_broken_theme_keeps_the_old_one_and_says_so(ui, tmp_path: Path, monkey
         await pilot.press("colon", *"theme broken", "enter")
         await pilot.pause()
         assert app.theme == "colour-blind"
-        assert any("no theme broken" in str(note.message) for note in app._notifications)
+        assert any("unknown theme 'broken'" in str(note.message) for note in app._notifications)
         await pilot.press("t")
         assert app.theme == "high-contrast"
         assert any("theme broken:" in str(note.message) for note in app._notifications)

@@ -29,7 +29,7 @@ def cut_off(observed, *names: str) -> None:
 
 
 def test_a_leader_that_is_cut_off_with_a_minority_leads_nobody(observed) -> None:
-    """For four seconds it was HEALTHY: "n1 still leads, writes went on"."""
+    """For four seconds it was HEALTHY: "n1 still leads, writes continued"."""
     for name, left in (("n3", 2.3), ("n4", 3.1), ("n5", 3.9)):
         observed.cluster.nodes[name].timer = left
     observed.cluster.say_marks()
@@ -40,8 +40,8 @@ def test_a_leader_that_is_cut_off_with_a_minority_leads_nobody(observed) -> None
     assert picture.leadership.claims == (("n1", 7),)
     assert picture.node("n1").condition is NodeCondition.DOUBTED
     assert picture.banner.parts[:2] == (
-        "n1 n2 cut off → n1 is on the side without a majority: its writes wait",
-        "the others will elect in 2 to 4 s",
+        "n1 n2 cut off → n1 is in the minority: it cannot commit",
+        "election expected in 2 to 4 s",
     )
 
 
@@ -50,7 +50,7 @@ def test_a_leader_that_says_itself_that_it_hears_too_few_is_believed(observed) -
     mark = attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=("n1id", "n2id"), holds_quorum=False)
     observed.model.fold(MarkSeen("n1", mark), observed.now)
     minority_leader = observed.model.situation(observed.now).minority_leader
-    assert minority_leader.sentence == "n1 reaches 2 of 5 managers: its writes wait"
+    assert minority_leader.sentence == "n1 reaches 2 of 5 managers: it cannot commit"
     assert observed.picture().quorum.health is Health.NO_LEADER
 
 

@@ -8,7 +8,7 @@ def test_the_banner_says_who_won_and_why_a_task_has_not_moved(observed):
     observed.cluster.order("pause", "n1")
     won, waits = observed.picture().banner.why
     assert won == "n3 won: its 0.8 s timer ran out first; n2, n4 and n5 voted for it"
-    assert waits.endswith("has not moved: a new leader gives n1 6 s to report")
+    assert waits.endswith("not replaced yet: a new leader gives n1 6 s to report")
 
 
 def test_the_banner_names_entries_that_were_given_up_just_before_the_healing_was_heard_of(observed):

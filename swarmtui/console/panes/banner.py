@@ -78,9 +78,7 @@ class BannerLine(LineWidget):
         ]
         parts = list(banner.parts)
         if banner.settled and banner.ink == "good":  # a green tick beside `n4 killed` read as praise
-            parts[0] = re.sub(
-                r"(killed|stopped|paused|cut off) → ", r"\1: cluster recovered → ", parts[0], count=1
-            )
+            parts[0] = re.sub(r"(killed|stopped|paused|cut off) → ", r"\1: cluster recovered → ", parts[0], count=1)
         if parts[-1].endswith("may fail") and _rows(parts, width, LINES_MAX)[-1].endswith("…"):
             parts.pop()  # the status line says it too
         lines = _lines(parts, banner.ink, "▸", width)

@@ -13,7 +13,7 @@ def test_a_key_saves_picture_and_text_and_overwrites_nothing(ui, tmp_path, monke
         await pilot.press("ctrl+s", "ctrl+s")
         app.action_save("mine")
         await pilot.pause()
-        assert "mine cannot be written: File exists" in [told.message for told in app._notifications]
+        assert "cannot write mine: File exists" in [told.message for told in app._notifications]
 
     ui(scene)
     texts, pictures = list(tmp_path.glob("demo-*.txt")), list(tmp_path.glob("demo-*.svg"))
