@@ -74,7 +74,7 @@ def test_three_broken_nodes_are_all_named_on_a_narrow_screen(ui) -> None:
         app.paint()
         await settle(app, pilot)
         line = app.cluster.status._lines[2]
-        assert "".join(text for text, _ in line).startswith(" broken  ✗ n6 n5 n4 killed 1s  R on each")
+        assert "".join(text for text, _ in line).startswith(" faults  ✗ n6 n5 n4 killed 1s  R on each")
 
     ui(scene, size=(80, 24))
 

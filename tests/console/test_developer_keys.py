@@ -5,8 +5,7 @@ import asyncio
 import attrs
 import pytest
 
-from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.up_behind_console import RestOfUp
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.console.actions import programs
 from swarmtui.console.actions.answers import sentences
 from swarmtui.console.keys.table import ALIASES, KEYS
@@ -133,13 +132,13 @@ def test_own_keys_take_the_place_of_built_in_ones(ui, tmp_path):
     ("entry", "problem"),
     [
         ('x = "target.kil"', "target.kill"),
-        ('hyper = "target.kill"', "'hyper' is no key"),
+        ('hyper = "target.kill"', "invalid key 'hyper'"),
         ('"ctrl+h" = ""', "most terminals send backspace for ctrl+h"),
         ('return = ""', "send enter"),
         ('"<any>" = ""', "invalid key"),
         ('":" = ""', "cannot be rebound"),
         ("x = 3", "line 2: invalid binding for x: expected an action name"),
-        ('x = { command = "a", shell = "b" }', "x takes"),
+        ('x = { command = "a", shell = "b" }', "invalid binding for x"),
         ('x = { command = "ps $SERVIC" }', "unknown variable $SERVIC"),
         ('x = { command = "ps \'" }', "No closing quotation"),
     ],
@@ -152,8 +151,8 @@ def test_a_wrong_entry_is_named_and_the_others_hold(entry, problem):
 
 def test_deploying_again_means_the_project_of_the_first_up():
     first = parse(["up", "--env-file", "test.env", "--profile", "debug", "--reset", "web", "web"])
-    rest = RestOfUp(Context(out=None, place=None, machine=None), first.arguments, None)
-    assert rest.project_words == ("--env-file=test.env", "--profile=debug", "web")
+    options = UpOptions.from_arguments(first.arguments)
+    assert options.project_words == ("--env-file=test.env", "--profile=debug", "web")
 
 
 def test_no_key_is_given_twice():

@@ -223,7 +223,7 @@ def test_enter_tells_all_that_is_known(ui) -> None:
         assert "path          R" in app.screen.text
         await pilot.press("escape", "2", "enter")
         await until(app, pilot, lambda: getattr(app.screen, "page_title", "") == "service agent")
-        assert "7 of 7 wanted, global" in app.screen.text
+        assert "7 of 7 desired, global" in app.screen.text
 
     ui(scene)
 

@@ -37,13 +37,13 @@ def test_the_model_knows_neither_textual_nor_trio_nor_a_clock() -> None:
     [
         (5, 5, True, "HEALTHY", "5 of 5 up, 3 needed: 2 may fail"),
         (5, 4, True, "1 MAY FAIL", "4 of 5 up, 3 needed: 1 may fail"),
-        (5, 3, True, "AT RISK", "3 of 5 up, 3 needed: none may fail"),
+        (5, 3, True, "AT RISK", "3 of 5 up, 3 needed: one more failure stops writes"),
         (5, 4, False, "NO LEADER", "4 of 5 up, 3 needed: no writes"),
         (5, 2, False, "NO QUORUM", "2 of 5 up, 3 needed: no writes"),
         (3, 3, True, "HEALTHY", "3 of 3 up, 2 needed: 1 may fail"),
-        (3, 2, True, "AT RISK", "2 of 3 up, 2 needed: none may fail"),
+        (3, 2, True, "AT RISK", "2 of 3 up, 2 needed: one more failure stops writes"),
         (7, 5, True, "1 MAY FAIL", "5 of 7 up, 4 needed: 1 may fail"),
-        (1, 1, True, "HEALTHY", "1 of 1 up, 1 needed: none may fail"),
+        (1, 1, True, "HEALTHY", "1 of 1 up, 1 needed: one more failure stops writes"),
     ],
 )
 def test_the_words_of_health_and_their_arithmetic(voters: int, up: int, held: bool, word: str, sentence: str) -> None:

@@ -87,7 +87,7 @@ def test_cut_off_anywhere_it_holds_all_that_was_written_whole(tmp_path_factory, 
     path.write_bytes(path.read_bytes()[:cut] + rest)
     reader, written = RecordingReader(path), sum(size <= cut for size in sizes)
     assert list(recorded(reader))[:written] == stream[:written]
-    assert "last whole event" in reader.damage
+    assert "last complete event" in reader.damage
 
 
 def test_a_changed_byte_is_not_taken_for_a_cut(tmp_path: Path) -> None:
@@ -140,7 +140,7 @@ def test_another_file_is_neither_opened_nor_overwritten(tmp_path: Path, content:
     (path := tmp_path / "a.rec").write_bytes(content)
     with pytest.raises(RecordingError, match=sentence):
         RecordingReader(path)
-    with pytest.raises(RecordingError, match="exists already"):
+    with pytest.raises(RecordingError, match="already exists"):
         RecordingWriter(path, MANIFEST, 1.0)
 
 

@@ -131,10 +131,10 @@ def test_a_bad_value_is_named(old: str, new: str, reason: str) -> None:
     ("data", "problem"),
     [
         (b"\xef\xbb\xbf%s", ""),  # as an editor on Windows saves it
-        (b"%s# caf\xe9\n", "theme mine: line 42 has a byte that is no UTF-8 (0xe9); save the file as UTF-8"),
-        (b"%sprimary\n", "theme mine: line 42: is no valid TOML: Expected '=' after a key in a key/value pair"),
+        (b"%s# caf\xe9\n", "theme mine: line 42 contains invalid UTF-8 (0xe9); save the file as UTF-8"),
+        (b"%sprimary\n", "theme mine: line 42: invalid TOML: Expected '=' after a key in a key/value pair"),
         (b"%squieter = '#fff'\n", "theme mine, line 42: unknown quieter; did you mean quiet?"),
-        (b"%schip = 3\n", "theme mine: line 42: is no valid TOML: 'chip' is given a second time; keep one"),
+        (b"%schip = 3\n", "theme mine: line 42: invalid TOML: 'chip' is defined twice; keep one"),
         (b"variables = 3\n", "theme mine, line 1: variables must be a table of colours: [variables]"),
     ],
 )
@@ -157,7 +157,7 @@ def test_a_pipe_among_a_users_themes_is_said_and_left_out(tmp_path: Path, monkey
     os.mkfifo(tmp_path / "swarmtui" / "themes" / "mine.toml")
     monkeypatch.setattr("swarmtui.console.theming.platformdirs.user_config_path", lambda name: tmp_path / name)
     monkeypatch.setattr("swarmtui.parsing.user_files.WRITER_LIMIT_S", 0.0)
-    assert load_themes().problems == ("cannot read theme mine: it is a pipe that nobody writes to",)
+    assert load_themes().problems == ("cannot read theme mine: it is a pipe with no writer",)
 
 
 def test_a_users_theme_is_found_and_replaces_one_of_the_same_name(

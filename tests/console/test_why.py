@@ -18,7 +18,7 @@ def test_the_banner_names_entries_that_were_given_up_just_before_the_healing_was
     cluster.event("n4", "raft", "truncated", what="truncated", after=40, last=41)
     cluster.step(0.2)
     cluster.order("heal")
-    assert observed.picture().banner.why == ("n4 gave up entry 41: never committed",)
+    assert observed.picture().banner.why == ("n4 discarded entry 41: never committed",)
 
 
 def test_an_election_without_a_fault_has_its_banner(observed):
