@@ -195,20 +195,20 @@ async def test_a_single_node_is_asked_by_name_or_id(world, cluster):
 
 
 async def test_errors_of_a_single_node_are_by_blame(world, cluster):
-    with pytest.raises(Refused, match="there is no node n9") as refused:
+    with pytest.raises(Refused, match="no such node: n9") as refused:
         await cluster.ask("n9", GetStatus())
     assert refused.value.exit_code == 1
     with pytest.raises(Refused, match="was not made for LogRange"):
         await cluster.ask("n2", LogRange(1, 2))
     await cluster.ask("n2", GetStatus())
     world.nodes["n2"].fall_silent()
-    with pytest.raises(NotReached, match="n2 does not answer: no answer in"):
+    with pytest.raises(NotReached, match="n2 is unreachable: the request timed out after"):
         await cluster.ask("n2", GetStatus(), 0.05)
     with pytest.raises(Unknown, match="n2 was asked") as unknown:
         await cluster.ask("n2", TakeSnapshot(), 0.05)  # it may do it yet
     assert unknown.value.exit_code == 3
     await world.nodes["n3"].die()
-    with pytest.raises(NotReached, match="n3 does not answer: it does not run; see swarmtui status") as gone:
+    with pytest.raises(NotReached, match="n3 is unreachable: it is not running; see swarmtui status") as gone:
         await cluster.ask("n3", GetStatus())
     assert gone.value.refused
     assert gone.value.exit_code == 4
@@ -217,7 +217,7 @@ async def test_errors_of_a_single_node_are_by_blame(world, cluster):
 async def test_a_time_that_is_over_before_the_question_leaves_is_no_fault_of_ours(cluster):
     """A machine so busy that connecting took all of it."""
     await cluster.ask("n1", GetStatus())
-    with pytest.raises(NotReached, match="n1 does not answer: no answer in 0 s"):
+    with pytest.raises(NotReached, match="n1 is unreachable: the request timed out after 0 s"):
         await cluster.ask("n1", GetStatus(), -0.1)
 
 
@@ -227,7 +227,7 @@ async def test_a_stream_that_is_refused_or_lost_says_so(world, cluster):
     changes = cluster.stream("n2", WatchRecords(("node",)))
     assert (await anext(changes)).reset
     await world.nodes["n2"].die()
-    with pytest.raises(NotReached, match="n2 does not answer"):
+    with pytest.raises(NotReached, match="n2 is unreachable"):
         await anext(changes)
 
 
@@ -238,7 +238,7 @@ async def test_what_a_node_holds_is_not_waited_for_when_it_falls_silent(world, c
     world.nodes["n2"].output["t"] = []
     await cluster.ask("n2", GetStatus())
     world.nodes["n2"].fall_silent()
-    with trio.fail_after(10), pytest.raises(NotReached, match="n2 does not answer: it has fallen silent"):
+    with trio.fail_after(10), pytest.raises(NotReached, match="n2 is unreachable: it stopped responding"):
         await anext(cluster.stream("n2", TaskOutput("t")))
 
 
