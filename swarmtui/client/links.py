@@ -115,7 +115,7 @@ class Link:
                 raise Refused(error.rule, error.reason) from None
             except (NotSent, Broken) as error:
                 if isinstance(error, Broken) and not isinstance(call, READS):
-                    raise Unknown(f"the request was sent to {self.name}, but {error}; see swarmtui status") from None
+                    raise Unknown(f"sent to {self.name}, but {error}; see swarmtui status") from None
                 if caller.connection.ended is None or not may_repeat:
                     raise NotReached(self.name, str(error)) from None
                 may_repeat = False

@@ -204,7 +204,7 @@ async def test_errors_of_a_single_node_are_by_blame(world, cluster):
     world.nodes["n2"].fall_silent()
     with pytest.raises(NotReached, match="n2 is unreachable: the request timed out after"):
         await cluster.ask("n2", GetStatus(), 0.05)
-    with pytest.raises(Unknown, match="n2 was asked") as unknown:
+    with pytest.raises(Unknown, match="sent to n2, but") as unknown:
         await cluster.ask("n2", TakeSnapshot(), 0.05)  # it may do it yet
     assert unknown.value.exit_code == 3
     await world.nodes["n3"].die()
