@@ -46,9 +46,9 @@ CLAIMS = {
     "partition": {
         "in n1's column only": [r"colour = red +\d+ +· +· +waiting 1/3"],
         ANSWER: [" {0} t.*colour = red"],
-        r"leads term (\d+) .* index (\d+) has two rows": [" {1} t{0} +leader of", " {1} t.*colour = red.*only on n1"],
+        r"leads term (\d+) .* index (\d+) has two rows": [" {1} t{0} +new leader", " {1} t.*colour = red.*only on n1"],
         "Two copies of three": ["colour = green.*committed 2/3", "colour = red.*only on n1"],
-        r"entry (\d+): red is struck out": [" {0} t.*colour = red.*overwritten", " {0} t.*leader of.*committed 3/3"],
+        r"entry (\d+): red is struck out": [" {0} t.*colour = red.*overwritten", " {0} t.*new leader.*committed 3/3"],
     },
     "two-leaders": {
         r"have elected (n\d)": ["{0} LEADER", "n1 PAUSED"],
