@@ -1,0 +1,52 @@
+"""Draws a sequence diagram: a lifeline for each participant, and a row for each message or event."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+import attrs
+
+from swarmtui.console.panes.ink import PLAIN, Line, Pen, fit, one_line
+
+LANE_WIDTH_MIN, LANE_WIDTH_MAX = 4, 14
+
+
+@attrs.frozen
+class Row:
+    """A message from `source` to `target` or, without a target, an event at `source`. Without either it is only text."""
+
+    source: str
+    target: str
+    text: str
+    detail: str = ""  # follows the text, less prominently
+    ink: str = PLAIN
+    lost: bool = False  # the message never arrived
+    glyph: str = "●"  # marks an event on its lifeline
+
+
+def sequence_diagram(names: Sequence[str], rows: Iterable[Row], width: int) -> list[Line]:
+    """Return a heading with the participants' names, then one line for each row."""
+    lane = max(LANE_WIDTH_MIN, min(LANE_WIDTH_MAX, width // 3 // max(1, len(names))))
+    columns: dict[str, int] = {}
+    heading = Pen(width).skip()
+    for name in names:
+        columns[name] = heading.column
+        heading.write(fit(one_line(name), LANE_WIDTH_MAX - 1).rstrip() + " ", "strong").to(columns[name] + lane)
+    return [heading.line(), *(_draw_row(row, columns, width) for row in rows)]
+
+
+def _draw_row(row: Row, columns: dict[str, int], width: int) -> Line:
+    lifelines = "".join("│" if x in columns.values() else " " for x in range(max(columns.values(), default=0) + 3))
+    source, target = columns.get(row.source), columns.get(row.target)
+    if source is None:
+        left, mark = 0, ""
+    elif target is None or target == source:
+        left, mark = source, row.glyph
+    else:
+        shaft = ("┄" if row.lost else "─") * (abs(target - source) - 2)
+        if source < target:
+            left, mark = source, "├" + shaft + ("✗" if row.lost else "▸")
+        else:
+            left, mark = target + 1, ("✗" if row.lost else "◂") + shaft + "┤"
+    pen = Pen(width).write(lifelines[:left], "faint").write(mark, row.ink).write(lifelines[left + len(mark) :], "faint")
+    return pen.write(one_line(row.text), row.ink).skip().write(one_line(row.detail), "quiet").line()
