@@ -19,6 +19,7 @@ from urllib.parse import urlsplit
 
 DOCKER_SOCKET = "/var/run/docker.sock"
 PODMAN_SOCKET = "podman/podman.sock"  # below XDG_RUNTIME_DIR, or below /run for root's
+TLS_VARIABLES = ("DOCKER_TLS_VERIFY", "DOCKER_TLS")
 CONFIG_BYTES_MAX = 1024 * 1024
 
 
@@ -29,7 +30,11 @@ class NoEngine(Exception):
 def find_engine(environment: Mapping[str, str], exists: Callable[[str], bool] = os.path.exists) -> str:
     """`unix:///path` or `http://127.0.0.1:port`. Asks nobody, so it need not answer. Raises NoEngine."""
     if host := environment.get("DOCKER_HOST"):
-        return _checked(host, "DOCKER_HOST")
+        address = _checked(host, "DOCKER_HOST")
+        for variable in TLS_VARIABLES:
+            if environment.get(variable) and address.startswith("http:"):
+                raise NoEngine(f"{variable} is set, but TLS is not supported; set DOCKER_HOST to unix:///PATH")
+        return address
     context = environment.get("DOCKER_CONTEXT") or read_docker_config(environment).get("currentContext")
     if context and context != "default":
         return _checked(_host_of_context(str(context), environment), f"the docker context {context}")

@@ -89,8 +89,8 @@ class Engine:
         async with self._answer("POST", "/images/create", query, headers=headers, patient=True) as answer:
             async for line in lines_of(answer):
                 said = as_object(line)
-                if "error" in said:
-                    raise EngineRefused(500, str(said["error"]))
+                if error := (said.get("errorDetail") or {}).get("message") or said.get("error"):
+                    raise EngineRefused(500, str(error))
                 yield said
 
     # ----------------------------------------------------------------------------------------------------- containers

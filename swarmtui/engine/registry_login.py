@@ -9,28 +9,42 @@ import base64
 import json
 import subprocess
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from swarmtui.engine.address import read_docker_config
 
 DOCKER_HUB = "https://index.docker.io/v1/"
 HUB_NAMES = ("docker.io", "index.docker.io")
 HELPER_LIMIT_S = 20.0
+HELPER_MESSAGE_MAX = 200
+NO_CREDENTIALS = "credentials not found"  # how a working helper reports that the user has not logged in
 
 
-def login_for(image: str, environment: Mapping[str, str]) -> str:
-    """The header X-Registry-Auth for this image; "" without a login. Blocks while a helper runs."""
+class Login(NamedTuple):
+    header: str  # X-Registry-Auth; empty without credentials
+    problem: str  # why the credential helper failed; a public image can still be pulled
+
+
+class _HelperFailed(Exception):
+    pass
+
+
+def login_for(image: str, environment: Mapping[str, str]) -> Login:
+    """Returns the credentials for this image's registry. Blocks while a helper runs."""
     server = registry_of(image)
     config = read_docker_config(environment)
     helpers, logins = config.get("credHelpers"), config.get("auths")
     helper = (helpers.get(server) if isinstance(helpers, dict) else None) or config.get("credsStore")
-    found = _ask_helper(str(helper), server, environment) if helper else None
+    try:
+        found, problem = _ask_helper(str(helper), server, environment) if helper else None, ""
+    except _HelperFailed as error:
+        found, problem = None, f"docker-credential-{helper} failed: {error}"
     if found is None and isinstance(logins, dict):
         by_host = {key.split("://")[-1].partition("/")[0]: entry for key, entry in logins.items()}  # some are URLs
         found = _read_login(logins.get(server, by_host.get(server)))
     if found is None:
-        return ""
-    return base64.urlsafe_b64encode(json.dumps({**found, "serveraddress": server}).encode()).decode()
+        return Login("", problem)
+    return Login(base64.urlsafe_b64encode(json.dumps({**found, "serveraddress": server}).encode()).decode(), problem)
 
 
 def registry_of(image: str) -> str:
@@ -65,6 +79,15 @@ def _ask_helper(helper: str, server: str, environment: Mapping[str, str]) -> dic
         )
         said = json.loads(ran.stdout)
         name, secret = str(said["Username"]), str(said["Secret"])
-    except (OSError, subprocess.SubprocessError, ValueError, KeyError, TypeError):
-        return None
+    except subprocess.CalledProcessError as error:
+        message = " ".join((error.stdout or error.stderr).decode(errors="replace").split())
+        if NO_CREDENTIALS in message:
+            return None
+        raise _HelperFailed(message[:HELPER_MESSAGE_MAX] or f"exit code {error.returncode}") from None
+    except subprocess.TimeoutExpired:
+        raise _HelperFailed(f"no response within {HELPER_LIMIT_S:g} s") from None
+    except OSError as error:
+        raise _HelperFailed(error.strerror) from None
+    except (ValueError, KeyError, TypeError):
+        raise _HelperFailed("invalid response") from None  # not quoted: it may contain the password
     return {"identitytoken": secret} if name == "<token>" else {"username": name, "password": secret}

@@ -37,6 +37,7 @@ _SUM = re.compile(r"\{\{-?\s*add\s+(\d{1,9})\s+\.Task\.Slot\s*-?\}\}")
 _VOLUME = re.compile(r'\{\{-?\s*\.Volume\s+"([A-Za-z0-9][A-Za-z0-9_.-]{0,62})"\s*-?\}\}')
 _BRACES = '{{"{{"}}'
 _ANY = re.compile(r"\{\{.*?(?:\}\}|$)", re.DOTALL)
+_INNERMOST = re.compile(re.escape(_BRACES) + r"|\{\{(?:[^{}]*\}\})?")
 
 
 def check_template(text: str) -> None:
@@ -95,6 +96,11 @@ def as_template(text: str) -> str:
     except ValueError:
         return as_plain_text(text)
     return text
+
+
+def escape_unknown(text: str) -> str:
+    """Keeps the templates that swarmtui knows and escapes all other braces, which are meant for the program."""
+    return _INNERMOST.sub(lambda match: as_template(match[0]), text)
 
 
 def as_plain_text(text: str) -> str:

@@ -6,9 +6,12 @@ sees numbers and dates. It is imported when the first YAML file is read, and not
 
 from __future__ import annotations
 
+import re
+from functools import reduce
 from typing import Any
 
 from swarmtui.parsing.located import Merge, Source, Written
+from swarmtui.parsing.merging import merged
 from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat
 from swarmtui.parsing.text_files import foreign_byte
 
@@ -16,11 +19,12 @@ YAML_BYTES_MAX = 256 * 1024  # some thousand services; the library reads about 1
 VALUES_MAX = 100_000  # with what aliases repeat: a few that name one another would fill the memory
 
 _TAG = "tag:yaml.org,2002:"
+_AFTER_INDENTATION = re.compile(r"\S.*")
 _MERGES = {"!reset": Merge.REMOVE, "!override": Merge.REPLACE}
 
 
 def read_yaml(text: str, source: Source) -> Written:
-    """The one document of a file; an empty file is an empty table. Raises InvalidClusterFile."""
+    """Returns a file's documents, merged as Compose does; an empty file is an empty table. Raises InvalidClusterFile."""
     from ruamel.yaml import YAML
     from ruamel.yaml.error import MarkedYAMLError, YAMLError
 
@@ -31,7 +35,7 @@ def read_yaml(text: str, source: Source) -> Written:
     yaml = YAML(typ="safe", pure=True)
     yaml.composer.warn_double_anchors = False  # an anchor may be given again, and the last one counts
     try:
-        root: Any = yaml.compose(text)
+        roots = list(yaml.compose_all(_without_separating_tabs(text)))
     except MarkedYAMLError as error:
         line = error.problem_mark.line + 1 if error.problem_mark is not None else 0
         why = _why(error, text.split("\n")[max(0, line - 2) : line])
@@ -43,9 +47,26 @@ def read_yaml(text: str, source: Source) -> Written:
         raise InvalidClusterFile("", why, file=source.name) from None
     except RecursionError:
         raise InvalidClusterFile("", "is nested too deeply", file=source.name) from None
-    if root is None:
-        return Written({}, source, 1)
-    return _Reader(source).read(root, 1, 0)
+    reader = _Reader(source)
+    return reduce(merged, (reader.read(root, 1, 0) for root in roots)) if roots else Written({}, source, 1)
+
+
+def _without_separating_tabs(text: str) -> str:
+    """Replaces tabs between tokens with spaces: YAML allows them, but the library does not. Tabs in values are kept."""
+    from ruamel.yaml import YAML
+    from ruamel.yaml.tokens import ScalarToken
+
+    spaced = _AFTER_INDENTATION.sub(lambda match: match[0].replace("\t", " "), text)
+    if spaced == text:
+        return text
+    characters = list(spaced)
+    for token in YAML(typ="safe", pure=True).scan(spaced):
+        if isinstance(token, ScalarToken):
+            start, end = token.start_mark.index, token.end_mark.index
+            if token.style in ("|", ">"):  # the value begins on the next line
+                start += len(text[start:end].partition("\n")[0])
+            characters[start:end] = text[start:end]
+    return "".join(characters)
 
 
 def _why(error: Any, lines: list[str]) -> str:
@@ -54,6 +75,9 @@ def _why(error: Any, lines: list[str]) -> str:
     if "\N{NO-BREAK SPACE}" in "".join(lines):
         return "found a no-break space, perhaps copied from a web page; use a regular space"
     if "'\\t'" in problem:
+        column = error.problem_mark.column
+        if "".join(lines[-1:])[:column].strip():
+            return f"found a tab in column {column + 1}; put the value in quotes"
         return "a line begins with a tab; indent with spaces"
     if "mapping values are not allowed" in problem:
         return "unexpected colon; check the indentation, or put the value in quotes"
@@ -61,8 +85,6 @@ def _why(error: Any, lines: list[str]) -> str:
         return f"{problem.removeprefix('found character ')}; put the value in quotes".replace(
             "that cannot start any token", "cannot start a value"
         )
-    if "found another document" in problem:
-        return "found a second document; only one per file is supported"
     return problem
 
 
@@ -90,19 +112,19 @@ class _Reader:
 
     def _table(self, node: Any, depth: int) -> dict[str, Written]:
         own: dict[str, Written] = {}
-        merged: dict[str, Written] = {}
+        inherited: dict[str, Written] = {}
         for key, item in node.value:
             line = key.start_mark.line + 1
             if key.id != "scalar":
                 raise self._refusal(line, "a key must be a string, not a list or a table")
             if key.tag == f"{_TAG}merge":
                 for name, value in self._merged(item, line, depth).items():
-                    merged.setdefault(name, value)
+                    inherited.setdefault(name, value)
             elif key.value in own:
                 raise self._refusal(line, f"{key.value[:80]!r} is defined twice; keep one")
             else:
                 own[key.value] = self.read(item, line, depth + 1)
-        return {**merged, **own}
+        return {**inherited, **own}
 
     def _merged(self, node: Any, line: int, depth: int) -> dict[str, Written]:
         """What `<<: *one` or `<<: [*one, *two]` brings; the first that has a key wins."""
@@ -124,7 +146,7 @@ def _scalar(node: Any) -> str | int | float | bool | None:
     kind = str(node.tag).removeprefix(_TAG)
     if kind == "null" or (node.tag in _MERGES and text in ("", "null", "~")):
         return None
-    if kind == "bool":
+    if kind == "bool" and text.lower() in ("true", "false"):  # YAML 1.1 also has yes, no, on and off
         return text.lower() == "true"
     if kind == "int" and len(text) <= DIGITS_MAX and text.removeprefix("-").isdecimal() and str(int(text)) == text:
         return int(text)

@@ -82,7 +82,7 @@ def test_a_login_is_read_where_docker_login_wrote_it(tmp_path: Path) -> None:
     environment = {"HOME": str(tmp_path), "PATH": f"{tmp_path}:/usr/bin:/bin"}
 
     def login(image: str) -> dict[str, str]:
-        header = login_for(image, environment)
+        header = login_for(image, environment).header
         return json.loads(base64.urlsafe_b64decode(header)) if header else {}
 
     assert login("ghcr.io/me/app:1") == {"username": "me", "password": "pass:word", "serveraddress": "ghcr.io"}

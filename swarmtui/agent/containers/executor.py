@@ -11,6 +11,7 @@ import secrets
 from collections.abc import Mapping
 from typing import Any
 
+import attrs
 import trio
 
 from swarmtui.agent.containers.create import Made, add_secrets, make_config
@@ -18,7 +19,7 @@ from swarmtui.agent.containers.lifecycle import ContainerWorkload, patiently
 from swarmtui.agent.containers.volumes import add_slot_volumes
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.directory import TaskDirectory
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import Surroundings, fill_for_task
 from swarmtui.agent.task.executor import TaskRejected, Tell
 from swarmtui.agent.task.ports import Ports
 from swarmtui.engine.address import NoEngine, find_engine
@@ -44,6 +45,7 @@ class ContainerExecutor:
 
     async def prepare(self, task: Task, addresses: Mapping[str, str], tell: Tell) -> ContainerWorkload:
         engine = self._find_engine()
+        check = self._expand_check(task)
         directory = TaskDirectory(self._tasks, task.id)
         try:
             await run_in_thread(directory.make)
@@ -66,12 +68,21 @@ class ContainerExecutor:
             config,
             directory.path,
             ports,
-            laid_over(task.spec.container_spec.healthcheck, _check_of_image(image)),
+            laid_over(check, _check_of_image(image)),
             str(image.get("Id", "")),
             slot_volumes,
         )
         return ContainerWorkload(
             made, engine, self._launcher, self._around, tell, functools.partial(self._release, taken)
+        )
+
+    def _expand_check(self, task: Task) -> HealthConfig | None:
+        """Returns the service's health check with the templates in its command expanded."""
+        check = task.spec.container_spec.healthcheck
+        if check is None or check.test[:1] not in ((Kind.COMMAND,), (Kind.SHELL,)):
+            return check
+        return attrs.evolve(
+            check, test=tuple(fill_for_task(word, task, self._around.node, 0, str) for word in check.test)
         )
 
     def _find_engine(self) -> Engine:
@@ -108,19 +119,20 @@ async def have_image(engine: Engine, name: str, environment: Mapping[str, str], 
             return image
     except EngineRefused as error:
         raise TaskRejected(f"the engine rejected image {name!r}: {error}") from None
+    login = await run_in_thread(login_for, name, environment)
     try:
-        login = await run_in_thread(login_for, name, environment)
         progress = PullProgress(name)
         tell(progress.text)
         told_at = trio.current_time()
-        async for said in engine.pull(name, login):
+        async for said in engine.pull(name, login.header):
             progress.add(said)
             if trio.current_time() - told_at >= PullProgress.PAUSE_S:
                 told_at = trio.current_time()
                 tell(progress.text)
         image = await engine.image(name)
     except EngineRefused as error:
-        raise TaskRejected(f"cannot pull image {name}: {error}") from None
+        cause = f"{login.problem}; {error}" if login.problem else error
+        raise TaskRejected(f"cannot pull image {name}: {cause}") from None
     if image is None:
         raise TaskRejected(f"image {name} not found after pulling it")
     return image

@@ -11,7 +11,6 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from itertools import chain
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import IO
 
 import attrs
@@ -22,6 +21,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext
 from swarmtui.commands.machine.docker_command import ask_docker, docker_of, image_id, run_docker
 from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
@@ -29,6 +29,8 @@ from swarmtui.project.compose.build import Build
 
 IMAGE_LABEL = "swarmtui.image"  # the image's id
 BUILDKIT_VARIABLE = "DOCKER_BUILDKIT"
+# With the containerd image store, an image's id covers its provenance record, which differs for every build.
+STABLE_IMAGE_ID = {"BUILDX_NO_DEFAULT_ATTESTATIONS": "1"}
 ERROR_OUTPUT = 2  # its progress is no output of ours
 
 
@@ -84,11 +86,11 @@ def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> 
 
 
 async def make_image(context: Context, name: str, build: Build, directory: Path) -> None:
-    shell = {**build.variables, **context.place.environment}
+    shell = {**STABLE_IMAGE_ID, **build.variables, **context.place.environment}
     stdin: IO[bytes] | bytes = b""
     with ExitStack() as stack:
         try:
-            scratch = Path(stack.enter_context(TemporaryDirectory(prefix="swarmtui-build-")))
+            scratch = Path(stack.enter_context(scratch_directory(directory, "build")))
             if build.dockerfile_inline:
                 build = _with_dockerfile(build, scratch / "inline" / DOCKERFILES[0])
             files = BuildContext.of(build, directory)

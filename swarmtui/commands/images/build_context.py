@@ -56,7 +56,7 @@ class BuildContext:
         files = {name: self.top / name for name in self._walk("", DockerIgnore(lines))}
         if lines:
             files[IGNORE_FILE] = (self.top / IGNORE_FILE).resolve()
-        if dockerfile.is_relative_to(self.top):
+        if dockerfile.is_relative_to(self.top) and DIRECTORY_NAME not in dockerfile.relative_to(self.top).parts:
             inside = dockerfile.relative_to(self.top).as_posix()
         else:
             inside, files[IGNORE_FILE] = OUTSIDE_NAME, archive.with_name(IGNORE_FILE)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import subprocess
-import tempfile
 from collections.abc import AsyncIterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -28,6 +27,7 @@ from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.containers import engine_at
 from swarmtui.commands.interactive.one_off import NO_VOLUMES_YET, CannotRun, Project
 from swarmtui.datadir.host_info import running_host
+from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import CLUSTER, NODE, TASK
 from swarmtui.engine.removal import remove_containers
@@ -57,7 +57,7 @@ async def one_off_container(
     labels = {CLUSTER: around.manifest.id or task.id, TASK: task.id}
     ports = () if request.command else tuple(one for one in service.endpoint_spec.ports if is_free(one.published_port))
     try:
-        with tempfile.TemporaryDirectory(prefix="swarmtui-run-") as private:
+        with scratch_directory(project.base, "run") as private:
             async with engine_at(find_engine(shell)) as engine:
                 image = await have_image(engine, task.spec.container_spec.image, shell, tell)
                 config = _as_requested(make_config(task, around, "", ports, image), request, labels)
@@ -70,7 +70,7 @@ async def one_off_container(
                 if running_host(around.state_directory) is not None:
                     made = Made(task, name, config, Path(private), ports, None)
                     config = on_network(made, *await join_network(engine, around, made), by_name=bool(ports))
-                async with _removed_afterwards(engine.address, labels):
+                async with _removed_afterwards(engine.address, labels, private):
                     yield engine.address, await engine.create(name, config)
     except (NoEngine, NotReached, TaskRejected, OSError) as error:
         raise CannotRun(str(error)) from None
@@ -89,10 +89,10 @@ def _as_requested(config: dict[str, Any], request: Request, labels: Mapping[str,
 
 
 @contextlib.asynccontextmanager
-async def _removed_afterwards(address: str, labels: Mapping[str, str]) -> AsyncIterator[None]:
-    """By us, or by a shell that reads the end of its input when we are gone."""
+async def _removed_afterwards(address: str, labels: Mapping[str, str], scratch: str) -> AsyncIterator[None]:
+    """By us, or by a shell that reads the end of its input when we are gone. That shell also deletes the secrets in `scratch`."""
     guard = await trio.lowlevel.open_process(
-        ["/bin/sh", "-c", 'read -r _; exec "$@"', "sh", *removal_command(address, labels)],
+        ["/bin/sh", "-c", 'read -r _; rm -rf "$1"; shift; exec "$@"', "sh", scratch, *removal_command(address, labels)],
         stdin=subprocess.PIPE,
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,

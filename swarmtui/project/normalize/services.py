@@ -20,6 +20,7 @@ from swarmtui.project.compose.build import Build, default_image, read_build
 from swarmtui.project.compose.ports import normalize_ports
 from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.containers import ignored_by_process, project_mounts, with_other_names
+from swarmtui.project.normalize.literals import with_literals
 from swarmtui.project.procfile import is_procfile
 
 OWN_KEY = "x-swarmtui"
@@ -170,6 +171,7 @@ def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader:
             changed["ports"] = ports.with_value(normalize_ports(ports, is_container, reader))
         if "restart" not in service.table() and not (service.get("deploy") or service).get("restart_policy"):
             changed["restart"] = "no"
+        return with_literals(service.with_keys(**changed), is_container=is_container)
     return service.with_keys(**changed)
 
 

@@ -1,0 +1,14 @@
+"""Creates temporary directories that the docker command and the engine can read."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from swarmtui.datadir.layout import DIRECTORY_NAME
+
+
+def scratch_directory(project: Path, purpose: str) -> TemporaryDirectory[str]:
+    """Prefers the project's `.swarmtui/`: Docker in a snap or a virtual machine has a /tmp of its own."""
+    state = project.absolute() / DIRECTORY_NAME
+    return TemporaryDirectory(prefix=f"swarmtui-{purpose}-", dir=state if state.is_dir() else None)

@@ -1,0 +1,69 @@
+"""Preserves values of a Compose service that `cluster.toml` would read differently: `{{ }}` and labels without a value."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+
+from swarmtui.objects.templates import escape_unknown
+from swarmtui.parsing.command_text import read_argv, read_words
+from swarmtui.parsing.located import Written
+
+
+def with_literals(service: Written, *, is_container: bool) -> Written:
+    """Expects variables to be interpolated already, because their values may contain braces too."""
+    split = read_words if is_container else read_argv
+    for path, rewrite in (
+        ("command", lambda command: _escape_command(command, split)),
+        ("entrypoint", lambda command: _escape_command(command, split)),
+        ("environment", _escape_environment),
+        ("working_dir", _escape),
+        ("healthcheck.test", _escape),
+        ("labels", _fill_labels),
+        ("deploy.labels", _fill_labels),
+    ):
+        service = _rewrite_at(service, path, rewrite)
+    return service
+
+
+def _rewrite_at(table: Written, path: str, rewrite: Callable[[Written], Written]) -> Written:
+    key, _, rest = path.partition(".")
+    if (item := table.get(key)) is None:
+        return table
+    return table.with_keys(**{key: _rewrite_at(item, rest, rewrite) if rest else rewrite(item)})
+
+
+def _escape(item: Written) -> Written:
+    if isinstance(item.value, dict):
+        return item.with_value({key: _escape(value) for key, value in item.value.items()})
+    if isinstance(item.value, list):
+        return item.with_value([_escape(value) for value in item.value])
+    return item.with_value(escape_unknown(item.value)) if isinstance(item.value, str) else item
+
+
+def _escape_command(command: Written, split: Callable[[str], tuple[str, ...]]) -> Written:
+    """Splits a string first, because splitting would remove the escape's quotes."""
+    if not isinstance(command.value, str):
+        return _escape(command)
+    with suppress(ValueError):  # reported when the command is parsed
+        words = split(command.value)
+        if any(escape_unknown(word) != word for word in words):
+            return _escape(command.with_value([command.with_value(word) for word in words]))
+    return command
+
+
+def _escape_environment(environment: Written) -> Written:
+    if isinstance(environment.value, list):
+        environment = environment.with_value([_with_inherited_braces(entry) for entry in environment.value])
+    return _escape(environment)
+
+
+def _with_inherited_braces(entry: Written) -> Written:
+    """Expands a bare `NAME` whose value in the shell needs escaping."""
+    value = entry.source.environment.get(str(entry.value), "")
+    return entry if escape_unknown(value) == value else entry.with_value(f"{entry.value}={value}")
+
+
+def _fill_labels(labels: Written) -> Written:
+    empty = {key: item.with_value("") for key, item in labels.table().items() if item.value is None}
+    return labels.with_value(labels.table() | empty) if empty else labels
