@@ -66,6 +66,11 @@ class OwnEngine:
         self._bridge = f"swarmtui{os.getpid() % 1_000_000}"
         self._addresses = f"10.{200 + os.getpid() % 50}.{os.getpid() // 50 % 250}"
 
+    @property
+    def automatic_subnets(self) -> list[str]:
+        """The subnets that it gives to networks that specify none."""
+        return [f"{self._addresses}.{first}/28" for first in range(128, 256, 16)]
+
     def make_bridge(self) -> None:
         for words in (
             f"link add {self._bridge} type bridge",

@@ -95,6 +95,11 @@ def _unescaped(text: str) -> str:
 # ---------------------------------------------------------------------------------------------------------- rendering
 
 
+def escape_non_ascii(text: str) -> str:
+    """Uses the one escape that TOML and YAML both have for every character."""
+    return "".join(character if character.isascii() else f"\\U{ord(character):08x}" for character in text)
+
+
 def to_json(value: Any, ascii_only: bool = False) -> str:
     """One line of JSON; text outside ASCII stays readable where it can."""
     return json.dumps(value, ensure_ascii=ascii_only, separators=(",", ":"), default=str)

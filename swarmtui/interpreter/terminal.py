@@ -29,7 +29,7 @@ from swarmtui.commands.framework.output import (
     Progress,
     SlotMark,
 )
-from swarmtui.interpreter.formats import Format, Style, fill, listing_lines, table_lines, to_json
+from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, fill, listing_lines, table_lines, to_json
 from swarmtui.interpreter.streams import replace_unsayable
 from swarmtui.util.screen_text import for_terminal, one_line
 
@@ -130,6 +130,8 @@ class Terminal:
                 _put(self.error, item.data)
         elif for_people and item.data is not None and not (item.text and self.width is not None):
             self._bytes(item.data)
+        elif item.escapable and self.form.ascii_only:
+            self._value(item.value, escape_non_ascii(item.text))
         else:
             self._value(item.value, item.text, item.own, item.shade)
 

@@ -29,7 +29,7 @@ async def show_config(context: Context, arguments: Arguments) -> None:
         for name in plan.file.services:
             context.out.show(Line(name))
     elif not arguments.flag("quiet"):
-        context.out.show(Document(tables_of(plan.file), text=as_toml(plan.file).rstrip("\n")))
+        context.out.show(Document(tables_of(plan.file), text=as_toml(plan.file).rstrip("\n"), escapable=True))
 
 
 def _refuse_own_output(path: Path) -> None:

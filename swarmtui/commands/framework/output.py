@@ -57,6 +57,7 @@ class Document:
     shade: int | None = None  # which colour those have on a terminal, counted from 0
     to_error: bool = False  # a line that its task wrote to standard error
     goes_on: bool = False  # a piece, which people are shown with the last one, whole
+    escapable: bool = False  # TOML or YAML with all non-ASCII text in double quotes, where escapes can replace it
 
 
 @attrs.frozen

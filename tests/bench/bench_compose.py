@@ -1,0 +1,87 @@
+"""Times `up`, an unchanged `up` and `down` beside Docker Compose. Needs root, dockerd and docker-compose.
+
+python -m tests.bench.bench_compose [--containers 10] [--rounds 3] [--interval 1s]
+
+Each service has a health check and depends on its parent in a binary tree. The engine runs a check for the first time
+after one interval and swarmtui runs it at once, so `--interval 100ms` shows the comparison without that advantage.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from tests.compose.runner import Project, why_no_compose
+from tests.container_engine import IMAGE, OwnEngine, own_engine
+
+PROGRAMS = {"swarmtui": [sys.executable, "-m", "swarmtui"], "Compose": ["docker-compose"]}
+STEPS = {"up": ["up", "-d", "--wait"], "unchanged up": ["up", "-d", "--wait"], "down": ["down"]}
+LIMIT_S = 300
+
+
+def compose_file(containers: int, interval: str) -> str:
+    services = {
+        f"s{number}": {
+            "image": IMAGE,
+            "command": ["sh", "-c", "trap exit TERM; httpd -f -p 80 & wait"],
+            "healthcheck": {"test": "nc 127.0.0.1 80 </dev/null", "interval": interval, "retries": 100},
+            "depends_on": {f"s{number // 2}": {"condition": "service_healthy"}} if number > 1 else {},
+        }
+        for number in range(1, containers + 1)
+    }
+    return json.dumps({"name": "bench", "services": services})
+
+
+def measure(program: list[str], engine: OwnEngine, containers: int, interval: str) -> dict[str, float]:
+    """Returns the seconds of each step, in a new project."""
+    with tempfile.TemporaryDirectory() as directory:
+        project = Project(Path(directory), engine)
+        (project.directory / "compose.yaml").write_text(compose_file(containers, interval))
+        seconds, running = {}, {}
+        try:
+            for step, words in STEPS.items():
+                began = time.monotonic()
+                done = subprocess.run(
+                    [*program, *words],
+                    cwd=directory,
+                    env=project.environment,
+                    capture_output=True,
+                    timeout=LIMIT_S,
+                    check=False,
+                )
+                seconds[step] = time.monotonic() - began
+                assert done.returncode == 0, done.stderr.decode()
+                running[step] = set(engine.docker("ps", "--quiet").stdout.split())
+        finally:
+            project.kill_everything()
+        assert len(running["up"]) == containers
+        assert (running["unchanged up"], running["down"]) == (running["up"], set())
+        return seconds
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--containers", type=int, default=10, choices=range(1, 14))  # the engine's subnets hold 13
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--interval", default="1s", help="time between health checks")
+    options = parser.parse_args()
+    if why_no_compose():
+        sys.exit(why_no_compose())
+    with own_engine() as engine:
+        rounds = [
+            {name: measure(program, engine, options.containers, options.interval) for name, program in PROGRAMS.items()}
+            for _ in range(options.rounds)
+        ]
+    for step in STEPS:
+        medians = (f"{name} {statistics.median(one[name][step] for one in rounds):.2f} s" for name in PROGRAMS)
+        print(f"{step}: {', '.join(medians)}")
+
+
+if __name__ == "__main__":
+    main()

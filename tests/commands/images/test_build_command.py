@@ -1,0 +1,34 @@
+"""What `docker build` is given, as recorded by a stand-in for the docker command."""
+
+from __future__ import annotations
+
+import os
+import tarfile
+from pathlib import Path
+from types import SimpleNamespace
+
+from swarmtui.commands.images.build import make_image
+from swarmtui.project.compose.build import Build
+
+
+async def build_with(script: str, project: Path) -> None:
+    (project / ".swarmtui").mkdir()
+    (project / "docker").write_text(f"#!/bin/sh\n{script}\n")
+    (project / "docker").chmod(0o755)
+    environment = {"PATH": f"{project}:{os.defpath}", "DOCKER_HOST": os.environ["DOCKER_HOST"]}
+    context = SimpleNamespace(place=SimpleNamespace(environment=environment))
+    await make_image(context, "web", Build("web", ".", dockerfile_inline="FROM scratch"), project)
+    assert list((project / ".swarmtui").iterdir()) == []
+
+
+async def test_buildkit_adds_no_provenance_and_reads_only_from_the_project(tmp_path: Path) -> None:
+    await build_with(f'echo "$BUILDX_NO_DEFAULT_ATTESTATIONS $*" | tee {tmp_path}/call', tmp_path)
+    call = (tmp_path / "call").read_text()
+    assert call.startswith("1 build")
+    assert f"--file {tmp_path}/.swarmtui/" in call
+
+
+async def test_the_scratch_directory_stays_out_of_the_archive(tmp_path: Path) -> None:
+    await build_with(f'[ "$1" = build ] && cat > {tmp_path}/archive', tmp_path)
+    with tarfile.open(tmp_path / "archive") as archive:
+        assert sorted(archive.getnames()) == [".dockerfile.outside", ".dockerignore", "docker"]
