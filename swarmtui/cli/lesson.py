@@ -6,6 +6,7 @@ import signal
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import attrs
 import trio
@@ -25,8 +26,11 @@ from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.lessons.course import Course, Turn
 from swarmtui.lessons.lesson import Lesson
 
+if TYPE_CHECKING:
+    from swarmtui.console.share.presenter import Share
 
-def open_lesson(context: Context, order: OpenLesson) -> int:
+
+def open_lesson(context: Context, order: OpenLesson, share: Share | None) -> int:
     """The exit code. Raises what commands do."""
     lesson = find_lesson(order.word, context.place.start, check_command)
     if order.only_read:
@@ -49,7 +53,7 @@ def open_lesson(context: Context, order: OpenLesson) -> int:
                 return DONE
             from swarmtui.console.lesson_app import show_lesson
 
-            code = show_lesson(directory, lesson, player, notes=order.notes)
+            code = show_lesson(directory, lesson, player, notes=order.notes, share=share)
     if code == DONE:
         after = f"; next: swarmtui lesson run {lesson.number + 1}" if 0 < lesson.number < len(packaged()) else ""
         context.out.show(Line(f"deleted the lesson's cluster{after}"))

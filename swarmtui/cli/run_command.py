@@ -18,7 +18,7 @@ import trio
 from swarmtui.cli.following import while_read
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Place
 from swarmtui.commands.framework.concurrently import leading_error
-from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.follow_ups import MakeRecording, OpenConsole, OpenLesson, OpenReplay
 from swarmtui.interpreter.execution import internal_error_text, run_connected
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
@@ -28,6 +28,7 @@ from swarmtui.interpreter.terminal import Terminal, shell_terminal
 
 if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine
+    from swarmtui.console.share.presenter import Share
 
 CLUSTER_VARIABLE = "SWARMTUI_CLUSTER"
 FOLLOWING = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watch")})  # they end when nobody reads them
@@ -70,12 +71,8 @@ def run(
     context.confirm = _ask_person if place.is_terminal else None
     try:
         code = _obey(command, context, arguments, when_done)
-        if code == DONE and isinstance(context.follow_up, MakeRecording | OpenReplay):
-            code = _record_or_replay(context.follow_up, terminal)
-        elif code == DONE and isinstance(context.follow_up, OpenLesson):
-            code = _open_lesson(context, context.follow_up, terminal)
-        elif code == DONE and isinstance(context.follow_up, OpenConsole):
-            code = _open_console(context.follow_up, command, context)
+        if code == DONE and context.follow_up is not None:
+            code = _follow_up(command, context, arguments, terminal)
     except BrokenPipeError:
         raise
     except Exception as error:
@@ -123,7 +120,24 @@ async def _execute(
             when_done()
 
 
-def _open_console(console: OpenConsole, command: Command, context: Context) -> int:
+def _follow_up(command: Command, context: Context, arguments: Arguments, terminal: Terminal) -> int:
+    from swarmtui.cli.share import share_if_asked
+
+    order = context.follow_up
+    try:
+        with share_if_asked(context, arguments) as share:
+            if isinstance(order, MakeRecording | OpenReplay):
+                return _record_or_replay(order, terminal, share)
+            if isinstance(order, OpenLesson):
+                return _open_lesson(context, order, terminal, share)
+            if isinstance(order, OpenConsole):
+                return _open_console(order, command, context, share)
+    except CommandFailed as error:
+        return _fail(error, terminal)
+    return DONE
+
+
+def _open_console(console: OpenConsole, command: Command, context: Context, share: Share | None) -> int:
     from swarmtui.console.start import open_console  # textual is imported for those alone who need it
 
     rest = console.rest_of_up
@@ -131,15 +145,15 @@ def _open_console(console: OpenConsole, command: Command, context: Context) -> i
     def finish() -> int:
         return DONE if rest is None else _obey(attrs.evolve(command, run=rest.finish), context, Arguments({}))
 
-    return open_console(console.directory, console.watch, rest, finish)
+    return open_console(console.directory, console.watch, rest, finish, share)
 
 
-def _record_or_replay(order: MakeRecording | OpenReplay, terminal: Terminal) -> int:
+def _record_or_replay(order: MakeRecording | OpenReplay, terminal: Terminal, share: Share | None) -> int:
     try:
         if isinstance(order, OpenReplay):
             from swarmtui.console.replay_app import replay
 
-            return replay(order, terminal)
+            return replay(order, terminal, share)
         from swarmtui.console.record import record
 
         trio.run(record, order, terminal)
@@ -148,11 +162,11 @@ def _record_or_replay(order: MakeRecording | OpenReplay, terminal: Terminal) -> 
     return DONE
 
 
-def _open_lesson(context: Context, order: OpenLesson, terminal: Terminal) -> int:
+def _open_lesson(context: Context, order: OpenLesson, terminal: Terminal, share: Share | None) -> int:
     from swarmtui.cli.lesson import open_lesson
 
     try:
-        return open_lesson(context, order)
+        return open_lesson(context, order, share)
     except BaseException as group:
         return _fail(leading_error(group), terminal)
 

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 from rich.console import RenderableType
-from textual.app import App
 from textual.binding import Binding, BindingType
 from textual.screen import Screen
 
@@ -27,6 +26,7 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.panes.ink import needs_ascii, one_line, shorten, to_ascii
+from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_diff import ScreenDiff
 from swarmtui.console.theme_switcher import ThemeSwitcher
@@ -45,7 +45,7 @@ ECHO_SECONDS = 8.0
 TOAST_TITLE_LETTERS_MAX, TOAST_LETTERS_MAX = 70, 400
 
 
-class ClusterApp(App[int]):
+class ClusterApp(ShareableApp):
     """The display without its keys. Handlers in `actions/` depend on this class, so `ConsoleApp` can import them without a cycle.
 
     If `paint_interval_s` is None, only an explicit `paint()` repaints.

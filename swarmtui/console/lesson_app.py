@@ -6,7 +6,7 @@ import signal
 from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from textual import on
 from textual.binding import Binding, BindingType
@@ -26,6 +26,9 @@ from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
 from swarmtui.lessons.course import Course, Turn
 from swarmtui.lessons.lesson import PANES, Lesson, Step
 from swarmtui.objects.manifest import Manifest
+
+if TYPE_CHECKING:
+    from swarmtui.console.share.presenter import Share
 
 
 class LessonApp(ConsoleApp):
@@ -150,12 +153,13 @@ class _LessonLink(ClusterLink):
         await self._trio.ask(partial(player.play, step, self._cluster))
 
 
-def show_lesson(directory: Path, lesson: Lesson, player: Player, *, notes: bool) -> int | None:
+def show_lesson(directory: Path, lesson: Lesson, player: Player, *, notes: bool, share: Share | None) -> int | None:
     """Return the exit code, or None if the user wants to restart the lesson."""
     link = _LessonLink(directory)
     app = LessonApp(
         read_manifest(directory), link, lesson, player, partial(link.play, player), notes=notes, directory=directory
     )
+    app.share = share
     hang_up_with_the_terminal()
     app.run()
     signal.alarm(0)  # the console has left in time; the cluster is still to be deleted

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from typing import Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from textual.binding import Binding, BindingType
 
@@ -21,6 +21,9 @@ from swarmtui.console.keys.commands import Order
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
 from swarmtui.console.terminal.screen_files import save_screen, screen_text
+
+if TYPE_CHECKING:
+    from swarmtui.console.share.presenter import Share
 
 
 class NoOrders(OrderDispatch):
@@ -72,7 +75,7 @@ class ReplayApp(ConsoleApp):
         self.notify("press q to quit")
 
 
-def replay(order: OpenReplay, out: Output) -> int:
+def replay(order: OpenReplay, out: Output, share: Share | None = None) -> int:
     """The exit code. Raises RecordingError, CommandFailed."""
     reader = RecordingReader(order.file)
     try:
@@ -80,6 +83,7 @@ def replay(order: OpenReplay, out: Output) -> int:
     except NoSuchMoment as error:
         raise CommandFailed(str(error)) from None
     if order.frame is None:
+        app.share = share
         hang_up_with_the_terminal()
         app.run()
         return app.return_code or 0

@@ -20,13 +20,18 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from swarmtui.commands.framework.up_behind_console import RestOfUp
     from swarmtui.console.backend import Backend
+    from swarmtui.console.share.presenter import Share
 
 # Half of the time that Python's own thresholds take. With a higher first one, a single collection holds up a key.
 COLLECT_AFTER = (5_000, 1, 50)
 
 
 def open_console(
-    directory: Path, watch: bool = False, rest: RestOfUp | None = None, finish: Callable[[], int] = lambda: 0
+    directory: Path,
+    watch: bool = False,
+    rest: RestOfUp | None = None,
+    finish: Callable[[], int] = lambda: 0,
+    share: Share | None = None,
 ) -> int:
     """Open the console on the cluster of this `.swarmtui/`; the exit code when it was left.
 
@@ -35,7 +40,7 @@ def open_console(
     """
     gc.disable()
     try:
-        return _run(directory, watch, rest, finish)
+        return _run(directory, watch, rest, finish, share)
     finally:
         gc.enable()
 
@@ -48,7 +53,7 @@ def first_frame_shown() -> None:
         gc.enable()
 
 
-def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[], int]) -> int:
+def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[], int], share: Share | None) -> int:
     from swarmtui.client.discovery import read_manifest
     from swarmtui.client.errors import NoCluster
     from swarmtui.console.app import ConsoleApp
@@ -78,6 +83,7 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
     app = ConsoleApp(manifest, LazyBackend(link), directory=directory, watch=watch, on_first_frame=first_frame_shown)
     if rest is not None:
         app.developer_keys.up_words = rest.project_words
+    app.share = share
     hang_up_with_the_terminal()
     app.run()
     code = app.return_code or finish()

@@ -1,0 +1,42 @@
+"""The options that share a screen with an audience."""
+
+from __future__ import annotations
+
+import re
+
+import attrs
+
+from swarmtui.commands.framework.command import Arguments, flag, option
+
+PORT_MAX = 65535
+
+
+@attrs.frozen
+class ShareAddress:
+    """Where to listen for viewers. Port 0 selects a free port."""
+
+    host: str = "127.0.0.1"
+    port: int = 0
+
+
+def parse_share_address(text: str) -> ShareAddress:
+    found = re.fullmatch(r"(\[[0-9a-f:.]+\]|(?![0-9]+(?::|$))[a-z0-9.-]+)(?::([0-9]{1,5}))?", text.lower())
+    if found is None or int(found[2] or 0) > PORT_MAX:
+        raise ValueError("expected HOST or HOST:PORT, such as 0.0.0.0, 192.168.1.5:8000 or [::1]:8000")
+    return ShareAddress(found[1].strip("[]"), int(found[2] or 0))
+
+
+def share_address(arguments: Arguments) -> ShareAddress | None:
+    """Return the address to share the screen on, or None if it is not shared."""
+    return arguments.get("share_address") or (ShareAddress() if arguments.flag("share") else None)
+
+
+SHARE_OPTIONS = (
+    flag("--share", "Print a URL at which browsers can watch this screen, read-only"),
+    option(
+        "--share-address",
+        "Share on this address instead of 127.0.0.1; implies --share",
+        metavar="HOST[:PORT]",
+        reader=parse_share_address,
+    ),
+)

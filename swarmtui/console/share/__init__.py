@@ -1,0 +1,6 @@
+"""Shows the presenter's screen in browsers, for `--share`.
+
+`presenter` captures the screen, `frames` encodes its rows, `server` sends the changed ones as server-sent events, and
+`page.html` draws them. `session` runs the server in a thread. Applications derive from the class in `app`.
+Only the number of viewers flows back to the application.
+"""

@@ -1,0 +1,67 @@
+"""The presenter's side of sharing: captures the screen, and shows the URL and the number of viewers."""
+
+from __future__ import annotations
+
+import attrs
+import trio
+from textual.widgets import Static
+
+from swarmtui.console.share.frames import HIDDEN, WAITING, Frame, frame_of
+from swarmtui.console.share.server import ShareServer
+
+FRAME_INTERVAL_S = 0.2
+
+
+@attrs.define
+class Share:
+    """The application's handle on a running server."""
+
+    url: str
+    _server: ShareServer
+    _token: trio.lowlevel.TrioToken
+    is_hidden: bool = False
+
+    @property
+    def viewers(self) -> int:
+        return self._server.viewers
+
+    def publish(self, frame: Frame) -> None:
+        """Pass a frame to the server without waiting."""
+        self._token.run_sync_soon(self._server.publish, frame)
+
+
+class ShareBar(Static):
+    """The bottom row of a shared screen. It publishes frames for as long as it is mounted."""
+
+    DEFAULT_CSS = """
+    ShareBar {
+        split: bottom; height: 1; text-wrap: nowrap;
+        background: $accent; color: $alert-ink; text-style: bold;
+    }
+    """
+
+    def __init__(self, share: Share) -> None:
+        super().__init__(markup=False)
+        self._share = share
+
+    def on_mount(self) -> None:
+        self.set_interval(FRAME_INTERVAL_S, self._publish)
+
+    def on_unmount(self) -> None:
+        self._share.publish(WAITING)
+
+    def _publish(self) -> None:
+        share = self._share
+        state, action = ("HIDDEN", "show") if share.is_hidden else ("SHARED", "hide")
+        text = f" {state} {share.viewers}  {share.url}  ctrl+o {action}"
+        if text != self.content:
+            self.update(text, layout=False)
+        if share.is_hidden:
+            share.publish(HIDDEN)
+        elif not share.viewers:
+            share.publish(WAITING)
+        elif self.app.screen_stack:
+            # Reading the compositor, not the terminal, keeps a shell opened from the console private.
+            compositor = self.app.screen._compositor
+            if compositor.size:  # a new dialog has no layout yet
+                share.publish(frame_of(compositor.size.width, compositor.render_strips()))

@@ -1,0 +1,69 @@
+"""Runs the server in a thread, so that the URL outlives an application: a lesson can restart without losing its viewers."""
+
+from __future__ import annotations
+
+import ipaddress
+import socket
+import threading
+from collections.abc import Iterator
+from concurrent.futures import Future
+from contextlib import contextmanager
+
+import psutil
+import trio
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.options.share import ShareAddress
+from swarmtui.console.share.presenter import Share
+from swarmtui.console.share.server import ShareServer
+
+
+@contextmanager
+def sharing(address: ShareAddress) -> Iterator[Share]:
+    """Serve viewers until the block ends. Raises CommandFailed if the address cannot be used."""
+    started: Future[trio.lowlevel.TrioToken] = Future()
+    scope = trio.CancelScope()
+
+    async def serve() -> None:
+        started.set_result(trio.lowlevel.current_trio_token())
+        listeners = [trio.SocketListener(trio.socket.from_stdlib_socket(listener))]
+        with scope:
+            await trio.serve_listeners(server.serve_connection, listeners)
+
+    with _listen(address) as listener:
+        bound, port = listener.getsockname()[:2]
+        host = _network_address(listener.family) if ipaddress.ip_address(bound).is_unspecified else address.host
+        server = ShareServer(host)
+        thread = threading.Thread(target=trio.run, args=(serve,), name="share", daemon=True)
+        thread.start()
+        token = started.result()
+        try:
+            yield Share(f"http://{_authority(host, port)}{server.path}", server, token)
+        finally:
+            token.run_sync_soon(scope.cancel)
+            thread.join()
+
+
+def _listen(address: ShareAddress) -> socket.socket:
+    family = socket.AF_INET6 if ":" in address.host else socket.AF_INET
+    try:
+        return socket.create_server((address.host, address.port), family=family)
+    except OSError as error:
+        reason = (error.strerror or str(error)).partition(" (while")[0].lower()
+        raise CommandFailed(f"cannot share on {_authority(address.host, address.port)}: {reason}") from None
+
+
+def _authority(host: str, port: int) -> str:
+    return (f"[{host}]" if ":" in host else host) + (f":{port}" if port else "")
+
+
+def _network_address(family: socket.AddressFamily) -> str:
+    """Return the first address of this machine that other machines could reach."""
+    running = {name for name, status in psutil.net_if_stats().items() if status.isup}
+    addresses = (
+        ipaddress.ip_address(entry.address)
+        for name, entries in psutil.net_if_addrs().items()
+        for entry in entries
+        if name in running and entry.family == family
+    )
+    return next((str(one) for one in addresses if not one.is_loopback and not one.is_link_local), "localhost")
