@@ -72,6 +72,13 @@ class Engine:
     async def aclose(self) -> None:
         await self._pool.aclose()
 
+    async def use_version(self, minor: int) -> bool:
+        """Sends further requests to at least API version 1.`minor`. Returns False if the engine is older."""
+        newest = str((await self._ask("GET", "/version")).get("ApiVersion", "")).partition(".")[2]
+        if newest.isdecimal() and int(newest) >= minor:
+            self._minor = max(self._minor, minor)
+        return self._minor >= minor
+
     # --------------------------------------------------------------------------------------------------------- images
 
     async def ping(self) -> None:
@@ -81,11 +88,11 @@ class Engine:
         """What it is; None if it is not here."""
         return await self._find(f"/images/{name}/json")
 
-    async def pull(self, name: str, login: str) -> AsyncIterator[Json]:
+    async def pull(self, name: str, login: str, platform: str = "") -> AsyncIterator[Json]:
         """Its progress, one object after the other. `login` is the header X-Registry-Auth."""
         base, tag = _split_image(name)
         headers = {"X-Registry-Auth": login} if login else {}
-        query = {"fromImage": base, "tag": tag}
+        query = {"fromImage": base, "tag": tag, **_platform_query(platform)}
         async with self._answer("POST", "/images/create", query, headers=headers, patient=True) as answer:
             async for line in lines_of(answer):
                 said = as_object(line)
@@ -95,12 +102,13 @@ class Engine:
 
     # ----------------------------------------------------------------------------------------------------- containers
 
-    async def create(self, name: str, config: Mapping[str, Any]) -> str:
+    async def create(self, name: str, config: Mapping[str, Any], platform: str = "") -> str:
         """Its id. Volumes that have labels or a driver are created first: Podman would leave those out."""
         for mount in config.get("HostConfig", {}).get("Mounts", ()):
-            if options := mount.get("VolumeOptions"):
+            if (options := mount.get("VolumeOptions")) and mount["Source"]:
                 await self._create_volume(mount["Source"], options)
-        return str((await self._ask("POST", "/containers/create", {"name": name}, config))["Id"])
+        query = {"name": name, **_platform_query(platform)}
+        return str((await self._ask("POST", "/containers/create", query, config))["Id"])
 
     async def start(self, id: str) -> None:
         await self._ask("POST", f"/containers/{id}/start")
@@ -246,9 +254,9 @@ class Engine:
 
     # ------------------------------------------------------------------------------------------ programs in a container
 
-    async def prepare_program(self, container: str, argv: Sequence[str]) -> str:
+    async def prepare_program(self, container: str, argv: Sequence[str], settings: Json | None = None) -> str:
         """The id of a program that is to run in a container."""
-        body = {"Cmd": list(argv), "AttachStdout": True, "AttachStderr": True}
+        body = {"Cmd": list(argv), "AttachStdout": True, "AttachStderr": True, **(settings or {})}
         return str((await self._ask("POST", f"/containers/{container}/exec", None, body))["Id"])
 
     async def run_program(self, id: str) -> str:
@@ -374,6 +382,10 @@ def _encoded(body: Mapping[str, Any] | IO[bytes] | None) -> tuple[bytes | AsyncI
             yield piece
 
     return pieces(), body.seek(0, os.SEEK_END), "application/x-tar"
+
+
+def _platform_query(platform: str) -> dict[str, str]:
+    return {"platform": platform} if platform else {}
 
 
 def _with_labels(labels: Mapping[str, str], **more: Sequence[str]) -> str:

@@ -63,6 +63,9 @@ class Mount:
     must_exist: bool = attrs.field(default=False, metadata=ADDED)
     driver: str = attrs.field(default="", metadata=ADDED)
     driver_opts: Mapping[str, str] = attrs.field(default={}, metadata=ADDED)
+    flags: tuple[str, ...] = attrs.field(default=(), metadata=ADDED)  # `z` for a bind, `size=1m` for a tmpfs
+    create_source: bool = attrs.field(default=True, metadata=ADDED)  # if the source of a bind is missing
+    engine_options: Mapping[str, Any] = attrs.field(default={}, metadata=ADDED)  # see `objects.engine_options`
 
 
 @attrs.frozen
@@ -78,6 +81,17 @@ class FileReference:
     gid: int | None = None
     mode: int | None = None
     key: str = ""
+
+
+@attrs.frozen
+class Hook:
+    """A command that runs inside a container after it starts or before it stops."""
+
+    command: tuple[str, ...]
+    user: str = ""
+    privileged: bool = False
+    dir: str = ""
+    env: tuple[str, ...] = ()
 
 
 @attrs.frozen
@@ -100,6 +114,11 @@ class ContainerSpec:
     open_stdin: bool = attrs.field(default=False, metadata=ADDED)  # who attaches to it may write to it
     secrets: tuple[FileReference, ...] = attrs.field(default=(), metadata=ADDED)
     configs: tuple[FileReference, ...] = attrs.field(default=(), metadata=ADDED)
+    engine_options: Mapping[str, Any] = attrs.field(default={}, metadata=ADDED)  # see `objects.engine_options`
+    platform: str = attrs.field(default="", metadata=ADDED)
+    pull_policy: str = attrs.field(default="", metadata=ADDED)  # as in Compose; "" is `missing`
+    post_start: tuple[Hook, ...] = attrs.field(default=(), metadata=ADDED)
+    pre_stop: tuple[Hook, ...] = attrs.field(default=(), metadata=ADDED)
 
 
 @attrs.frozen

@@ -129,11 +129,12 @@ class Runtime(enum.StrEnum):
 
 
 class MountType(enum.StrEnum):
-    """What a container finds at a path of its own: something of this machine, a volume of the engine, or memory."""
+    """What is mounted in a container: a host path, a volume, memory, or the files of an image."""
 
     BIND = "bind"
     VOLUME = "volume"
     TMPFS = "tmpfs"
+    IMAGE = "image"
 
 
 class PublishMode(enum.StrEnum):

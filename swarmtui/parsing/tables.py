@@ -59,7 +59,7 @@ class Problems:
 
     def __init__(self) -> None:
         self.found: list[InvalidClusterFile] = []
-        self.skipped: set[str] = set()  # keys that mean nothing here, which is no fault
+        self.skipped: set[str] = set()  # the paths of keys that are accepted but not applied
 
     def add(self, key: str, message: str, valid: str = "") -> None:
         self.found.append(InvalidClusterFile(key, message, valid))
@@ -105,7 +105,7 @@ class Table:
             elif key.startswith("x-"):
                 continue
             elif key in skipped:
-                problems.skipped.add(key)
+                problems.skipped.add(self.at(key))
             elif later and key in later:
                 self.refuse(written, "is not supported here", later[key])
             else:
@@ -146,7 +146,7 @@ class Table:
         return self.read(key, lambda value: as_integer(value, low, high), default)
 
     def flag(self, key: str, default: bool) -> bool:
-        return self.read(key, _as_flag, default)
+        return self.read(key, as_flag, default)
 
     def choice(self, key: str, choices: type[E], default: E) -> E:
         return self.read(key, lambda value: as_choice(value, choices), default)
@@ -261,7 +261,7 @@ def as_scalar_text(value: Any) -> str:
 _FLAGS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
 
 
-def _as_flag(value: Any) -> bool:
+def as_flag(value: Any) -> bool:
     found = _FLAGS.get(value.strip().lower()) if isinstance(value, str) else value
     if not isinstance(found, bool):
         raise ValueError(f"must be true or false, not {shown(value)}")

@@ -17,9 +17,10 @@ from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
 from swarmtui.engine.hosts_file import HostsFile
 from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, own_name
+from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_DIRECTORY, SECRETS_VARIABLE
-from swarmtui.objects.specs import ALIASES_LABEL, HOSTNAME_LABEL, HealthConfig, PortConfig
+from swarmtui.objects.specs import ALIASES_LABEL, HOSTNAME_LABEL, HealthConfig, Mount, PortConfig
 from swarmtui.objects.stacks import names_within, stack_of
 from swarmtui.objects.states import MountType, PublishMode
 
@@ -87,7 +88,7 @@ def make_config(
         "HostConfig": {
             "PortBindings": bindings,
             "Mounts": [engine_mount(mount, around) for mount in mounts],
-            "Tmpfs": {mount.target: "" for mount in spec.mounts if mount.type is MountType.TMPFS},
+            "Tmpfs": {mount.target: _tmpfs_options(mount) for mount in spec.mounts if mount.type is MountType.TMPFS},
             "LogConfig": {"Type": "none"},  # what it writes is kept with the task, as of every other
             "NanoCpus": limits.nano_cpus,
             "Memory": limits.memory_bytes,
@@ -98,7 +99,11 @@ def make_config(
         config["Entrypoint"] = [fill(word) for word in spec.command]
     if spec.args:
         config["Cmd"] = [fill(word) for word in spec.args]
-    return config
+    return with_options(config, spec.engine_options)
+
+
+def _tmpfs_options(mount: Mount) -> str:
+    return ",".join(("ro", *mount.flags) if mount.read_only else mount.flags)
 
 
 def add_secrets(config: dict[str, Any], task: Task, directory: Path, image: Mapping[str, Any]) -> None:

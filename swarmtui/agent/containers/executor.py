@@ -29,9 +29,11 @@ from swarmtui.engine.labels import container_name
 from swarmtui.engine.registry_login import login_for
 from swarmtui.objects.health import Kind, laid_over
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import HealthConfig, PortConfig
-from swarmtui.objects.states import PublishMode
+from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
+from swarmtui.objects.states import MountType, PublishMode
 from swarmtui.util.threads import run_in_thread
+
+_ARCHITECTURES = {"x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64", "i386": "386", "armhf": "arm"}
 
 
 class ContainerExecutor:
@@ -51,7 +53,7 @@ class ContainerExecutor:
             await run_in_thread(directory.make)
         except OSError as error:
             raise TaskRejected(f"cannot create the task's directory: {error.strerror or error}") from None
-        have = functools.partial(have_image, engine, task.spec.container_spec.image, self._around.environment, tell)
+        have = functools.partial(have_images, engine, task.spec.container_spec, self._around.environment, tell)
         image = await patiently(engine, tell, have)
         taken: list[int] = []
         try:
@@ -112,19 +114,40 @@ class ContainerExecutor:
         await run_in_thread(TaskDirectory(self._tasks, task_id).remove)
 
 
-async def have_image(engine: Engine, name: str, environment: Mapping[str, str], tell: Tell) -> dict[str, Any]:
-    """What the image is, pulled if it is missing. Raises TaskRejected, EngineAway."""
+async def have_images(
+    engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], tell: Tell
+) -> dict[str, Any]:
+    """Provides the container's image and those that it mounts, and describes the former. Raises TaskRejected, EngineAway."""
+    for mount in spec.mounts:
+        if mount.type is MountType.IMAGE:
+            await _have_image(engine, ContainerSpec(mount.source, pull_policy=spec.pull_policy), environment, tell)
+    return await _have_image(engine, spec, environment, tell)
+
+
+def _is_for(image: Mapping[str, Any], platform: str) -> bool:
+    """Compares the architecture; the engine checks the rest when it creates the container."""
+    words = {_ARCHITECTURES.get(word, word) for word in platform.lower().split("/")} - {"", "linux"}
+    return not words or image.get("Architecture") in words
+
+
+async def _have_image(
+    engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], tell: Tell
+) -> dict[str, Any]:
+    name = spec.image
     try:
-        if (image := await engine.image(name)) is not None:
+        if (image := await engine.image(name)) is not None and _is_for(image, spec.platform):
             return image
     except EngineRefused as error:
         raise TaskRejected(f"the engine rejected image {name!r}: {error}") from None
+    if spec.pull_policy == "never":
+        wanted = f"{name} for {spec.platform}" if spec.platform else name
+        raise TaskRejected(f"image {wanted} not found, and pull_policy is never")
     login = await run_in_thread(login_for, name, environment)
     try:
         progress = PullProgress(name)
         tell(progress.text)
         told_at = trio.current_time()
-        async for said in engine.pull(name, login.header):
+        async for said in engine.pull(name, login.header, spec.platform):
             progress.add(said)
             if trio.current_time() - told_at >= PullProgress.PAUSE_S:
                 told_at = trio.current_time()

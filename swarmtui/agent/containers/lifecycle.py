@@ -19,6 +19,8 @@ import trio
 
 from swarmtui.agent.containers.cleanup import join_network, note_engine, provide_removal
 from swarmtui.agent.containers.create import Made, on_network
+from swarmtui.agent.containers.hooks import run_hooks
+from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.volumes import check_volumes, wait_for_handover
 from swarmtui.agent.launcher.cgroups import out_of_memory
@@ -161,6 +163,7 @@ class ContainerWorkload:
         if state is None or not state.get("Running"):
             await self._copy_synced()
             await self._engine.start(self._id)
+            await run_hooks(self._engine, self._id, "post_start", self._made.task.spec.container_spec.post_start)
         self._interrupted = False
 
     async def _has_finished(self, state: dict[str, Any] | None) -> bool:
@@ -207,7 +210,8 @@ class ContainerWorkload:
         await wait_for_handover(self._engine, self._made.slot_volumes, self._made.config["Labels"])
         network, self._hosts = await join_network(self._engine, self._around, self._made)
         try:
-            return await self._engine.create(self._made.name, on_network(self._made, network, self._hosts))
+            config, spec = on_network(self._made, network, self._hosts), self._made.task.spec
+            return await create_container(self._engine, self._made.name, config, spec, self._around.environment)
         except EngineRefused as error:
             earlier = await self._engine.containers({TASK: self._made.task.id}) if error.status == 409 else []
             if not earlier:
@@ -321,6 +325,12 @@ class ContainerWorkload:
 
     async def stop(self) -> None:
         spec = self._made.task.spec.container_spec
+        with trio.move_on_after(spec.stop_grace_period_ns / SECOND_NS):
+            try:
+                self._ordered = True  # the hook itself may end the container
+                await run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
+            except (EngineAway, EngineRefused) as error:
+                self._tell(f"stopping anyway: {error}")
         for action, limit_s in (
             (TaskAction.STOP, spec.stop_grace_period_ns / SECOND_NS),
             (TaskAction.KILL, KILL_LIMIT_S),

@@ -38,6 +38,8 @@ def engine_mount(mount: Mount, around: Surroundings) -> Json:
     """Returns an entry of `HostConfig.Mounts`. Raises TaskRejected."""
     mount = rewrite_mount(mount, lambda path: os.path.normpath(locate(path, around.state_directory, around.manifest)))
     if mount.type is MountType.BIND and not os.path.lexists(mount.source):
+        if not mount.create_source:
+            raise TaskRejected(f"mount source {mount.source} does not exist, and create_host_path is false")
         _make_directory(mount.source)
     entry: Json = {
         "Type": mount.type.value,

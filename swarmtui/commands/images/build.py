@@ -26,6 +26,7 @@ from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
+from swarmtui.project.compose.build_flags import BUILDX_EXTRAS
 
 IMAGE_LABEL = "swarmtui.image"  # the image's id
 BUILDKIT_VARIABLE = "DOCKER_BUILDKIT"
@@ -40,8 +41,17 @@ async def with_images(
     """The file with its images made: those that are missing, or (`again`) all. `directory` is the project's. Raises CommandFailed."""
     services = dict(file.services)
     used = {_image_of(spec) for spec in services.values()}
+    used |= {
+        _tagged(file.builds[base].image)
+        for name in services.keys() & file.builds.keys()
+        for base in file.builds[name].bases
+        if base in file.builds
+    }
     own = {_tagged(build.image) for name, build in file.builds.items() if name in services}
-    order = in_order({**services, **file.builds}, names_of(services.values()))  # one may be the base of another
+    after = {name: list(names) for name, names in names_of(services.values()).items()}
+    for name, one in file.builds.items():
+        after.setdefault(name, []).extend(one.bases)
+    order = in_order({**services, **file.builds}, after)  # one may be the base of another
     builds = {
         name: build
         for name in chain.from_iterable(order)
@@ -88,6 +98,7 @@ def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> 
 async def make_image(context: Context, name: str, build: Build, directory: Path) -> None:
     shell = {**STABLE_IMAGE_ID, **build.variables, **context.place.environment}
     stdin: IO[bytes] | bytes = b""
+    flags = await _flag_words(context, name, build, directory, shell)
     with ExitStack() as stack:
         try:
             scratch = Path(stack.enter_context(scratch_directory(directory, "build")))
@@ -106,10 +117,22 @@ async def make_image(context: Context, name: str, build: Build, directory: Path)
                 stdin = stack.enter_context((scratch / "context.tar").open("rb"))
         except (OSError, ValueError) as error:
             raise CommandFailed(f"cannot build {name}: {error}; fix this or edit .dockerignore") from None
-        command = (*docker_of(shell), "build", *build.options, *source)
+        command = (*docker_of(shell), "build", *build.options, *flags, *source)
         done = await run_docker(shell, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
     if done.returncode:
         raise CommandFailed(f"cannot build {name}: {command[0]} build exited with code {done.returncode}")
+
+
+async def _flag_words(
+    context: Context, name: str, build: Build, directory: Path, shell: Mapping[str, str]
+) -> list[str]:
+    """Leaves out optional features that the installed builder would reject."""
+    dropped = {flag.name for flag in build.flags} & BUILDX_EXTRAS
+    if dropped and await _has_buildkit(shell):
+        dropped = set()
+    if dropped:
+        context.out.show(Note(f"{name}: building without {', '.join(sorted(dropped))}: docker buildx is not available"))
+    return [flag.word(str(directory)) for flag in build.flags if flag.name not in dropped]
 
 
 def _with_dockerfile(build: Build, file: Path) -> Build:

@@ -17,8 +17,9 @@ import trio
 
 from swarmtui.agent.containers.cleanup import join_network, note_engine, removal_command
 from swarmtui.agent.containers.create import Made, add_secrets, make_config, on_network
-from swarmtui.agent.containers.executor import have_image
+from swarmtui.agent.containers.executor import have_images
 from swarmtui.agent.containers.lifecycle import REMOVE_LIMIT_S
+from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.volumes import check_volumes, is_own_volume
 from swarmtui.agent.task.executor import TaskRejected, Tell
 from swarmtui.agent.task.ports import is_free
@@ -59,7 +60,7 @@ async def one_off_container(
     try:
         with scratch_directory(project.base, "run") as private:
             async with engine_at(find_engine(shell)) as engine:
-                image = await have_image(engine, task.spec.container_spec.image, shell, tell)
+                image = await have_images(engine, task.spec.container_spec, shell, tell)
                 config = _as_requested(make_config(task, around, "", ports, image), request, labels)
                 write_files(Path(private, SECRETS_NAME), project.files)
                 add_secrets(config, task, Path(private), image)
@@ -71,7 +72,7 @@ async def one_off_container(
                     made = Made(task, name, config, Path(private), ports, None)
                     config = on_network(made, *await join_network(engine, around, made), by_name=bool(ports))
                 async with _removed_afterwards(engine.address, labels, private):
-                    yield engine.address, await engine.create(name, config)
+                    yield engine.address, await create_container(engine, name, config, task.spec, shell)
     except (NoEngine, NotReached, TaskRejected, OSError) as error:
         raise CannotRun(str(error)) from None
 

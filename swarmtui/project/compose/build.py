@@ -12,6 +12,7 @@ import attrs
 from swarmtui.parsing.located import Written
 from swarmtui.parsing.merging import as_table
 from swarmtui.parsing.tables import as_scalar_text, shown
+from swarmtui.project.compose.build_flags import BuildFlag, References, read_flags
 from swarmtui.project.loader import ProjectReader
 
 _KEYS = ("context", "dockerfile", "dockerfile_inline", "target", "args")
@@ -28,6 +29,8 @@ class Build:
     args: Mapping[str, str | None] = {}  # None: as in `variables`, which stay off the command line
     variables: Mapping[str, str] = {}
     dockerfile_inline: str = ""
+    flags: tuple[BuildFlag, ...] = ()
+    bases: tuple[str, ...] = ()  # the services whose images are its additional contexts
 
     @property
     def options(self) -> tuple[str, ...]:
@@ -46,13 +49,19 @@ def default_image(project: str, service: str) -> str:
     return re.sub(r"[._-]{2,}", lambda run: run[0] if re.fullmatch("__|-+", run[0]) else "-" * len(run[0]), name)
 
 
-def read_build(written: Written, key: str, image: str, reader: ProjectReader) -> Build:
-    """`.`, or a table; what else stands in it is skipped and noted."""
+def read_build(service: Written, key: str, image: str, reader: ProjectReader, root: Written, project: str) -> Build:
+    """Reads the service's `build`, a path or a table. It may refer to secrets and other services of the project `root`."""
+    written = service.table()["build"]
     said = written if isinstance(written.value, dict) else written.with_value({"context": written})
+    if platform := service.get("platform"):
+        said = said.with_keys(platforms=platform)
+    references = References(root, lambda name: default_image(project, name))
     values: dict[str, Any] = {}
+    flags: list[BuildFlag] = []
     for name, item in said.table().items():
         if name not in _KEYS:
-            reader.skip(f"build.{name}")
+            with reader.collecting():
+                flags += read_flags(name, item, f"{key}.{name}", reader, references)
         elif name == "args":
             args = as_table(item, "environment").table()
             try:
@@ -62,7 +71,7 @@ def read_build(written: Written, key: str, image: str, reader: ProjectReader) ->
             except ValueError as error:
                 reader.refuse(item, f"{key}.{name}", str(error))
             known = item.source.environment
-            values["variables"] = {arg: known[arg] for arg, one in args.items() if one.value is None and arg in known}
+            references.variables |= {arg: known[arg] for arg, one in args.items() if one.value is None and arg in known}
         elif isinstance(item.value, str):
             values[name] = item.value
         elif item.value is not None:
@@ -70,4 +79,6 @@ def read_build(written: Written, key: str, image: str, reader: ProjectReader) ->
     context = str(values.pop("context", "."))
     if "://" not in context:
         context = posixpath.normpath(posixpath.join(written.source.directory, context))
-    return Build(image, context, **values)
+    return Build(
+        image, context, variables=references.variables, flags=tuple(flags), bases=tuple(references.services), **values
+    )

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from swarmtui.project.compose.container_options import CONTAINER_KEYS
+
 SERVICE_KEYS = (
     "image",
     "runtime",
@@ -37,6 +39,7 @@ SERVICE_KEYS = (
     "user",
     "volumes",
     "tmpfs",
+    *CONTAINER_KEYS,
 )
 DEPLOY_KEYS = (
     "mode",
@@ -57,19 +60,20 @@ NOT_HERE: Mapping[str, str] = {
 """Compose's keys that are refused with a reason of their own."""
 
 
-def _words(text: str) -> frozenset[str]:
-    return frozenset(text.split())
-
-
-MEANINGLESS = _words(
-    """
-    annotations attach blkio_config build cap_add cap_drop cgroup cgroup_parent container_name cpu_count cpu_percent
-    cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpuset credential_spec device_cgroup_rules devices
-    dns dns_opt dns_search domainname expose external_links extra_hosts gpus group_add hostname init ipc isolation label_file
-    links logging mac_address mem_reservation mem_swappiness memswap_limit models network_mode networks
-    oom_kill_disable oom_score_adj pid platform post_start pre_stop privileged provider pull_policy read_only
-    security_opt shm_size storage_opt sysctls ulimits use_api_socket userns_mode uts
-    volumes_from
-    """
+MEANINGLESS = (
+    "attach",
+    "build",
+    "container_name",
+    "credential_spec",
+    "external_links",
+    "links",
+    "mac_address",
+    "models",
+    "network_mode",
+    "networks",
+    "pre_start",
+    "provider",
+    "pull_refresh_after",
+    "use_api_socket",
 )
-"""Skipped, and named in one note for the whole file."""
+"""Accepted with a warning (`ignored`)."""

@@ -20,7 +20,7 @@ def parse_pids(value: str | int) -> int:
 def read_resources(service: Table, deploy: Table) -> ResourceRequirements:
     resources = deploy.table("resources", ("limits", "reservations"))
     limits = resources.table("limits", ("cpus", "memory", "pids"), ("devices",))
-    reservations = resources.table("reservations", ("cpus", "memory"), ("pids", "devices"))
+    reservations = resources.table("reservations", ("cpus", "memory", "devices"), ("pids", "generic_resources"))
 
     def limit(key: str, short_key: str, parse: Callable[[Any], int]) -> int:
         amount, short = limits.read(key, parse, 0), service.read(short_key, parse, 0)

@@ -1,7 +1,6 @@
 """Parses one Compose service into a `ServiceSpec`.
 
-The keys are those of the Compose specification that mean something for a local process. Those that do not are skipped and
-named; a key that Compose does not know is refused.
+A key of the Compose specification is applied or reported (`ignored`). Any other key is refused.
 """
 
 from __future__ import annotations
@@ -36,6 +35,12 @@ from swarmtui.parsing.tables import (
     shown,
 )
 from swarmtui.parsing.text_files import foreign_byte
+from swarmtui.project.compose.container_options import (
+    check_container_signal,
+    skip_container_options,
+    with_container_options,
+    with_implied_dependencies,
+)
 from swarmtui.project.compose.depends_on import read_dependencies
 from swarmtui.project.compose.deploy import (
     read_placement,
@@ -103,7 +108,7 @@ def read_service(name: str, value: object, path: str, surroundings: Surroundings
         update_config=read_update_config(deploy, "update_config"),
         rollback_config=read_update_config(deploy, "rollback_config"),
         endpoint_spec=EndpointSpec(ports),
-        depends_on=read_dependencies(table),
+        depends_on=with_implied_dependencies(read_dependencies(table), task.container_spec),
     )
     if why := why_one_task(spec):
         table.refuse("ports", why)
@@ -126,7 +131,8 @@ def _process(table: Table, surroundings: Surroundings) -> ContainerSpec:
     spec = _common(table, ContainerSpec(image=table.text("image", ""), args=args, env=env), is_container=False)
     named = tuple(one for one in spec.mounts if one.type is MountType.VOLUME and one.source and not one.external)
     if named != spec.mounts:  # a process sees the machine's files where they are
-        table.problems.skipped.update(key for key in ("volumes", "tmpfs") if key in table)
+        table.problems.skipped.update(table.at(key) for key in ("volumes", "tmpfs") if key in table)
+    skip_container_options(table)
     return attrs.evolve(spec, mounts=named)
 
 
@@ -142,7 +148,8 @@ def _container(table: Table, surroundings: Surroundings) -> ContainerSpec:
         args=table.read("command", read_words, ()),
         env=merge_env(_entries(read_env_files(table, named)), _environment(table, surroundings)),
     )
-    return _common(table, spec, is_container=True)
+    spec = _common(table, spec, is_container=True)
+    return with_container_options(spec, table, surroundings.read_file, surroundings.environment)
 
 
 def _common(table: Table, spec: ContainerSpec, *, is_container: bool) -> ContainerSpec:
@@ -163,7 +170,9 @@ def _common(table: Table, spec: ContainerSpec, *, is_container: bool) -> Contain
         spec,
         dir=directory,
         labels=table.pairs("labels"),
-        stop_signal=table.read("stop_signal", check_signal, spec.stop_signal),
+        stop_signal=table.read(
+            "stop_signal", check_container_signal if is_container else check_signal, spec.stop_signal
+        ),
         stop_grace_period_ns=table.read("stop_grace_period", parse_duration_ns, ContainerSpec().stop_grace_period_ns),
         healthcheck=read_health(table, is_container),
         user=table.read("user", as_scalar_text, ""),

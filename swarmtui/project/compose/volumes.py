@@ -10,6 +10,8 @@ from swarmtui.objects.notations import check_name
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, shown
+from swarmtui.project.compose.engine_values import texts
+from swarmtui.project.compose.mount_options import OPTION_KEYS, long_options, with_mount_options
 
 VOLUME_KEYS = ("name", "external", "driver", "driver_opts")
 """What a top-level `volumes` entry says of a volume. The long form of a mount takes the same keys."""
@@ -17,19 +19,16 @@ _VOLUME_VALID = 'expected a form such as "./data:/data", "name:/data" or "/data"
 
 
 def read_mounts(table: Table) -> tuple[Mount, ...]:
-    """`volumes` and `tmpfs`. Two at one place are refused."""
+    """`volumes` and `tmpfs`. As in Compose, the last volume for a target wins."""
     mounts: list[Mount] = []
     for position, item in enumerate(table.read("volumes", _as_list, list[Any]())):
         path = f"{table.at('volumes')}[{position}]"
         with table.problems.collecting():
-            mounts.append(
-                _long_mount(item, path, table.problems) if isinstance(item, dict) else _short_mount(item, path)
-            )
-    for item in table.read("tmpfs", _as_list, list[Any]()):
-        target, _, options = str(item).partition(":")
-        mounts.append(Mount(MountType.TMPFS, "", target))
-        if options:
-            table.problems.skipped.add("tmpfs options")
+            mounts.append(_long_mount(item if isinstance(item, dict) else _long_form(item, path), path, table.problems))
+    mounts = list({mount.target.rstrip("/"): mount for mount in mounts}.values())
+    for entry in table.read("tmpfs", texts, list[str]()):
+        target, _, options = entry.partition(":")
+        mounts.append(Mount(MountType.TMPFS, "", target, flags=tuple(filter(None, options.split(",")))))
     for mount in mounts:
         if not mount.target.startswith("/"):
             table.refuse("volumes", f"mount target {mount.target!r} is not an absolute path", _VOLUME_VALID)
@@ -48,27 +47,23 @@ def _as_list(value: Any) -> list[Any]:
     return value if isinstance(value, list) else [value]
 
 
-def _short_mount(value: Any, path: str) -> Mount:
+def _long_form(value: Any, path: str) -> dict[str, Any]:
     if not isinstance(value, str) or not value:
         raise InvalidClusterFile(path, f"{shown(value)} is not a valid volume", _VOLUME_VALID)
     source, colon, rest = value.partition(":")
     if not colon:
-        return Mount(MountType.VOLUME, "", source)
+        return {"target": source}
     target, _, options = rest.partition(":")
-    is_bind = is_path(source)
-    return Mount(
-        MountType.BIND if is_bind else MountType.VOLUME,
-        source if is_bind else _volume(source, path),
-        target,
-        read_only="ro" in options.split(","),
-    )
+    kind = MountType.BIND if is_path(source) else MountType.VOLUME
+    source = source if is_path(source) else _volume(source, path)
+    return {"type": kind.value, "source": source, "target": target, **long_options(options, kind)}
 
 
 def _long_mount(value: object, path: str, problems: Problems) -> Mount:
-    skipped = ("bind", "volume", "tmpfs", "consistency", "labels")
-    table = Table(value, path, ("type", "source", "target", "read_only", *VOLUME_KEYS), problems, skipped=skipped)
+    known = ("type", "source", "target", "read_only", "labels", *VOLUME_KEYS, *OPTION_KEYS)
+    table = Table(value, path, known, problems, skipped=("consistency", "options"))
     kind, source = table.choice("type", MountType, MountType.VOLUME), table.text("source", "")
-    if kind is MountType.BIND and not source:
+    if kind in (MountType.BIND, MountType.IMAGE) and not source:
         table.refuse("source", "is missing", _VOLUME_VALID)
     name, external = table.text("name", ""), table.flag("external", False)
     driver, options = table.text("driver", ""), table.pairs("driver_opts")
@@ -76,7 +71,7 @@ def _long_mount(value: object, path: str, problems: Problems) -> Mount:
         table.refuse("driver_opts", "cannot be set for an external volume")
     if kind is MountType.VOLUME and source and not (external or name):
         source = _volume(source, path)
-    mount = Mount(kind, source, table.text("target"), table.flag("read_only", False))
+    mount = with_mount_options(Mount(kind, source, table.text("target"), table.flag("read_only", False)), table)
     if kind is not MountType.VOLUME or not source:
         return mount
     return attrs.evolve(

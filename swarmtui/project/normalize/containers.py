@@ -10,6 +10,7 @@ from swarmtui.objects.specs import ALIASES_LABEL, HOSTNAME_LABEL
 from swarmtui.objects.states import MountType
 from swarmtui.parsing.located import Written
 from swarmtui.parsing.merging import as_table
+from swarmtui.project.compose.mount_options import long_options
 from swarmtui.project.compose.volumes import VOLUME_KEYS, is_path
 
 
@@ -48,7 +49,7 @@ def _volume(item: Written, top: dict[str, Written]) -> Written:
         return item
     target, _, options = rest.partition(":")
     long: dict[str, Any] = {"type": "volume", "source": source_text, "target": target, **declared}
-    return item.with_value({}).with_keys(**long, read_only="ro" in options.split(","))
+    return item.with_value({}).with_keys(**long, **long_options(options, MountType.VOLUME))
 
 
 def _declared(volume: Written | None) -> dict[str, Written]:

@@ -71,12 +71,12 @@ def project_services(
         service = _as_process(service.without("profiles"))
         service = service.without(*(key for key, item in service.table().items() if item.value is None))
         if not is_cluster_file(service.source.name):
-            if build := service.get("build"):
+            if service.get("build"):
                 image = service.get("image")
                 image_name = str(image.value) if image is not None else default_image(project, name)
-                builds[name] = read_build(build, f"services.{name}.build", image_name, reader)
+                builds[name] = read_build(service, f"services.{name}.build", image_name, reader, root, project)
                 service = service.without("build").with_keys(image=image_name)
-            service = _with_runtime(service, reader)
+            service = _with_runtime(service)
             if is_stack and not service.get("restart"):
                 service = service.with_keys(restart="always")
         table[name] = _in_words_of_cluster_file(service, f"services.{name}", root, reader)
@@ -139,11 +139,9 @@ def _as_process(service: Written) -> Written:
     return merged(service.without(OWN_KEY), own)
 
 
-def _with_runtime(service: Written, reader: ProjectReader) -> Written:
+def _with_runtime(service: Written) -> Written:
     """What has an image is a container. Compose's own `runtime` is a program of the engine's."""
-    if service.get("runtime"):
-        reader.skip("runtime")
-    service = service.without("runtime")
+    service = service.without("runtime").with_keys(oci_runtime=service.get("runtime"))
     return with_other_names(service).with_keys(runtime=Runtime.CONTAINER.value) if service.get("image") else service
 
 
@@ -159,7 +157,7 @@ def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader:
             environment = environment.without("PORT")  # it would hide the task's own port
         changed["environment"] = _environment(environment)
     for ignored in () if is_container else ignored_by_process(service, root):
-        reader.skip(f"{ignored} of a process's volume")
+        reader.skip(f"{key}.volumes.{ignored}")
     if is_container:
         changed["volumes"] = project_mounts(service, root)
     elif directory := service.get("working_dir"):
@@ -192,9 +190,10 @@ def with_variables(service: Written, key: str, reader: ProjectReader, *, has_por
     if (health := service.get("healthcheck")) and (test := health.get("test")):
         test = _command(test, f"{key}.healthcheck.test", has_port, reader)
         changed["healthcheck"] = health.with_keys(test=test)
-    if files := service.get("env_file"):
-        items = files.value if isinstance(files.value, list) else [files]
-        changed["env_file"] = files.with_value([_from_project(item) for item in items])
+    for name in ("env_file", "label_file"):
+        if files := service.get(name):
+            items = files.value if isinstance(files.value, list) else [files]
+            changed[name] = files.with_value([_from_project(item) for item in items])
     return service.with_keys(**changed)
 
 

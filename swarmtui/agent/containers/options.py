@@ -1,0 +1,98 @@
+"""Creates a container, adding its mount options, what it shares with other containers, and the user's proxy settings.
+
+These come last, because they depend on the engine: its containers, its API version and its address.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Mapping
+from typing import Any
+
+from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
+from swarmtui.engine.proxies import with_proxies
+from swarmtui.engine.responses import Json
+from swarmtui.objects.engine_options import VOLUMES_FROM, shared_namespaces, volume_owners, with_options
+from swarmtui.objects.specs import ContainerSpec, Mount, TaskSpec
+from swarmtui.objects.stacks import prefix_of, stack_of
+from swarmtui.objects.states import MountType
+
+RESERVATION_BYTES_MIN = 6 * 1024 * 1024  # the engine rejects less
+# The API versions 1.N that introduced these features. Earlier ones would drop them silently.
+ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR = 43, 44, 45, 48
+
+
+async def create_container(
+    engine: Engine, name: str, config: Mapping[str, Any], task: TaskSpec, environment: Mapping[str, str]
+) -> str:
+    """Returns its id. Raises EngineRefused, EngineAway and OSError."""
+    spec = task.container_spec
+    await _select_api_version(engine, spec)
+    body = with_options(config, _reservation(task) | _mount_fields(config, spec.mounts))
+    body["Env"] = with_proxies(body["Env"], engine.address, environment)
+    for field, service in shared_namespaces(spec.engine_options).items():
+        body = with_options(body, {field: f"container:{await _container_of(engine, service, body['Labels'])}"})
+    if VOLUMES_FROM in spec.engine_options:
+        body = await _with_volumes_from(engine, body, spec)
+    return await engine.create(name, body, spec.platform)
+
+
+def _reservation(task: TaskSpec) -> Json:
+    reserved, limit = task.resources.reservations.memory_bytes, task.resources.limits.memory_bytes
+    is_valid = RESERVATION_BYTES_MIN <= reserved <= (limit or reserved)
+    return {"HostConfig.MemoryReservation": reserved} if is_valid else {}
+
+
+def _mount_fields(config: Mapping[str, Any], mounts: tuple[Mount, ...]) -> Json:
+    by_target = {mount.target: mount for mount in mounts}
+    entries, binds = [], []
+    for entry in config["HostConfig"]["Mounts"]:
+        mount = by_target.get(entry["Target"])
+        if mount is not None and mount.flags:  # only `Binds` can ask for an SELinux label
+            words = ("ro" if mount.read_only else "rw", *mount.flags, *mount.engine_options.values())
+            binds.append(f"{entry['Source']}:{mount.target}:{','.join(words)}")
+        else:
+            entries.append(with_options(entry, mount.engine_options if mount else {}))
+    return {"HostConfig.Mounts": entries, "HostConfig.Binds": binds or None}
+
+
+async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
+    if "HostConfig.Annotations" in spec.engine_options:
+        await engine.use_version(ANNOTATIONS_MINOR)  # as with Compose, an older engine runs without them
+    for mount in spec.mounts:
+        needs = (
+            ("type: image", IMAGE_MOUNT_MINOR, mount.type is MountType.IMAGE),
+            ("volume.subpath", SUBPATH_MINOR, "VolumeOptions.Subpath" in mount.engine_options),
+            (
+                "bind.recursive",
+                RECURSIVE_MINOR,
+                "ReadOnlyForceRecursive" in mount.engine_options.get("BindOptions", ()),
+            ),
+        )
+        for key, minor, is_used in needs:
+            if is_used and not await engine.use_version(minor):
+                raise EngineRefused(
+                    400, f"cannot mount {mount.target}: {key} needs an engine with API version 1.{minor}"
+                )
+
+
+async def _container_of(engine: Engine, service: str, labels: Mapping[str, str]) -> str:
+    """Returns the id of the service's newest task container, preferring one that runs. Those of `run` have no node."""
+    wanted = {CLUSTER: labels[CLUSTER], SERVICE: prefix_of(stack_of(labels)) + service}
+    found = [one for one in await engine.list_containers(wanted) if one["Labels"].get(NODE)]
+    if not found:
+        raise EngineRefused(404, f"cannot share the volumes or namespaces of service {service}: it has no container")
+    return str(max(found, key=lambda one: one["State"] == "running")["Id"])
+
+
+async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> Json:
+    owners, inherited = [], set[str]()
+    for is_service, name, access in volume_owners(spec.engine_options):
+        container = await _container_of(engine, name, body["Labels"]) if is_service else name
+        owners.append(container + access)
+        inherited.update(mount["Destination"] for mount in (await engine.inspect(container))["Mounts"])
+    inherited -= {posixpath.normpath(mount.target) for mount in spec.mounts}
+    # The slot's volume for a VOLUME of the image would hide the inherited one.
+    mounts = [one for one in body["HostConfig"]["Mounts"] if one["Type"] != "volume" or one["Target"] not in inherited]
+    return with_options(body, {VOLUMES_FROM: owners, "HostConfig.Mounts": mounts})

@@ -1,0 +1,36 @@
+"""Interprets `engine_options`: fields of an Engine API request, stored by dotted path such as `HostConfig.CapAdd`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+NAMESPACE_FIELDS = ("HostConfig.IpcMode", "HostConfig.PidMode")
+VOLUMES_FROM = "HostConfig.VolumesFrom"
+
+
+def with_options(body: Mapping[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns a copy of `body` with the fields set. A mapping is merged, and the entries of `body` win."""
+    result = dict(body)
+    for path, value in options.items():
+        field, _, rest = path.partition(".")
+        if rest:
+            result[field] = with_options(result.get(field, {}), {rest: value})
+        else:
+            result[field] = {**value, **result.get(field, {})} if isinstance(value, Mapping) else value
+    return result
+
+
+def shared_namespaces(options: Mapping[str, Any]) -> dict[str, str]:
+    """Maps each field that is set to `service:NAME` to that name."""
+    modes = {field: options.get(field, "") for field in NAMESPACE_FIELDS}
+    return {field: mode.removeprefix("service:") for field, mode in modes.items() if mode.startswith("service:")}
+
+
+def volume_owners(options: Mapping[str, Any]) -> list[tuple[bool, str, str]]:
+    """For each entry of `volumes_from`: whether it names a service, the name, and the suffix `:ro`, `:rw` or none."""
+    owners = []
+    for entry in options.get(VOLUMES_FROM, ()):
+        name, colon, access = entry.removeprefix("container:").removeprefix("service:").partition(":")
+        owners.append((not entry.startswith("container:"), name, colon + access))
+    return owners

@@ -1,0 +1,135 @@
+"""The table of `build` keys that become flags of `docker build`. A new key is one row."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+
+import attrs
+
+from swarmtui.parsing.located import Written
+from swarmtui.parsing.merging import as_table
+from swarmtui.parsing.tables import as_flag, as_pairs, as_scalar_text
+from swarmtui.project.compose.engine_values import fields, hosts, items, list_of, platform, size, text, texts, ulimits
+from swarmtui.project.loader import ProjectReader
+
+
+def _if_true(word: str) -> Callable[[Any], list[str]]:
+    return lambda value: [word] if as_flag(value) else []
+
+
+def _one_platform(value: Any) -> list[str]:
+    """As for Compose's `up`, a choice of platforms means the engine's own."""
+    platforms = list_of(platform)(value)
+    return platforms if len(platforms) == 1 else []
+
+
+BUILD_FLAGS: Mapping[str, tuple[Callable[[Any], list[str]], str]] = {
+    "cache_from": (texts, "--cache-from"),
+    "cache_to": (texts, "--cache-to"),
+    "entitlements": (texts, "--allow"),
+    "extra_hosts": (hosts, "--add-host"),
+    "isolation": (texts, "--isolation"),
+    "labels": (lambda value: ["=".join(pair) for pair in as_pairs(value).items()], "--label"),
+    "network": (texts, "--network"),
+    "no_cache": (_if_true("true"), "--no-cache"),
+    "no_cache_filter": (texts, "--no-cache-filter"),
+    "platforms": (_one_platform, "--platform"),
+    "privileged": (_if_true("security.insecure"), "--allow"),
+    "provenance": (lambda value: [as_scalar_text(value)], "--provenance"),
+    "pull": (_if_true("true"), "--pull"),
+    "sbom": (lambda value: [as_scalar_text(value)], "--sbom"),
+    "shm_size": (lambda value: [str(size(value))], "--shm-size"),
+    "tags": (texts, "--tag"),
+    "ulimits": (lambda value: ["{Name}={Soft}:{Hard}".format(**one) for one in ulimits(value)], "--ulimit"),
+}
+BUILDX_EXTRAS = {"--allow", "--cache-to", "--no-cache-filter", "--provenance", "--sbom"}
+
+
+@attrs.frozen
+class BuildFlag:
+    """`path` follows the value, and is relative to the project's directory."""
+
+    name: str
+    value: str
+    path: str = ""
+
+    def word(self, directory: str) -> str:
+        path = self.path and posixpath.join(directory, posixpath.expanduser(self.path))
+        return f"{self.name}={self.value}{path}"
+
+
+@attrs.define
+class References:
+    """Resolves the names in a build, and collects the `variables` and `services` that it needs."""
+
+    root: Written
+    default_image: Callable[[str], str]
+    variables: dict[str, str] = attrs.field(factory=dict)
+    services: list[str] = attrs.field(factory=list)
+
+    def find(self, kind: str, name: str) -> Written:
+        if (declared := self.root.get(f"{kind}s")) and (found := declared.get(name)):
+            return found
+        raise ValueError(f"no such {kind}: {name}")
+
+
+def read_flags(name: str, item: Written, key: str, reader: ProjectReader, references: References) -> list[BuildFlag]:
+    """Returns the flags for the build key `name`, whose path is `key`. Raises InvalidClusterFile."""
+    if item.value is None or name.startswith("x-"):
+        return []
+    try:
+        if name in BUILD_FLAGS:
+            read, flag = BUILD_FLAGS[name]
+            return [BuildFlag(flag, text(value)) for value in read(item.plain())]
+        if name == "secrets":
+            return [_secret(one, references) for one in items(item.plain())]
+        if name == "additional_contexts":
+            return list(_contexts(item, references))
+        if name == "ssh":
+            return [BuildFlag("--ssh", f"{id}=" if path else id, _path(path, item)) for id, path in _pairs(item)]
+    except ValueError as error:
+        raise reader.refusal(item, key, str(error)) from None
+    reader.skip(key)
+    return []
+
+
+def _pairs(item: Written) -> list[tuple[str, str]]:
+    """Keeps names without a value."""
+    pairs = as_pairs(item.plain())
+    return [(text(name), text(pairs.get(name, ""))) for name in as_table(item, "args").table()]
+
+
+def _path(path: str, place: Written) -> str:
+    return path if path[:1] in ("", "~") else posixpath.normpath(posixpath.join(place.source.directory, path))
+
+
+def _secret(value: Any, references: References) -> BuildFlag:
+    long = value if isinstance(value, dict) else {"source": value}
+    name = text(fields(long, ("source", "target", "uid", "gid", "mode"), ["source"])["source"])
+    secret, id = references.find("secret", name), text(long.get("target", name))
+    if file := secret.get("file"):
+        return BuildFlag("--secret", f"id={id},src=", _path(text(file.plain()), file))
+    if not (environment := secret.get("environment")):
+        raise ValueError(f"secret {name} needs file or environment to be used in a build")
+    variable = text(environment.plain())
+    if variable in secret.source.environment:
+        references.variables[variable] = secret.source.environment[variable]
+    return BuildFlag("--secret", f"id={id},env={variable}")
+
+
+def _contexts(item: Written, references: References) -> Iterator[BuildFlag]:
+    for name, place in _pairs(item):
+        if not place:
+            raise ValueError(f"{name} has no value: expected NAME=PATH")
+        if place.startswith("service:"):
+            service = place.removeprefix("service:")
+            image = references.find("service", service).get("image")
+            references.services.append(service)
+            tag = image.value if image else references.default_image(service)
+            yield BuildFlag("--build-context", f"{name}=docker-image://{tag}")
+        elif "://" in place or place.startswith("git@"):
+            yield BuildFlag("--build-context", f"{name}={place}")
+        else:
+            yield BuildFlag("--build-context", f"{name}=", _path(place, item))

@@ -1,0 +1,123 @@
+"""Parses the service keys that only containers have: the table in `engine_keys`, image selection and lifecycle hooks."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Mapping
+from typing import Any
+
+import attrs
+
+from swarmtui.objects.engine_options import shared_namespaces, volume_owners
+from swarmtui.objects.notations import check_signal
+from swarmtui.objects.specs import ContainerSpec, Dependency, Hook
+from swarmtui.parsing.command_text import read_words
+from swarmtui.parsing.env_file import read_env_file
+from swarmtui.parsing.tables import Table
+from swarmtui.project.compose.engine_keys import ENGINE_KEYS, keys_below, read_rows, value_at
+from swarmtui.project.compose.engine_values import items, matching, platform, text, texts
+
+_OTHER_KEYS = ("platform", "pull_policy", "post_start", "pre_stop", "label_file")
+CONTAINER_KEYS = (*(key for key in keys_below(ENGINE_KEYS) if key != "deploy"), *_OTHER_KEYS)
+
+_SECURITY = "HostConfig.SecurityOpt"
+_REAL_TIME_SIGNAL = re.compile(r"RTMIN(\+([1-9]|1[0-5]))?|RTMAX(-([1-9]|1[0-4]))?")
+_pull_policy = matching(
+    r"always|never|build|missing|if_not_present|refresh|daily|weekly|every_(\d{1,9}[wdhms])+",
+    "always, never, missing, build, daily, weekly or an interval such as every_12h",
+)
+
+
+def with_container_options(
+    spec: ContainerSpec, table: Table, read_file: Callable[[str], str] | None, environment: Mapping[str, str]
+) -> ContainerSpec:
+    def read(name: str) -> str:
+        if read_file is None:
+            raise ValueError(f"{name!r} cannot be read here")
+        try:
+            return read_file(name)
+        except OSError as error:
+            raise ValueError(f"{name!r} cannot be read: {error.strerror or error}") from None
+
+    table.table("blkio_config", keys_below(ENGINE_KEYS, "blkio_config."))  # refuses unknown keys
+    options = read_rows(table, ENGINE_KEYS)
+    if _SECURITY in options:
+        options |= table.read("security_opt", lambda _: _security_fields(options[_SECURITY], read), {})
+    labels: dict[str, str] = table.read("label_file", lambda value: _labels(texts(value), read, environment), {})
+    policy = table.read("pull_policy", _pull_policy, "")
+    return attrs.evolve(
+        spec,
+        labels={**labels, **spec.labels},
+        engine_options=options,
+        platform=table.read("platform", platform, ""),
+        pull_policy="" if policy in ("missing", "if_not_present") else policy,
+        post_start=_hooks(table, "post_start"),
+        pre_stop=_hooks(table, "pre_stop"),
+    )
+
+
+def skip_container_options(table: Table) -> None:
+    """Reports the container keys of a service that runs as a process."""
+    keys = (*(row.key for row in ENGINE_KEYS), *_OTHER_KEYS)
+    table.problems.skipped.update(table.at(key) for key in keys if value_at(table, key) is not None)
+
+
+def with_implied_dependencies(declared: tuple[Dependency, ...], spec: ContainerSpec) -> tuple[Dependency, ...]:
+    """As in Compose, a service depends on those whose namespaces or volumes it uses."""
+    implied = {name: Dependency(name) for is_service, name, _ in volume_owners(spec.engine_options) if is_service}
+    implied |= {name: Dependency(name, restart=True) for name in shared_namespaces(spec.engine_options).values()}
+    return (*declared, *(one for name, one in implied.items() if all(own.service != name for own in declared)))
+
+
+def check_container_signal(value: str | int) -> str:
+    """A container also has Linux's real-time signals, whatever this machine has."""
+    name = str(value).strip().upper().removeprefix("SIG")
+    return f"SIG{name}" if _REAL_TIME_SIGNAL.fullmatch(name) else check_signal(value)
+
+
+def _security_fields(options: list[str], read: Callable[[str], str]) -> dict[str, Any]:
+    """The engine leaves two options to its client: reading a seccomp profile, and `systempaths`."""
+    fields: dict[str, Any] = {_SECURITY: []}
+    for option in options:
+        match re.split("[:=]", option, maxsplit=1):
+            case ["systempaths", "unconfined"]:
+                fields |= {"HostConfig.MaskedPaths": [], "HostConfig.ReadonlyPaths": []}
+            case ["seccomp", name] if name not in ("unconfined", "builtin"):
+                try:
+                    profile = json.dumps(json.loads(read(name)), separators=(",", ":"))
+                except (json.JSONDecodeError, RecursionError) as error:
+                    raise ValueError(f"{name!r} is not valid JSON: {error}") from None
+                fields[_SECURITY].append(f"seccomp={profile}")
+            case _:
+                fields[_SECURITY].append(option)
+    return fields
+
+
+def _labels(files: list[str], read: Callable[[str], str], environment: Mapping[str, str]) -> dict[str, str]:
+    labels: dict[str, str] = {}
+    for name in files:
+        found = read_env_file(read(name), environment)
+        if found.faults:
+            raise ValueError(f"{name!r}: {'; '.join(found.faults)}")
+        labels |= found.variables
+    return labels
+
+
+def _hooks(service: Table, key: str) -> tuple[Hook, ...]:
+    hooks = []
+    known = ("command", "user", "privileged", "working_dir", "environment")
+    for position, item in enumerate(items(service.raw(key, []))):
+        with service.problems.collecting():
+            table = Table(item, f"{service.at(key)}[{position}]", known, service.problems)
+            hook = Hook(
+                command=table.read("command", read_words),
+                user=table.read("user", text, ""),
+                privileged=table.flag("privileged", False),
+                dir=table.text("working_dir", ""),
+                env=tuple(f"{name}={value}" for name, value in table.pairs("environment").items()),
+            )
+            if not hook.command:
+                table.refuse("command", "is empty")
+            hooks.append(hook)
+    return tuple(hooks)

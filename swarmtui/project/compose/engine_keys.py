@@ -1,0 +1,120 @@
+"""The table of service keys that go straight to the container engine. A new key is one row.
+
+A row has the key, its type (`engine_values`) and the field of the `containers/create` request. Dots separate nested keys and
+fields. Rows that share a field add to its list. The result is stored as `ContainerSpec.engine_options`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Any, NamedTuple
+
+from swarmtui.parsing.tables import Table, as_flag, as_pairs
+from swarmtui.project.compose import engine_values as values
+from swarmtui.project.compose.engine_values import Reader, integer, list_of, matching, one_of, size, text, texts
+
+
+class Row(NamedTuple):
+    key: str
+    read: Reader
+    field: str
+
+
+_OTHER = "(service|container):.+"
+_ipc = matching(f"host|none|private|shareable|{_OTHER}", "host, none, private, shareable or service:NAME")
+_pid = matching(f"host|private|{_OTHER}", "host, service:NAME or container:NAME")
+_capabilities = list_of(matching("[A-Za-z_]+", "a capability such as NET_ADMIN"))
+_security = list_of(matching("no-new-privileges|[a-z-]+[:=].+", "an option such as seccomp=unconfined"))
+_cpuset = matching(r"\d+([,-]\d+)*", "CPU numbers such as 0-3 or 0,1")
+_device_rules = list_of(matching(r"[abc] (\d+|\*):(\d+|\*) [rwm]{1,3}", "a rule such as 'c 1:3 mr'"))
+_volume_owners = list_of(matching("(container:|service:)?[^:]+(:r[ow])?", "SERVICE[:ro] or container:NAME[:ro]"))
+_weight = integer(0, 1000)
+_rates = values.per_device("rate", size)
+
+ENGINE_KEYS = (
+    Row("annotations", as_pairs, "HostConfig.Annotations"),
+    Row("blkio_config.device_read_bps", _rates, "HostConfig.BlkioDeviceReadBps"),
+    Row("blkio_config.device_read_iops", _rates, "HostConfig.BlkioDeviceReadIOps"),
+    Row("blkio_config.device_write_bps", _rates, "HostConfig.BlkioDeviceWriteBps"),
+    Row("blkio_config.device_write_iops", _rates, "HostConfig.BlkioDeviceWriteIOps"),
+    Row("blkio_config.weight", _weight, "HostConfig.BlkioWeight"),
+    Row("blkio_config.weight_device", values.per_device("weight", _weight), "HostConfig.BlkioWeightDevice"),
+    Row("cap_add", _capabilities, "HostConfig.CapAdd"),
+    Row("cap_drop", _capabilities, "HostConfig.CapDrop"),
+    Row("cgroup", one_of("host", "private"), "HostConfig.CgroupnsMode"),
+    Row("cgroup_parent", text, "HostConfig.CgroupParent"),
+    Row("cpu_count", integer(), "HostConfig.CpuCount"),
+    Row("cpu_percent", integer(0, 100), "HostConfig.CpuPercent"),
+    Row("cpu_period", values.microseconds, "HostConfig.CpuPeriod"),
+    Row("cpu_quota", values.microseconds, "HostConfig.CpuQuota"),
+    Row("cpu_rt_period", values.microseconds, "HostConfig.CpuRealtimePeriod"),
+    Row("cpu_rt_runtime", values.microseconds, "HostConfig.CpuRealtimeRuntime"),
+    Row("cpu_shares", integer(), "HostConfig.CpuShares"),
+    Row("cpuset", _cpuset, "HostConfig.CpusetCpus"),
+    Row("deploy.resources.reservations.devices", values.device_requests, "HostConfig.DeviceRequests"),
+    Row("device_cgroup_rules", _device_rules, "HostConfig.DeviceCgroupRules"),
+    Row("devices", values.devices, "HostConfig.Devices"),
+    Row("devices", values.cdi_devices, "HostConfig.DeviceRequests"),
+    Row("dns", list_of(values.address), "HostConfig.Dns"),
+    Row("dns_opt", texts, "HostConfig.DnsOptions"),
+    Row("dns_search", texts, "HostConfig.DnsSearch"),
+    Row("domainname", text, "Domainname"),
+    Row("expose", values.exposed_ports, "ExposedPorts"),
+    Row("extra_hosts", values.hosts, "HostConfig.ExtraHosts"),
+    Row("gpus", values.gpus, "HostConfig.DeviceRequests"),
+    Row("group_add", texts, "HostConfig.GroupAdd"),
+    Row("hostname", text, "Hostname"),
+    Row("init", as_flag, "HostConfig.Init"),
+    Row("ipc", _ipc, "HostConfig.IpcMode"),
+    Row("isolation", text, "HostConfig.Isolation"),
+    Row("logging", values.log_driver, "HostConfig.LogConfig.Type"),
+    Row("logging.options", as_pairs, "HostConfig.LogConfig.Config"),
+    Row("mem_reservation", size, "HostConfig.MemoryReservation"),
+    Row("mem_swappiness", integer(-1, 100), "HostConfig.MemorySwappiness"),
+    Row("memswap_limit", values.size_or_unlimited, "HostConfig.MemorySwap"),
+    Row("oci_runtime", text, "HostConfig.Runtime"),  # `runtime` in a Compose file
+    Row("oom_kill_disable", as_flag, "HostConfig.OomKillDisable"),
+    Row("oom_score_adj", integer(-1000, 1000), "HostConfig.OomScoreAdj"),
+    Row("pid", _pid, "HostConfig.PidMode"),
+    Row("privileged", as_flag, "HostConfig.Privileged"),
+    Row("read_only", as_flag, "HostConfig.ReadonlyRootfs"),
+    Row("security_opt", _security, "HostConfig.SecurityOpt"),
+    Row("shm_size", size, "HostConfig.ShmSize"),
+    Row("storage_opt", as_pairs, "HostConfig.StorageOpt"),
+    Row("sysctls", as_pairs, "HostConfig.Sysctls"),
+    Row("ulimits", values.ulimits, "HostConfig.Ulimits"),
+    Row("userns_mode", text, "HostConfig.UsernsMode"),
+    Row("uts", one_of("host", "private"), "HostConfig.UTSMode"),
+    Row("volumes_from", _volume_owners, "HostConfig.VolumesFrom"),
+)
+
+
+def keys_below(rows: Iterable[Row], prefix: str = "") -> tuple[str, ...]:
+    """The keys of the table at `prefix`, which is empty or ends with a dot."""
+    below = (row.key.removeprefix(prefix) for row in rows if row.key.startswith(prefix))
+    return tuple(dict.fromkeys(key.partition(".")[0] for key in below))
+
+
+def value_at(table: Table, key: str) -> Any:
+    """The value of a dotted key, or None."""
+    first, *rest = key.split(".")
+    value = table.raw(first)
+    for name in rest:
+        value = {own.lower(): item for own, item in value.items()}.get(name) if isinstance(value, dict) else None
+    return value
+
+
+def read_rows(table: Table, rows: Sequence[Row]) -> dict[str, Any]:
+    """Returns the fields that the table sets, and refuses invalid values."""
+    found: dict[str, Any] = {}
+    for key, read, field in rows:
+        if (written := value_at(table, key)) in (None, ""):
+            continue
+        try:
+            value = read(written)
+        except ValueError as error:
+            table.refuse(key, str(error))
+            continue
+        if value not in (None, [], {}):
+            found[field] = found[field] + value if isinstance(found.get(field), list) else value
+    return found

@@ -1,0 +1,193 @@
+"""Converts Compose values to the Engine API's form. These are the types of the table in `engine_keys`.
+
+Each reader takes a plain value and returns JSON, or raises ValueError with the cause.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+from collections.abc import Callable, Collection
+from typing import Any
+
+from swarmtui.objects.quantities import parse_duration_ns, parse_size_bytes
+from swarmtui.objects.specs import PORT_MAX
+from swarmtui.parsing.tables import as_integer, as_pairs, as_scalar_text, nearest, shown
+
+Reader = Callable[[Any], Any]
+Json = dict[str, Any]
+
+INTEGER_MAX = 2**63 - 1
+ALL_DEVICES = -1
+_ULIMITS = "as core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack"
+_CDI_NAME = re.compile(r"[\w.-]+/[\w.-]+=.+")  # Container Device Interface: nvidia.com/gpu=all
+
+
+def text(value: Any) -> str:
+    if isinstance(value, dict | list | bool):
+        raise ValueError(f"must be a string, not {shown(value)}")
+    if "\0" in (found := as_scalar_text(value)):
+        raise ValueError("contains a NUL character")
+    return found
+
+
+def items(value: Any) -> list[Any]:
+    """A single value counts as a list of one."""
+    return value if isinstance(value, list) else [value]
+
+
+def list_of(read: Callable[[Any], str]) -> Callable[[Any], list[str]]:
+    """Drops duplicates, which merged files leave, and empty entries, which unset variables leave."""
+    return lambda value: list(dict.fromkeys(read(item) for item in items(value) if item != ""))
+
+
+def integer(low: int = 0, high: int = INTEGER_MAX) -> Callable[[Any], int]:
+    return lambda value: int(as_integer(value, low, high))
+
+
+def matching(pattern: str, expected: str) -> Callable[[Any], str]:
+    def read(value: Any) -> str:
+        if (found := text(value)) and not re.fullmatch(pattern, found, re.DOTALL):
+            raise ValueError(f"invalid value {shown(value)}: expected {expected}")
+        return found
+
+    return read
+
+
+def one_of(*words: str) -> Callable[[Any], str]:
+    return matching("|".join(words), " or ".join(words))
+
+
+def fields(value: Any, known: Collection[str], required: Collection[str] = ()) -> Json:
+    if not isinstance(value, dict):
+        raise ValueError(f"must be a table, not {shown(value)}")
+    for key in value:
+        if key not in known and not key.startswith("x-"):
+            raise ValueError(f"unknown key {shown(key)}; {nearest(key, known)}")
+    for key in required:
+        if key not in value:
+            raise ValueError(f"{key} is missing")
+    return value
+
+
+texts = list_of(text)
+platform = matching(r"[\w.-]+(/[\w.-]+){0,2}", "a platform such as linux/amd64")
+
+
+def size(value: Any) -> int:
+    return parse_size_bytes(value if isinstance(value, int) else text(value))
+
+
+def size_or_unlimited(value: Any) -> int:
+    return -1 if str(value) == "-1" else size(value)
+
+
+def microseconds(value: Any) -> int:
+    """A number of microseconds, or a duration such as `400ms`."""
+    return parse_duration_ns(value) // 1000 if isinstance(value, str) and value[-1:].isalpha() else integer(-1)(value)
+
+
+def address(value: Any) -> str:
+    found = text(value).strip("[]")
+    try:
+        ipaddress.ip_address(found)
+    except ValueError:
+        raise ValueError(f"invalid IP address {shown(value)}") from None
+    return found
+
+
+def hosts(value: Any) -> list[str]:
+    """`name:address` for each of `name=address`, `name:address` or `{name: addresses}`."""
+    if isinstance(value, dict):
+        value = [f"{name}={one}" for name, some in value.items() for one in texts(some)]
+    entries = []
+    for entry in texts(value):
+        if not (match := re.fullmatch(r"([^\s:=]+)[:=](.+)", entry)):
+            raise ValueError(f"invalid host {shown(entry)}: expected NAME=ADDRESS")
+        entries.append(f"{match[1]}:{match[2] if match[2] == 'host-gateway' else address(match[2])}")
+    return entries
+
+
+def exposed_ports(value: Any) -> Json:
+    ports: Json = {}
+    for entry in texts(value):
+        match = re.fullmatch(r"(?:\d+:)?(\d{1,5})(?:-(\d{1,5}))?(/tcp|/udp|/sctp)?", entry.lower())
+        if not match or not 0 < int(match[1]) <= int(match[2] or match[1]) <= PORT_MAX:
+            raise ValueError(f"invalid port {shown(entry)}: expected a form such as 80, 53/udp or 8000-8009")
+        ports |= {f"{port}{match[3] or '/tcp'}": {} for port in range(int(match[1]), int(match[2] or match[1]) + 1)}
+    return ports
+
+
+def log_driver(value: Any) -> str:
+    """Empty for the engine's default."""
+    return text(fields(value, ("driver", "options")).get("driver", ""))
+
+
+def ulimits(value: Any) -> list[Json]:
+    limits = []
+    for name, limit in sorted(fields(value, _ULIMITS.split()).items()):
+        sides = ("soft", "hard")
+        both = fields(limit, sides, sides) if isinstance(limit, dict) else dict.fromkeys(sides, limit)
+        soft, hard = (integer(-1)(both[side]) for side in sides)
+        if hard != -1 and not 0 <= soft <= hard:
+            raise ValueError(f"the soft limit of {name} ({soft}) exceeds its hard limit ({hard})")
+        limits.append({"Name": name, "Soft": soft, "Hard": hard})
+    return limits
+
+
+def _device(value: Any) -> Json:
+    if isinstance(value, dict):
+        keys = ("source", "target", "permissions")
+        source, target, permissions = (text(fields(value, keys, ["source"]).get(key, "")) for key in keys)
+    elif _CDI_NAME.fullmatch(text(value)):
+        source, target, permissions = value, "", ""
+    else:
+        source, target, permissions, *_ = *text(value).split(":", 2), "", ""
+    if not source or not set(permissions) <= set("rwm"):
+        raise ValueError(f"invalid device {shown(value)}: expected a form such as /dev/ttyUSB0:/dev/ttyUSB0:rwm")
+    return {"PathOnHost": source, "PathInContainer": target or source, "CgroupPermissions": permissions or "rwm"}
+
+
+def devices(value: Any) -> list[Json]:
+    by_target = {one["PathInContainer"]: one for one in map(_device, items(value))}
+    return [one for one in by_target.values() if not _CDI_NAME.fullmatch(one["PathOnHost"])]
+
+
+def cdi_devices(value: Any) -> list[Json]:
+    names = [one["PathOnHost"] for one in map(_device, items(value)) if _CDI_NAME.fullmatch(one["PathOnHost"])]
+    return [{"Driver": "cdi", "DeviceIDs": names}] if names else []
+
+
+def device_requests(value: Any, implied: Collection[str] = ()) -> list[Json]:
+    """`implied` are capabilities that every request gets."""
+    requests = []
+    for item in items(value):
+        fields(item, ("capabilities", "count", "device_ids", "driver", "options"), () if implied else ["capabilities"])
+        if "count" in item and "device_ids" in item:
+            raise ValueError("count and device_ids cannot both be set")
+        count = item.get("count", 0 if "device_ids" in item else "all")
+        request = {
+            "Driver": text(item.get("driver", "")),
+            "Count": ALL_DEVICES if count == "all" else integer(ALL_DEVICES)(count),
+            "DeviceIDs": texts(item.get("device_ids", [])),
+            "Capabilities": [[*texts(item.get("capabilities", [])), *implied]],
+            "Options": as_pairs(item.get("options", {})),
+        }
+        requests.append({key: one for key, one in request.items() if one})
+    return requests
+
+
+def gpus(value: Any) -> list[Json]:
+    if value != "all" and not isinstance(value, list):
+        raise ValueError(f"must be all or a list of devices, not {shown(value)}")
+    return device_requests({} if value == "all" else value, ["gpu"])
+
+
+def per_device(key: str, read: Reader) -> Reader:
+    """A list of `{path, KEY}`, as in `blkio_config`."""
+
+    def entry(item: Any) -> Json:
+        fields(item, ("path", key), ("path", key))
+        return {"Path": text(item["path"]), key.title(): read(item[key])}
+
+    return lambda value: [entry(item) for item in items(value)]

@@ -1,0 +1,50 @@
+"""Writes the warnings for keys that are accepted but not applied. Each names the service, the keys and the consequence."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping
+
+from swarmtui.objects.specs import ServiceSpec
+
+HARMLESS = frozenset({"version", "expose", "ports.name", "ports.app_protocol", "volumes.consistency"})
+"""Keys that only document a service wherever they are ignored. They get no warning."""
+
+CONSEQUENCES: Mapping[str, str] = {
+    "attach": "`up` shows the service's output",
+    "build": "only a Compose file builds images",
+    "credential_spec": "Windows service accounts are not available",
+    "deploy.endpoint_mode": "the service's name resolves to its tasks, without a virtual IP",
+    "deploy.resources.limits.devices": "devices can only be reserved",
+    "deploy.resources.reservations.generic_resources": "tasks are placed without reserving these resources",
+    "deploy.resources.reservations.pids": "process IDs can only be limited",
+    "models": "no model is started and its variables are not set",
+    "ports (UDP)": "UDP is not forwarded to a process",
+    "ports.host_ip": "the port is not bound to that address",
+    "ports.mode": "the port's address and protocol decide how it is published",
+    "pre_start": "these commands do not run; move them to a service and wait for it with depends_on",
+    "provider": "the provider is not called",
+    "pull_refresh_after": "the interval is not used; set pull_policy to one such as every_12h",
+    "use_api_socket": "the container cannot reach the engine; mount its socket with volumes",
+    **dict.fromkeys(
+        ("volumes.bind", "volumes.volume", "volumes.tmpfs", "volumes.image", "volumes.options"),
+        "it is mounted without options that its type does not have",
+    ),
+}
+OF_A_PROCESS = "the service runs as a process, without container settings"
+UNSUPPORTED = "not supported, so the default applies"
+
+
+def ignored_notes(paths: Iterable[str], services: Mapping[str, ServiceSpec]) -> list[str]:
+    """`paths` are as in `Problems.skipped`: `services.web.volumes[0].bind`."""
+    grouped: dict[tuple[str, str], list[str]] = {}
+    for path in sorted(paths):
+        name = max((name for name in services if path.startswith(f"services.{name}.")), key=len, default="")
+        key = path.removeprefix(f"services.{name}.")
+        if (general := re.sub(r"\[\d+\]", "", key)) not in HARMLESS:
+            default = OF_A_PROCESS if name and not services[name].task_template.is_container else UNSUPPORTED
+            grouped.setdefault((name, CONSEQUENCES.get(general, default)), []).append(key)
+    return [
+        f"{name}: ignored {', '.join(keys)}: {consequence}".removeprefix(": ")
+        for (name, consequence), keys in grouped.items()
+    ]

@@ -1,0 +1,71 @@
+"""Parses the options of a mount: `:ro,z` in the short syntax, and `bind`, `volume`, `tmpfs` and `image` in the long one."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import attrs
+
+from swarmtui.objects.specs import Mount
+from swarmtui.objects.states import MountType
+from swarmtui.parsing.tables import Table, as_flag, as_pairs
+from swarmtui.project.compose.engine_keys import Row, keys_below, read_rows
+from swarmtui.project.compose.engine_values import integer, one_of, size, text
+
+_PROPAGATIONS = ("private", "rprivate", "shared", "rshared", "slave", "rslave")
+_WITHOUT_EFFECT = ("", "rw", "cached", "delegated", "consistent")
+_RECURSIVE = {
+    "enabled": {},
+    "disabled": {"NonRecursive": True},
+    "writable": {"ReadOnlyNonRecursive": True},
+    "readonly": {"ReadOnlyForceRecursive": True},
+}
+
+
+def _tmpfs_mode(value: Any) -> list[str]:
+    is_octal_text = isinstance(value, str) and value.startswith("0") and set(value) <= set("01234567")
+    return [f"mode={integer(0, 0o7777)(int(value, 8) if is_octal_text else value):o}"]
+
+
+MOUNT_KEYS = (
+    Row("bind.create_host_path", as_flag, "create_source"),
+    Row("bind.propagation", one_of(*_PROPAGATIONS), "BindOptions.Propagation"),
+    Row("bind.recursive", lambda value: _RECURSIVE[one_of(*_RECURSIVE)(value)], "BindOptions"),
+    Row("bind.selinux", lambda value: [one_of("z", "Z")(value)], "flags"),
+    Row("image.subpath", text, "ImageOptions.Subpath"),
+    Row("tmpfs.size", lambda value: [f"size={size(value)}"], "flags"),
+    Row("tmpfs.mode", _tmpfs_mode, "flags"),
+    Row("volume.labels", as_pairs, "VolumeOptions.Labels"),
+    Row("volume.nocopy", as_flag, "VolumeOptions.NoCopy"),
+    Row("volume.subpath", text, "VolumeOptions.Subpath"),
+)
+"""Fields in lower case are those of `Mount`; the others belong to an entry of the engine's `HostConfig.Mounts`."""
+OPTION_KEYS = keys_below(MOUNT_KEYS)
+
+
+def long_options(options: str, kind: MountType) -> dict[str, Any]:
+    """Translates `ro,z` to keys of the long syntax. Words that mean nothing for this mount are listed under `options`."""
+    keys: dict[str, Any] = {}
+    for word in options.split(","):
+        if word == "ro":
+            keys["read_only"] = True
+        elif word == "nocopy":
+            keys["volume"] = {"nocopy": True}
+        elif kind is MountType.BIND and word in ("z", "Z", *_PROPAGATIONS):
+            keys.setdefault("bind", {})["propagation" if word in _PROPAGATIONS else "selinux"] = word
+        elif word not in (*_WITHOUT_EFFECT, "z"):  # the engine labels every volume as `z` does
+            keys.setdefault("options", []).append(word)
+    return keys
+
+
+def with_mount_options(mount: Mount, table: Table) -> Mount:
+    own = mount.type.value
+    table.problems.skipped.update(table.at(key) for key in OPTION_KEYS if key != own and table.raw(key))
+    table.table(own, keys_below(MOUNT_KEYS, f"{own}."))  # refuses unknown keys
+    fields = read_rows(table, [row for row in MOUNT_KEYS if row.key.startswith(f"{own}.")])
+    flags, create_source = tuple(fields.pop("flags", ())), fields.pop("create_source", True)
+    if flags and "BindOptions" in fields:
+        table.refuse("bind.selinux", "cannot be combined with bind.recursive")
+    if mount.type is MountType.VOLUME and (labels := table.pairs("labels")):
+        fields["VolumeOptions.Labels"] = labels | fields.get("VolumeOptions.Labels", {})
+    return attrs.evolve(mount, flags=flags, create_source=create_source, engine_options=fields)
