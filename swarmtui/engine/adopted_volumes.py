@@ -18,7 +18,7 @@ from swarmtui.engine.volume_engines import note_volume_engine
 from swarmtui.storage.files import replace_file
 
 DIRECTORY_NAME = "adopted-volumes"
-_RANDOM_NAME = re.compile("[0-9a-f]{64}")
+RANDOM_NAME = re.compile("[0-9a-f]{64}")
 
 
 async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, str], *, hold: bool = False) -> None:
@@ -39,7 +39,7 @@ async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, st
 
 async def _anonymous_volumes(engine: Engine, container: Json) -> dict[str, str]:
     """Returns their names by path. A volume that was mounted by its name is somebody else's, however random that name looks."""
-    mounts = [one for one in container.get("Mounts") or () if _RANDOM_NAME.fullmatch(one.get("Name") or "")]
+    mounts = [one for one in container.get("Mounts") or () if RANDOM_NAME.fullmatch(one.get("Name") or "")]
     if not mounts or not container["Labels"].get(NODE):
         return {}
     asked = (await engine.inspect(container["Id"]))["HostConfig"].get("Mounts") or ()

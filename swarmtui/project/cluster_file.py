@@ -90,6 +90,8 @@ class ClusterFile:
     service_profiles: frozenset[str] = frozenset()  # all that its services have
     tables: Mapping[str, Any] = attrs.field(default={}, eq=False, repr=False)  # what all this was read from
     notes: tuple[str, ...] = ()
+    compose_project: str = ""  # these two as in `Manifest`
+    uses_compose_volumes: bool = False
 
     @property
     def managers(self) -> tuple[NodeDefinition, ...]:
@@ -128,6 +130,7 @@ def parse_project(
     read_file: ReadFile | None = None,
     for_all: Mapping[str, str] | None = None,
     is_stack: bool = False,
+    name_override: str = "",
 ) -> ClusterFile:
     """The cluster that these files describe, a later one over an earlier one. `name` is the cluster's where they give none;
     `managers` and `workers` (of the command line) stand above theirs. The services that are `named` are there with their profiles.
@@ -138,6 +141,8 @@ def parse_project(
     root, services, read = Written({}, Source("")), ProjectServices(), None
     with problems.collecting():
         root = reader.read(files)
+        if name_override:
+            root = root.with_keys(cluster=(root.get("cluster") or root.with_value({})).with_keys(name=name_override))
         own_name = root.place_of("cluster.name").value
         services = project_services(
             root, own_name if isinstance(own_name, str) else name, profiles, named, reader, is_stack

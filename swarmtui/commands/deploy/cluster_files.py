@@ -18,6 +18,7 @@ import attrs
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.machine.machine import CLUSTER_FILE
+from swarmtui.objects.manifest import Manifest
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.tables import nearest
 from swarmtui.parsing.text_files import decode_text
@@ -25,6 +26,7 @@ from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.cluster_file import PROFILES, ClusterFile, InvalidClusterFile, parse_project
 from swarmtui.project.compose.service import Surroundings
 from swarmtui.project.loader import FileText, is_yaml
+from swarmtui.project.naming import name_project
 from swarmtui.project.normalize.services import ALL_PROFILES
 from swarmtui.project.selection import chosen
 
@@ -58,6 +60,7 @@ class Choice:
     services: tuple[str, ...] = ()
     alone: bool = False
     is_stack: bool = False
+    project_name: str = ""
     awaited: str = ""  # the service of --exit-code-from, which enables its profiles as a named one does
     piped: Mapping[Path, str] = {}  # what came by standard input, under the path that stands for it
 
@@ -174,13 +177,20 @@ def read_project_files(
     name: str,
     managers: int | None = None,
     workers: int | None = None,
+    existing: Manifest | None = None,
 ) -> ClusterFile:
-    """`name` is the cluster's where these files give none."""
+    """`name` is the cluster's where these files give none. `existing` is the cluster that they belong to."""
     directory, texts = paths[0].parent, project_texts(paths, choice, start, shell)
+    environment = texts.surroundings.environment
+    try:
+        naming = name_project(texts.files, environment, choice.project_name, directory.name, existing)
+    except ValueError as error:
+        raise CommandFailed(str(error)) from None
     try:
         file = parse_project(
             texts.files,
-            environment=texts.surroundings.environment,
+            environment={**environment, **({} if choice.is_stack else naming.variables)},
+            name_override=naming.override,
             name=name,
             managers=managers,
             workers=workers,
@@ -195,8 +205,9 @@ def read_project_files(
     sources = [
         attrs.evolve(one, file=one.file and str(directory / os.path.expanduser(one.file))) for one in file.sources
     ]
-    file = attrs.evolve(file, sources=tuple(sources))
-    return _chosen(attrs.evolve(file, notes=(*texts.notes, *file.notes, *_unknown_profiles(choice, file))), choice)
+    file = attrs.evolve(file, sources=tuple(sources), compose_project=naming.compose_project)
+    notes = (*texts.notes, *naming.notes, *file.notes, *_unknown_profiles(choice, file))
+    return _chosen(attrs.evolve(file, notes=notes), choice)
 
 
 def _unknown_profiles(choice: Choice, file: ClusterFile) -> list[str]:

@@ -35,6 +35,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY, CLUSTER_FILE
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import NAME_LENGTH_MAX, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, bare_cluster_file, parse_cluster_file
 
@@ -129,6 +130,7 @@ def _apart_from_original(context: Context, plan: UpPlan) -> UpPlan:
     name = file.name
     if plan.file is not None:
         name = plan.file.name
+        file = attrs.evolve(file, compose_project=plan.file.compose_project)
     elif name == name_of(original.parent):
         name = name_of(plan.base)
     introduction = f"{plan.base} holds a copy of the cluster in {original.parent}; it becomes a separate cluster"
@@ -164,6 +166,7 @@ def _plan(context: Context, options: UpOptions) -> UpPlan:
         options.profile,
         options.names,
         options.no_deps,
+        project_name=options.project_name,
         awaited=options.exit_code_from,
     )
     if context.place.selector is not None:
@@ -183,7 +186,7 @@ def _plan(context: Context, options: UpOptions) -> UpPlan:
         return _found(context, paths, choice, managers, workers)
     base = context.place.start
     try:
-        return UpPlan(base, bare_cluster_file(_name_here(context, base), managers, workers))
+        return UpPlan(base, bare_cluster_file(options.project_name or _name_here(context, base), managers, workers))
     except InvalidClusterFile as error:
         raise refusal(error, "") from None
 
@@ -237,9 +240,9 @@ def _found(
 def _read(
     context: Context, paths: tuple[Path, ...], choice: Choice, managers: int | None, workers: int | None
 ) -> ClusterFile:
-    name = _name_here(context, paths[0].parent)
+    name, existing = _name_here(context, paths[0].parent), _cluster_in(context, paths[0].parent)
     place = context.place
-    return read_project_files(paths, choice, place.start, place.environment, name, managers, workers)
+    return read_project_files(paths, choice, place.start, place.environment, name, managers, workers, existing)
 
 
 def _resumed(
@@ -264,10 +267,16 @@ def _made_from(context: Context, base: Path) -> tuple[Path, ...]:
 
 def _name_here(context: Context, base: Path) -> str:
     """The name of a cluster whose file gives none: the one that it has, or the directory's, which may be renamed later."""
+    existing = _cluster_in(context, base)
+    return existing.name if existing is not None else name_of(base)
+
+
+def _cluster_in(context: Context, base: Path) -> Manifest | None:
+    """A copy of another cluster does not count."""
     directory = base / CLUSTER_DIRECTORY
     if _is_there(directory) and context.machine.original_of(directory) is None:
-        return context.machine.manifest(directory).name
-    return name_of(base)
+        return context.machine.manifest(directory)
+    return None
 
 
 def name_of(base: Path) -> str:

@@ -72,13 +72,14 @@ async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFi
     paths, choice = _chosen(context, arguments)
     directory = paths[0].parent
     choice = attrs.evolve(choice, is_stack=bool(stack))
-    file = read_project_files(paths, choice, place.start, place.environment, name_of(directory))
+    project = (cluster.directory / cluster.manifest.base_directory).resolve()
+    existing = cluster.manifest if directory == project and not stack else None
+    file = read_project_files(paths, choice, place.start, place.environment, name_of(directory), existing=existing)
     if not file.services:
         raise CommandFailed(f"{paths[0].name}: no services defined")
     for note in file.notes:
         context.out.show(Note(note))
     file = await with_images(context, file, directory, again=False)
-    project = (cluster.directory / cluster.manifest.base_directory).resolve()
     if directory != project:
         moved = {name: from_directory(spec, directory, project) for name, spec in file.services.items()}
         file = attrs.evolve(file, services=moved)

@@ -15,6 +15,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.containers import remove_volumes, volume_sizes
 from swarmtui.commands.query.confirmation import is_typed
+from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
 FILES_MAX = 100_000  # that are looked at for one size; a larger one is told as that at least
@@ -96,9 +97,12 @@ async def container_volumes(directory: Path, cluster_id: str) -> list[Volume]:
         raise CommandFailed(str(error)) from None
 
 
-async def delete_container_volumes(directory: Path, cluster_id: str) -> None:
+async def delete_container_volumes(context: Context, directory: Path, manifest: Manifest) -> None:
     """Raises CommandFailed."""
     try:
-        await remove_volumes(directory, cluster_id)
+        kept = await remove_volumes(directory, manifest)
     except NotReached as error:
         raise CommandFailed(str(error)) from None
+    if kept:
+        what = "kept the volumes that Docker Compose created, and the next `up` uses them again"
+        context.out.show(Note(f"{what}; delete them with: docker volume rm {' '.join(kept)}"))

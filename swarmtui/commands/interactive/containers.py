@@ -18,10 +18,12 @@ from swarmtui.agent.processes.usage import Usage
 from swarmtui.commands.interactive.attach import NotReached, relay_terminal
 from swarmtui.engine.adopted_volumes import adopted_volumes
 from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
+from swarmtui.engine.compose_volumes import PROJECT
 from swarmtui.engine.hosts_file import BRIDGE_NAME, file_of
 from swarmtui.engine.labels import CLUSTER, network_labels
 from swarmtui.engine.leftovers import node_engines
 from swarmtui.engine.volume_engines import VOLUME_ENGINES_NAME, volume_engines
+from swarmtui.objects.manifest import Manifest
 
 USAGE_LIMIT_S = 5.0
 SIZES_LIMIT_S = 10.0  # an engine measures all that it has, not our volumes alone
@@ -134,12 +136,16 @@ async def volume_sizes(directory: Path, cluster_id: str) -> dict[str, int | None
     return found
 
 
-async def remove_volumes(directory: Path, cluster_id: str) -> None:
-    """Of a cluster that is down. Raises NotReached."""
+async def remove_volumes(directory: Path, manifest: Manifest) -> list[str]:
+    """Of a cluster that is down. Returns Compose's volumes, which are kept. Raises NotReached."""
+    kept = []
     for address in volume_engines(directory):
         async with _keeper(address, directory) as engine:
-            for name in await _own_volumes(engine, directory, cluster_id):
+            for name in await _own_volumes(engine, directory, manifest.id):
                 await engine.remove_volume(name)
+            if manifest.uses_compose_volumes:
+                kept += await engine.volumes({PROJECT: manifest.compose_project})
+    return kept
 
 
 @contextlib.asynccontextmanager

@@ -6,6 +6,7 @@ from swarmtui.commands.framework.command import (
     Completes,
     option,
 )
+from swarmtui.objects.notations import check_name
 
 FILE_OPTIONS = (
     option(
@@ -14,6 +15,12 @@ FILE_OPTIONS = (
         metavar="FILE",
         repeated=True,
         completes=Completes.FILE,
+    ),
+    option(
+        "-p --project-name",
+        "Project name; default: COMPOSE_PROJECT_NAME, the file's name key, or the directory's name",
+        metavar="NAME",
+        reader=check_name,
     ),
     option("--profile", "Also enable the services in this profile", metavar="NAME", repeated=True),
     option(

@@ -19,6 +19,7 @@ class UpOptions:
 
     # Which project and services
     file: tuple[str, ...] = ()
+    project_name: str = ""
     env_file: tuple[str, ...] = ()
     profile: tuple[str, ...] = ()
     names: tuple[str, ...] = ()
@@ -63,6 +64,7 @@ class UpOptions:
         """The arguments with which another `up` selects the same services."""
         return (
             *(f"--file={path}" for path in self.file),
+            *([f"--project-name={self.project_name}"] if self.project_name else []),
             *(f"--env-file={path}" for path in self.env_file),
             *(f"--profile={name}" for name in self.profile),
             *(["--no-deps"] if self.no_deps else []),

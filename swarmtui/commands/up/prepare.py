@@ -8,6 +8,7 @@ from pathlib import Path
 
 import attrs
 
+from swarmtui.client.discovery import list_clusters
 from swarmtui.commands.deploy.plan import UpPlan, plan_up
 from swarmtui.commands.deploy.timing import with_timing
 from swarmtui.commands.deploy.volume_check import check_declared_volumes
@@ -19,8 +20,10 @@ from swarmtui.commands.up.host_names import hosts_line
 from swarmtui.commands.up.python_notes import inactive_venv_note
 from swarmtui.datadir.host_info import is_same
 from swarmtui.objects.dependencies import names_of
+from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import nearest
+from swarmtui.project.cluster_file import ClusterFile
 
 
 async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
@@ -37,6 +40,8 @@ async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
     if file is not None:
         for note in file.notes:
             context.out.show(Note(note))
+        if not running:
+            file = await _with_existing_data(context, plan, file, None if plan.copied else existing)
         if file.builds:
             from swarmtui.commands.images.build import with_images  # most projects build nothing
 
@@ -48,6 +53,21 @@ async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
         context.out.show(Note(note))
     _check_service_names(plan, options)
     return plan
+
+
+async def _with_existing_data(
+    context: Context, plan: UpPlan, file: ClusterFile, existing: Manifest | None
+) -> ClusterFile:
+    """Compose's volumes go to one cluster only: never to a copy, a restored backup or a second checkout."""
+    if existing is None and plan.backup is None and file.compose_project:
+        others = (context.machine.manifest(one.directory) for one in list_clusters())
+        is_taken = any(one.uses_compose_volumes and one.compose_project == file.compose_project for one in others)
+        file = attrs.evolve(file, uses_compose_volumes=not is_taken)
+    if any(service.task_template.is_container for service in file.services.values()):
+        from swarmtui.commands.up.existing_data import check_existing_data  # loads an HTTP client
+
+        await check_existing_data(context, file, existing)
+    return file
 
 
 def is_running(context: Context, plan: UpPlan) -> bool:

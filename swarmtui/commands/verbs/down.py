@@ -43,7 +43,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
     else:
         context.out.show(Note(f"{name} is not running"))
     if volumes:
-        await delete_container_volumes(directory, manifest.id)
+        await delete_container_volumes(context, directory, manifest)
         machine.remove(directory)
         context.out.show(Line(f"deleted {name}'s data: {directory}"))
 

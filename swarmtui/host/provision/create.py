@@ -293,6 +293,8 @@ def _manifest(definition: ClusterFile, layout: Layout, files: Sequence[str]) -> 
         cluster_file=next(iter(files), ""),
         later_files=tuple(files[1:]),
         home=str(layout.directory),
+        compose_project=definition.compose_project,
+        uses_compose_volumes=definition.uses_compose_volumes,
     )
 
 

@@ -1,0 +1,15 @@
+"""Marks the containers that follow Compose's rules instead of Swarm's: those of a Compose file that is not deployed as a stack.
+
+Such a container is reused by a restart, keeps running while it is unhealthy, and is logged by the engine too.
+"""
+
+from __future__ import annotations
+
+from swarmtui.objects.specs import TaskSpec
+
+COMPOSE_LABEL = "swarmtui.compose"
+NAME_LABEL = "swarmtui.container-name"
+
+
+def follows_compose(spec: TaskSpec) -> bool:
+    return spec.is_container and spec.container_spec.labels.get(COMPOSE_LABEL) == "true"

@@ -1,0 +1,77 @@
+"""Names a project by Compose's precedence: `-p`, COMPOSE_PROJECT_NAME, the file's `name`, the directory.
+
+A directory holds one cluster, which keeps the name that it was created with.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+
+import attrs
+
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.notations import check_name
+from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
+from swarmtui.parsing.located import Source
+from swarmtui.parsing.tables import InvalidClusterFile
+from swarmtui.parsing.yaml import read_yaml
+from swarmtui.project.loader import FileText, is_yaml
+
+NAME_VARIABLE = "COMPOSE_PROJECT_NAME"
+_MAY_HAVE_NAME = re.compile(r"\bname\W*:")
+
+
+@attrs.frozen
+class Naming:
+    override: str = ""  # the cluster's name, whatever the files say
+    compose_project: str = ""  # as in `Manifest`
+    notes: tuple[str, ...] = ()
+
+    @property
+    def variables(self) -> dict[str, str]:
+        """What the files may refer to."""
+        return {NAME_VARIABLE: self.compose_project} if self.compose_project else {}
+
+
+def name_project(
+    files: Sequence[FileText], environment: Mapping[str, str], option: str, directory: str, existing: Manifest | None
+) -> Naming:
+    """`option` is the value of -p. Raises ValueError for a name that is invalid or is not the existing cluster's."""
+    is_compose = is_yaml(files[0].name)
+    asked = option or (environment.get(NAME_VARIABLE, "") if is_compose else "")
+    source = "--project-name" if option else NAME_VARIABLE
+    wanted = asked or (_written_name(files, environment) if is_compose else "")
+    if existing is None:
+        if asked:
+            check_name(asked, source)
+        project = compose_name(wanted or directory) if is_compose else ""
+        # `name: ${COMPOSE_PROJECT_NAME:-shop}-dev` must not be interpolated again with its own result.
+        return Naming(wanted if asked or any(NAME_VARIABLE in file.text for file in files) else "", project)
+    if wanted in ("", existing.name, existing.compose_project):
+        return Naming(wanted and existing.name, existing.compose_project)
+    # swarmtui 0.5.0 ignored the variable, so its clusters must still start with it.
+    if option or (asked and existing.compose_project):
+        raise ValueError(
+            f"{source} is {asked}, but this directory's cluster is named {existing.name}; "
+            "a second project needs its own directory"
+        )
+    note = f"the cluster keeps its name {existing.name}; the project name {wanted} applies only to a new cluster"
+    return Naming(existing.name, existing.compose_project, (note,))
+
+
+def compose_name(text: str) -> str:
+    """Compose drops the characters that it does not allow: `My Shop.v2` is `myshopv2`."""
+    return re.sub("[^a-z0-9_-]", "", text.lower()).lstrip("_-")
+
+
+def _written_name(files: Sequence[FileText], environment: Mapping[str, str]) -> str:
+    """Read ahead of the other keys, which may refer to it as ${COMPOSE_PROJECT_NAME}."""
+    for file in reversed(files):
+        if is_yaml(file.name) and _MAY_HAVE_NAME.search(file.text):
+            with suppress(InvalidClusterFile, InvalidInterpolation):  # reported when the whole project is read
+                name = read_yaml(file.text, Source(file.name)).get("name")
+                if name is not None and isinstance(name.value, str):
+                    return interpolate(name.value, environment, set())
+    return ""
