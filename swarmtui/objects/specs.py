@@ -12,6 +12,7 @@ from typing import Any, ClassVar
 
 import attrs
 
+from swarmtui.objects.networks import NetworkAttachment
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.states import (
     Availability,
@@ -30,6 +31,7 @@ SERVICE_NAME = re.compile(r"(?!-)[_.-]*[A-Za-z0-9][A-Za-z0-9_.-]*")  # as in Com
 ALIASES_LABEL = "swarmtui.aliases"  # a container's other names on its network
 HOSTNAME_LABEL = "swarmtui.hostname"
 PORT_MAX = 65_535
+ANY_PORT = (1, PORT_MAX)
 REPLICAS_MAX = 10_000  # of one service
 
 ADDED = {"added": True}
@@ -119,6 +121,13 @@ class ContainerSpec:
     pull_policy: str = attrs.field(default="", metadata=ADDED)  # as in Compose; "" is `missing`
     post_start: tuple[Hook, ...] = attrs.field(default=(), metadata=ADDED)
     pre_stop: tuple[Hook, ...] = attrs.field(default=(), metadata=ADDED)
+    network_mode: str = attrs.field(default="", metadata=ADDED)  # as in Compose; it excludes `networks`
+    networks: tuple[NetworkAttachment, ...] = attrs.field(default=(), metadata=ADDED)  # () is the default network
+    links: tuple[str, ...] = attrs.field(default=(), metadata=ADDED)  # "NAME:ALIAS"
+
+    @property
+    def attachments(self) -> tuple[NetworkAttachment, ...]:
+        return () if self.network_mode else self.networks or (NetworkAttachment(),)
 
 
 @attrs.frozen
@@ -242,13 +251,20 @@ class UpdateConfig:
 class PortConfig:
     """A published port. The host listens on `published_port` of 127.0.0.1 and forwards to every running task.
     `target_port` 0 is `auto`: each task listens on a free port of its own, `{{.Task.Port}}` and `$PORT`.
-    `publish_mode` says of a container's port who listens there: the host as above, or (HOST) the engine, at `address`."""
+    `publish_mode` says of a container's port who listens there: the host as above, or (HOST) the engine, at `address`.
+    `published_range` is the first and last port that `up` may choose if `published_port` is taken; () if it is fixed."""
 
     published_port: int
     target_port: int = 0
     protocol: str = "tcp"
     publish_mode: PublishMode = attrs.field(default=PublishMode.UNSET, metadata=ADDED)
     address: str = attrs.field(default="", metadata=ADDED)
+    published_range: tuple[int, ...] = attrs.field(default=(), metadata=ADDED)
+
+    @property
+    def binding(self) -> tuple[int, str, str]:
+        """What no two ports of a service can have in common."""
+        return self.published_port, self.protocol, self.address
 
 
 @attrs.frozen

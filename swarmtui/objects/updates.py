@@ -21,7 +21,8 @@ BY_HAND = "rollback requested"
 
 def tasks_digest(spec: ServiceSpec) -> str:
     """The same for specs whose tasks are the same, however many there are."""
-    wanted = [fields_for_digest(spec.task_template), attrs.asdict(spec.endpoint_spec)]
+    ports = attrs.asdict(spec.endpoint_spec, filter=lambda field, value: field.name != "published_range" or bool(value))
+    wanted = [fields_for_digest(spec.task_template), ports]
     return hashlib.sha256(json.dumps(wanted, sort_keys=True).encode()).hexdigest()[:DIGEST_LENGTH]
 
 
