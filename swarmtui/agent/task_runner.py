@@ -9,6 +9,7 @@
 
 With a health check a task stays STARTING until it is healthy, and one that is healthy no more is stopped and has FAILED. Where no
 other would take its place, by the restart policy or while there is no leader, it goes on, and its status says why it is unhealthy.
+So does a container of a Compose file.
 
 A task created during an update is reported once more, when it has been healthy for its monitor period.
 """
@@ -27,6 +28,7 @@ import trio
 from swarmtui.agent.health import Health, HealthState
 from swarmtui.agent.task.executor import Executor, Exit, TaskAction, TaskFailed, TaskRejected, Tell, Workload
 from swarmtui.agent.task_secrets import TaskSecrets
+from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, Pace, pace_of
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
 from swarmtui.objects.specs import HealthConfig, PortConfig
@@ -143,6 +145,8 @@ class TaskRunner:
         self._enter(TaskState.STARTING)
         await self._remember(self.task, self.status)
         pid = await self._workload.start()
+        # A reused container keeps its ports.
+        self.status = attrs.evolve(self.status, port=self._workload.port, ports=self._workload.ports)
         check = self._workload.check
         if check is None:
             self._enter(TaskState.RUNNING, pid=pid)
@@ -215,6 +219,8 @@ class TaskRunner:
         return self.status.state is TaskState.RUNNING and not (self._probe_failed or self._paused or self._unwanted())
 
     def _would_be_replaced(self) -> bool:
+        if follows_compose(self.task.spec):
+            return False
         return self.task.spec.restart_policy.condition is not RestartCondition.NONE and self._has_leader()
 
     def _tell_health(self, health: Health) -> None:

@@ -165,6 +165,9 @@ class Engine:
                         found.append(str(signal))
         return found
 
+    async def rename(self, id: str, name: str) -> None:
+        await self._ask("POST", f"/containers/{id}/rename", {"name": name})
+
     async def pause(self, id: str) -> None:
         await self._ask("POST", f"/containers/{id}/pause")
 

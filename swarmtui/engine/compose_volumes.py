@@ -6,7 +6,8 @@ the cluster's label, so the cluster never deletes them.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, own_name
@@ -32,6 +33,16 @@ async def compose_volumes(engine: Engine, manifest: Manifest, mounts: Iterable[M
         elif name in theirs and await engine.volume(own) is None:
             found[own] = name
     return found
+
+
+async def mount_compose_volumes(
+    engine: Engine, manifest: Manifest, mounts: Iterable[Mount], config: Mapping[str, Any]
+) -> None:
+    """Puts them into the body of `containers/create`. Raises EngineRefused if another container runs on one."""
+    found = await compose_volumes(engine, manifest, mounts) if manifest.uses_compose_volumes else {}
+    await refuse_if_in_use(engine, manifest, found.values())
+    for entry in config["HostConfig"]["Mounts"]:
+        entry["Source"] = found.get(entry["Source"], entry["Source"])
 
 
 async def refuse_if_in_use(engine: Engine, manifest: Manifest, names: Iterable[str]) -> None:

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 
 CLUSTER, NODE, RUN, TASK = "swarmtui.cluster", "swarmtui.node", "swarmtui.run", "swarmtui.task"
 STACK = "swarmtui.stack"  # of a network: whose it is
+SLOT = "swarmtui.slot"  # of a container that the next task of its slot may reuse
 SERVICE = "swarmtui.service"  # for people
 
 

@@ -22,8 +22,9 @@ import trio
 
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
+from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.fixed_ports import is_own
-from swarmtui.objects.health import is_unhealthy
+from swarmtui.objects.health import fails_health_check, is_unhealthy
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode, TaskState
@@ -100,20 +101,19 @@ class PublishedPorts:
         return PublishedPort(one.port, one.service.name, len(targets), one.listening, trouble)
 
     def targets(self, service: Service, config: PortConfig) -> list[Target]:
-        """The tasks that a new connection may go to, in a stable order."""
-        found = []
+        """The tasks that a new connection may go to, in a stable order. Without a healthy one, a Compose file's containers
+        that fail their health check count: the check may be what is broken."""
+        healthy, unhealthy = list[Target](), list[Target]()
         for task in self._view().tasks.values():
             if task.service_id != service.id or not self._usable(task.node_id):
                 continue
-            if (
-                task.status.state is not TaskState.RUNNING
-                or task.desired_state > TaskState.RUNNING
-                or is_unhealthy(task)
-            ):
+            if task.desired_state > TaskState.RUNNING or not (port := port_of(task, config)):
                 continue
-            if port := port_of(task, config):
-                found.append(Target(task, port))
-        return sorted(found, key=lambda target: (target.task.slot, target.task.id))
+            if task.status.state is TaskState.RUNNING and not is_unhealthy(task):
+                healthy.append(Target(task, port))
+            elif follows_compose(task.spec) and fails_health_check(task):
+                unhealthy.append(Target(task, port))
+        return sorted(healthy or unhealthy, key=lambda target: (target.task.slot, target.task.id))
 
     # ------------------------------------------------------------------------------------------------------- changes
 

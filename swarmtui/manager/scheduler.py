@@ -15,6 +15,7 @@ from typing import ClassVar
 import attrs
 
 from swarmtui.manager.reconciler import PORTION, Decision, Loop, Moment, Narration, cluster_of
+from swarmtui.manager.tasks import preferred_node
 from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Operation, Require, Verdict
 from swarmtui.objects.records import Cluster, Node, Task, TaskStatus
 from swarmtui.objects.states import TaskState
@@ -118,7 +119,7 @@ class Scheduler(Loop):
         for task in tasks:
             if task.node_id:
                 decisions += self._confirm(task, moment)
-            elif (page := self._ledger.pages.get(task.node_hint)) is not None and refusal(page, task) is None:
+            elif (page := self._ledger.pages.get(preferred_node(self.store, task))) and refusal(page, task) is None:
                 self._ledger.put(_as_assigned(task, page.node.id))
                 decisions.append(self._assign([(task, page)], moment))
             else:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from swarmtui.manager.allocator import allocated
+from swarmtui.objects.compose_containers import keeps_container
 from swarmtui.objects.jobs import status_of
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import Advance
@@ -77,6 +78,14 @@ def slot_tasks(store: Store, key: SlotKey) -> Sequence[Task]:
     if number:
         return store.tasks(service_id=service_id, slot=number)
     return store.tasks(service_id=service_id, node_id=node_id)
+
+
+def preferred_node(store: Store, task: Task) -> str:
+    """The node that a rebalance chose, or the one that has a container for this task to reuse; "" if there is neither."""
+    if task.node_hint or not keeps_container(task):
+        return task.node_hint
+    last = max((one for one in slot_tasks(store, slot_key(task)) if one.node_id), key=creation_order, default=None)
+    return last.node_id if last is not None and last.spec.container_spec == task.spec.container_spec else ""
 
 
 def new_task(

@@ -5,6 +5,7 @@ Such a container is reused by a restart, keeps running while it is unhealthy, an
 
 from __future__ import annotations
 
+from swarmtui.objects.records import Task
 from swarmtui.objects.specs import TaskSpec
 
 COMPOSE_LABEL = "swarmtui.compose"
@@ -13,3 +14,8 @@ NAME_LABEL = "swarmtui.container-name"
 
 def follows_compose(spec: TaskSpec) -> bool:
     return spec.is_container and spec.container_spec.labels.get(COMPOSE_LABEL) == "true"
+
+
+def keeps_container(task: Task) -> bool:
+    """True if the slot's next task may reuse its container. Each run of a job gets a new one."""
+    return follows_compose(task.spec) and not task.job_iteration

@@ -17,6 +17,7 @@ from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
 from swarmtui.engine.hosts_file import HostsFile
 from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, own_name
+from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_DIRECTORY, SECRETS_VARIABLE
@@ -89,7 +90,8 @@ def make_config(
             "PortBindings": bindings,
             "Mounts": [engine_mount(mount, around) for mount in mounts],
             "Tmpfs": {mount.target: _tmpfs_options(mount) for mount in spec.mounts if mount.type is MountType.TMPFS},
-            "LogConfig": {"Type": "none"},  # what it writes is kept with the task, as of every other
+            # The output is kept with the task. The engine's default driver is only needed for `docker logs`.
+            "LogConfig": {} if follows_compose(task.spec) else {"Type": "none"},
             "NanoCpus": limits.nano_cpus,
             "Memory": limits.memory_bytes,
             "PidsLimit": limits.pids or None,

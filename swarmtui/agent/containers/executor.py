@@ -16,6 +16,7 @@ import trio
 
 from swarmtui.agent.containers.create import Made, add_secrets, make_config
 from swarmtui.agent.containers.lifecycle import ContainerWorkload, patiently
+from swarmtui.agent.containers.reuse import StoppedContainers
 from swarmtui.agent.containers.volumes import add_slot_volumes
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.directory import TaskDirectory
@@ -44,6 +45,7 @@ class ContainerExecutor:
         self._run = secrets.token_hex(8)
         self._tasks = around.directory / "tasks"
         self._engine: Engine | None = None
+        self._stopped = StoppedContainers(around)
 
     async def prepare(self, task: Task, addresses: Mapping[str, str], tell: Tell) -> ContainerWorkload:
         engine = self._find_engine()
@@ -75,7 +77,7 @@ class ContainerExecutor:
             slot_volumes,
         )
         return ContainerWorkload(
-            made, engine, self._launcher, self._around, tell, functools.partial(self._release, taken)
+            made, engine, self._launcher, self._around, tell, functools.partial(self._release, taken), self._stopped
         )
 
     def _expand_check(self, task: Task) -> HealthConfig | None:
@@ -111,6 +113,8 @@ class ContainerExecutor:
         taken.clear()
 
     async def remove(self, task_id: str) -> None:
+        if self._engine is not None:
+            await self._stopped.discard(self._engine, task_id)
         await run_in_thread(TaskDirectory(self._tasks, task_id).remove)
 
 

@@ -2,7 +2,7 @@
 
 Its output goes through the node as it comes, into pipes that the launcher reads: a container that writes without end is slowed down
 there, as a process is. When the engine goes away its containers end with it, or run on unseen; either way the task goes on with the
-same container once the engine is back, and says meanwhile what it lacks. A container that ended by itself is never started again.
+same container once the engine is back, and says meanwhile what it lacks. Only a new task starts a container that ended by itself (`reuse`).
 """
 
 from __future__ import annotations
@@ -20,8 +20,10 @@ import trio
 from swarmtui.agent.containers.cleanup import join_network, note_engine, provide_removal
 from swarmtui.agent.containers.create import Made, on_network
 from swarmtui.agent.containers.hooks import run_hooks
+from swarmtui.agent.containers.naming import take_name
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.probe import make_container_probe
+from swarmtui.agent.containers.reuse import Reused, StoppedContainers
 from swarmtui.agent.containers.volumes import check_volumes, wait_for_handover
 from swarmtui.agent.launcher.cgroups import out_of_memory
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
@@ -30,6 +32,7 @@ from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, Tell
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
 from swarmtui.engine.hosts_file import HostsFile
 from swarmtui.engine.labels import RUN, TASK
+from swarmtui.objects.compose_containers import keeps_container
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.synced_files import outside_binds, pack, read_synced
@@ -82,9 +85,12 @@ class ContainerWorkload:
         around: Surroundings,
         tell: Tell,
         release: Callable[[], None],
+        stopped: StoppedContainers,
     ) -> None:
         self._made, self._engine, self._launcher, self._around = made, engine, launcher, around
         self._tell, self._release = tell, release
+        self._stopped = stopped
+        self._reused: Reused | None = None
         self._id = ""
         self._recording: Child | None = None
         self._pipes: dict[
@@ -129,14 +135,19 @@ class ContainerWorkload:
             raise TaskFailed(f"cannot create the container: {error}") from None
         try:
             self._recording = await self._record()
+            await patiently(self._engine, self._tell, self._take_slot)
             await patiently(self._engine, self._tell, self._bring_up)
         except (EngineRefused, LauncherLost, LauncherRefused, OSError) as error:
             with trio.CancelScope(shield=True):
                 await self._stop_listening()
                 await self._finish_output()
-                await self._remove()
+                await self._remove(may_keep=self._reused is not None)
             raise TaskFailed(str(error)) from None
         return 0
+
+    async def _take_slot(self) -> None:
+        self._made, self._reused = await self._stopped.take(self._engine, self._made)
+        self._probe = make_container_probe(self._made, self._engine, lambda: self._id)  # its ports may have changed
 
     async def _record(self) -> Child:
         ends = [*os.pipe(), *os.pipe()]
@@ -161,6 +172,7 @@ class ContainerWorkload:
             self._id = await self._create()
         self._output = await self._engine.output(self._id, is_terminal=self._made.config["Tty"])
         if state is None or not state.get("Running"):
+            await take_name(self._engine, self._id, self._made)
             await self._copy_synced()
             await self._engine.start(self._id)
             await run_hooks(self._engine, self._id, "post_start", self._made.task.spec.container_spec.post_start)
@@ -175,6 +187,8 @@ class ContainerWorkload:
             return False
         if self._ordered:
             return True
+        if self._reused is not None and state.get("StartedAt") == self._reused.started_at:
+            return False
         if state.get("Status") == "created" or self._interrupted:
             return False
         return state.get("ExitCode") not in KILLED_CODES and not await self._got_stop_signal(state)
@@ -206,9 +220,11 @@ class ContainerWorkload:
             raise
 
     async def _create(self) -> str:
-        await check_volumes(self._engine, self._made.task, self._made.config)
+        await check_volumes(self._engine, self._made.task, self._made.config, self._around.manifest)
         await wait_for_handover(self._engine, self._made.slot_volumes, self._made.config["Labels"])
         network, self._hosts = await join_network(self._engine, self._around, self._made)
+        if self._reused is not None:
+            return self._reused.id
         try:
             config, spec = on_network(self._made, network, self._hosts), self._made.task.spec
             return await create_container(self._engine, self._made.name, config, spec, self._around.environment)
@@ -230,7 +246,7 @@ class ContainerWorkload:
                 await self._stop_listening()
         with trio.CancelScope(shield=True):
             last_line = await self._finish_output()
-            await self._remove()
+            await self._remove(may_keep=not self._lost)
         self._ended.set()
         return attrs.evolve(ended, last_line=ended.last_line or last_line)
 
@@ -315,10 +331,12 @@ class ContainerWorkload:
             await pipe.aclose()
         return (await self._recording.ended()).last_line if self._recording is not None else ""
 
-    async def _remove(self) -> None:
+    async def _remove(self, *, may_keep: bool) -> None:
         """What cannot be removed now is found at the next start."""
         with trio.move_on_after(REMOVE_LIMIT_S), contextlib.suppress(EngineAway, EngineRefused):
-            if self._id:
+            self._id = self._id or (self._reused.id if self._reused else "")
+            may_keep = may_keep and keeps_container(self._made.task) and not (await self._state() or {}).get("Running")
+            if self._id and not (may_keep and self._stopped.keep(self._made.task, self._id)):
                 await self._engine.remove(self._id)
 
     # ------------------------------------------------------------------------------------------------------- orders

@@ -18,8 +18,10 @@ from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.stored_paths import locate
 from swarmtui.engine.adopted_volumes import claim_volume
 from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.compose_volumes import mount_compose_volumes
 from swarmtui.engine.labels import CLUSTER, NODE, own_name, slot_name, slot_volume_key
 from swarmtui.engine.responses import Json
+from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import bound_device, rewrite_mount
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import Mount
@@ -120,9 +122,10 @@ def can_recreate(volume: Json, cluster_id: str) -> bool:
     return is_own and bool(bound_device(_driver_of(volume), volume.get("Options") or {}))
 
 
-async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any]) -> None:
+async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], manifest: Manifest) -> None:
     """Refuses a missing external volume, which the engine would create empty, and removes a volume that is bound to an outdated
-    directory, as after the project was moved. Raises EngineRefused and EngineAway."""
+    directory, as after the project was moved. Compose's volumes take the place of missing ones. Raises EngineRefused and EngineAway."""
+    await mount_compose_volumes(engine, manifest, task.spec.container_spec.mounts, config)
     for mount in task.spec.container_spec.mounts:
         if mount.must_exist and await engine.volume(mount.source) is None:
             raise EngineRefused(404, missing_volume_text(mount.source))

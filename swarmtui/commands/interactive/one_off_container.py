@@ -67,7 +67,7 @@ async def one_off_container(
                 name = f"{around.manifest.name or 'swarmtui'}.{service.name}.run.{task.id}"
                 if project.manifest is not None:
                     note_engine(engine, around, config)
-                await check_volumes(engine, task, config)
+                await check_volumes(engine, task, config, around.manifest)
                 if running_host(around.state_directory) is not None:
                     made = Made(task, name, config, Path(private), ports, None)
                     config = on_network(made, *await join_network(engine, around, made), by_name=bool(ports))

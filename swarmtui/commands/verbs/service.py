@@ -42,6 +42,8 @@ from swarmtui.commands.query.target_effects import removal_effect, rollback_effe
 from swarmtui.commands.query.targets import Kind, find_service
 from swarmtui.commands.query.views import Tables, fetch, show_tables
 from swarmtui.commands.waiting.services import wait_for_services
+from swarmtui.engine.recreate import request_recreate
+from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.notations import parse_replicas
 from swarmtui.objects.operations import Create, Remove, Transaction
@@ -130,10 +132,18 @@ async def run_update(context: Context, arguments: Arguments) -> None:
         return
     word = arguments.text("service")
     bind = await binding(context, arguments)
+    if arguments.flag("force"):
+        await _request_new_containers(context, word)
     service = await change_spec(context, word, lambda spec: bind(updated_spec(spec, arguments, _surroundings(context))))
     await resume(context.cluster, service)
     context.out.show(Line(word))
     await _wait_for_update(context, arguments, service)
+
+
+async def _request_new_containers(context: Context, word: str) -> None:
+    service = find_service(word, (await fetch(context, "service")).services)
+    if follows_compose(service.spec.task_template):
+        request_recreate(context.cluster.directory, service.name)
 
 
 def _refuse_besides_rollback(arguments: Arguments) -> None:

@@ -1,0 +1,27 @@
+"""Gives a container its `container_name`.
+
+It is created under a unique name and then renamed, so a name that is taken never keeps a task from starting.
+"""
+
+from __future__ import annotations
+
+import contextlib
+
+from swarmtui.agent.containers.create import Made
+from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.labels import CLUSTER, SLOT
+from swarmtui.objects.compose_containers import NAME_LABEL
+
+
+async def take_name(engine: Engine, container: str, made: Made) -> None:
+    """Takes it from the slot's previous container or one of the cluster's stopped ones, but from no other. Raises EngineAway."""
+    labels = made.config["Labels"]
+    if not (name := labels.get(NAME_LABEL)):
+        return
+    with contextlib.suppress(EngineRefused):
+        for holder in await engine.list_containers({CLUSTER: labels[CLUSTER], NAME_LABEL: name}):
+            is_superseded = holder["State"] == "exited" or holder["Labels"].get(SLOT) == labels.get(SLOT)
+            if f"/{name}" in holder["Names"] and holder["Id"] != container and is_superseded:
+                await engine.rename(holder["Id"], f"{holder['Id'][:12]}_{name}")
+    with contextlib.suppress(EngineRefused):
+        await engine.rename(container, name)
