@@ -239,13 +239,16 @@ class Engine:
         """The ids of those that have these labels."""
         return [str(one["Id"]) for one in await self._ask_any("GET", "/networks", {"filters": _with_labels(labels)})]
 
-    async def network(self, id: str) -> Json:
-        return await self._ask("GET", f"/networks/{id}")
+    async def network(self, name: str) -> Json | None:
+        return await self._find(f"/networks/{name}")
 
-    async def create_network(self, name: str, labels: Mapping[str, str]) -> str:
-        """Its id."""
-        body = {"Name": name, "Driver": "bridge", "CheckDuplicate": True, "Labels": dict(labels)}
-        return str((await self._ask("POST", "/networks/create", None, body))["Id"])
+    async def create_network(self, name: str, settings: Mapping[str, Any]) -> Json:
+        """Returns its description."""
+        created = await self._ask("POST", "/networks/create", None, {"Name": name, "CheckDuplicate": True, **settings})
+        return await self._ask("GET", f"/networks/{created['Id']}")
+
+    async def connect_network(self, name: str, container: str, endpoint: Mapping[str, Any]) -> None:
+        await self._ask("POST", f"/networks/{name}/connect", None, {"Container": container, "EndpointConfig": endpoint})
 
     async def remove_network(self, id: str) -> None:
         """One that is gone is as good."""

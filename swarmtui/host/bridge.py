@@ -1,4 +1,4 @@
-"""Lets containers reach processes: the host listens on the bridge of the cluster's network, its only address besides
+"""Lets containers reach processes: the host listens on the bridges of the cluster's networks, its only addresses besides
 loopback.
 
     container --web:8000--> the bridge's address, port 8000 --> 127.0.0.1:8000, the program or its published port
@@ -17,7 +17,7 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, file_of, read_bridge
+from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, file_of, read_bridges
 from swarmtui.host.feed import View
 from swarmtui.host.ports import ACCEPT_RETRY_S, both_ways
 from swarmtui.objects.records import Service
@@ -98,8 +98,10 @@ class BridgePorts:
         """Opens and closes what is due; says when to look again."""
         view = self._view()
         stacks = {"", *map(_stack, view.services.values())}
-        bridges = {stack: found for stack in stacks if (found := read_bridge(self._directory, stack))}
-        ports = {(bridge, port) for stack, bridge in bridges.items() for port in process_ports(view, stack)}
+        bridges = {stack: found for stack in stacks if (found := read_bridges(self._directory, stack))}
+        ports = {
+            (bridge, port) for stack, own in bridges.items() for bridge in own for port in process_ports(view, stack)
+        }
         heard = listeners() if ports else {}
         wanted = {(bridge, port, heard[port]) for bridge, port in ports if heard.get(port)}
         for key in self._open.keys() - wanted:
@@ -111,8 +113,10 @@ class BridgePorts:
                 nursery.start_soon(self._serve, listener, self._open[key], nursery, key)
         for stack in stacks:
             names = sorted(name for one in _processes(view, stack) for name in names_within(stack, one.name))
-            self._say(stack, " ".join((str(bridges[stack].ip), *names)) if stack in bridges else "")
-        needed = {_stack(one) for one in view.services.values() if one.spec.task_template.is_container}
+            gateways = ",".join(str(bridge.ip) for bridge in bridges.get(stack, ()))
+            self._say(stack, " ".join((gateways, *names)) if gateways else "")
+        templates = [(_stack(one), one.spec.task_template) for one in view.services.values()]
+        needed = {stack for stack, one in templates if one.is_container and one.container_spec.attachments}
         is_awaited = needed - bridges.keys() or any(port not in heard for _, port in ports)
         return SOON_S if is_awaited else LOOK_S  # `run` may bring the first container
 

@@ -19,7 +19,7 @@ _COUNTERS = ("force_update",)  # each change adds to it
 
 KEYED_FIELDS: Mapping[str, Callable[[Any], str]] = {
     "env": lambda entry: entry.partition("=")[0],
-    "ports": lambda port: f"{port.published_port}/{port.protocol}",
+    "ports": lambda port: f"{port.published_port}/{port.protocol}" + (f" on {port.address}" if port.address else ""),
     "constraints": str,
     "preferences": str,
     "secrets": attrgetter("target"),

@@ -7,7 +7,7 @@ import json
 
 import attrs
 
-from swarmtui.objects.fixed_ports import fixed_port
+from swarmtui.objects.fixed_ports import why_stop_first
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.spec_merging import merged
 from swarmtui.objects.specs import ServiceSpec, UpdateConfig, fields_for_digest, with_tasks_anew
@@ -35,11 +35,11 @@ def current_update(service: Service) -> UpdateStatus | None:
 
 
 def config_of(service: Service) -> UpdateConfig:
-    """The settings by which tasks are replaced now. Two tasks cannot share a fixed port, so there the old one stops first."""
+    """The settings by which tasks are replaced now. Two tasks cannot share a fixed port or address, so there the old one stops first."""
     status = current_update(service)
     is_rollback = status is not None and status.state.is_rollback
     config = service.spec.rollback_config if is_rollback else service.spec.update_config
-    return attrs.evolve(config, order=UpdateOrder.STOP_FIRST) if fixed_port(service.spec) else config
+    return attrs.evolve(config, order=UpdateOrder.STOP_FIRST) if why_stop_first(service.spec) else config
 
 
 def has_open_update(service: Service) -> bool:

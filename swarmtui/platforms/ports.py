@@ -1,4 +1,4 @@
-"""Whether a TCP port is in use."""
+"""Whether a port is in use."""
 
 from __future__ import annotations
 
@@ -16,11 +16,25 @@ def check_before_bind(host: str, port: int) -> None:
     With SO_REUSEADDR, macOS lets a socket bind 127.0.0.1 beside another program's listener on 0.0.0.0, and the new socket
     takes over that program's local traffic. Linux refuses such a bind.
     """
-    if sys.platform != "linux" and port and _accepts(host, port):
+    if sys.platform != "linux" and port and accepts(host, port):
         raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
 
 
-def _accepts(host: str, port: int) -> bool:
+def bind_error(host: str, port: int, protocol: str = "tcp") -> int:
+    """Returns the errno that a server would get when it binds this address, or 0."""
+    family = socket.AF_INET6 if ":" in host else socket.AF_INET
+    try:
+        with socket.socket(family, socket.SOCK_STREAM if protocol == "tcp" else socket.SOCK_DGRAM) as probe:
+            if protocol == "tcp":
+                probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                check_before_bind(host, port)
+            probe.bind((host, port))
+    except OSError as error:
+        return error.errno or errno.EINVAL
+    return 0
+
+
+def accepts(host: str, port: int) -> bool:
     try:
         socket.create_connection((host, port), CONNECT_LIMIT_S).close()
     except OSError:

@@ -8,6 +8,7 @@ understand it refuses with `InvalidClusterFile`, naming line and key and what wo
     [raft]             heartbeat, election_timeout, snapshot_every, keep_entries, disk_reserve, hurry
     [nodes.NAME]       role, address, availability, labels
     [services.NAME]    the keys of a Compose service (`compose`)
+    [networks.NAME]    as in Compose
     [secrets.NAME], [configs.NAME]    where a value comes from (`secret_sources`)
 
 Without `managers` and `workers`, tables of nodes name every node there is; with them they refine n1, n2 and so on.
@@ -38,6 +39,7 @@ from swarmtui.parsing.tables import (
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.depends_on import check_dependencies, with_jobs
+from swarmtui.project.compose.networks import with_networks
 from swarmtui.project.compose.ports import refuse_shared_ports, sharing_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
 from swarmtui.project.compose.service import ReadFile, Surroundings, read_service
@@ -64,7 +66,7 @@ CLUSTER_KEYS = (
 )
 RAFT_KEYS = ("heartbeat", "election_timeout", "snapshot_every", "keep_entries", "disk_reserve", "hurry")
 
-_MEANINGLESS = ("version", "networks", "volumes", "models")
+_MEANINGLESS = ("version", "volumes", "models")
 
 
 @attrs.frozen(kw_only=True)
@@ -147,7 +149,7 @@ def parse_project(
         services = project_services(
             root, own_name if isinstance(own_name, str) else name, profiles, named, reader, is_stack
         )
-        root = with_source_paths(root).without("volumes", "networks").with_keys(services=services.table)
+        root = with_source_paths(root).without("volumes").with_keys(services=services.table)
         if not services.names and not is_cluster_file(root.source.name):
             raise InvalidClusterFile("", _no_services(services.inactive))
         read = _read(root.plain(), name, managers, workers, surroundings, problems, _managers_default(root))
@@ -211,7 +213,11 @@ def _read(
     managers_default: int,
 ) -> ClusterFile:
     top = Table(
-        values, "", ("cluster", "raft", "nodes", "services", "secrets", "configs"), problems, skipped=_MEANINGLESS
+        values,
+        "",
+        ("cluster", "raft", "nodes", "services", "networks", "secrets", "configs"),
+        problems,
+        skipped=_MEANINGLESS,
     )
     cluster = top.table("cluster", CLUSTER_KEYS)
     profile_name = cluster.read("profile", _profile_name, "fast")
@@ -248,6 +254,7 @@ def _services(top: Table, surroundings: Surroundings) -> dict[str, ServiceSpec]:
     for key, value in named_tables(top, "services"):
         with top.problems.collecting():
             services[key] = read_service(key, value, f"services.{key}", surroundings, top.problems)
+    services = with_networks(services, top, surroundings.notes)
     refuse_shared_ports(services, top.problems)
     check_dependencies(services, top.problems)
     return with_jobs(services)

@@ -204,12 +204,12 @@ def _check_service(spec: ServiceSpec) -> Faults:
         yield f"service {spec.name}: {error}"
     if len(spec.labels) > LABELS_MAX:
         yield f"service {spec.name} can have at most {LABELS_MAX} labels, not {len(spec.labels)}"
-    seen: set[tuple[int, str]] = set()
+    seen: set[tuple[int, str, str]] = set()
     for port in spec.endpoint_spec.ports:
         yield from _check_port(spec.name, port)
-        if (port.published_port, port.protocol) in seen:
+        if port.binding in seen:
             yield f"service {spec.name} publishes port {port.published_port} twice"
-        seen.add((port.published_port, port.protocol))
+        seen.add(port.binding)
     yield from _check_restart(spec.name, spec.task_template.restart_policy)
     yield from secret_references.reference_faults(spec.task_template.container_spec)
 

@@ -77,7 +77,7 @@ def test_the_same_address_on_another_interface_is_no_bridge(monkeypatch, interfa
 
 
 def test_names_change_in_the_same_file_and_a_containers_own_lines_stay(tmp_path: Path) -> None:
-    hosts = HostsFile(tmp_path / "hosts", tmp_path)
+    hosts = HostsFile(tmp_path / "hosts", tmp_path, BRIDGE)
     (tmp_path / NAMES_NAME).write_text(f"{BRIDGE} api web")
     hosts.make()
     with hosts.path.open("a+") as mounted:

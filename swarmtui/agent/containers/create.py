@@ -15,17 +15,15 @@ from swarmtui.agent.containers.volumes import engine_mount
 from swarmtui.agent.task.environment import Surroundings, fill_for_task
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
-from swarmtui.engine.hosts_file import HostsFile
 from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, own_name
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_DIRECTORY, SECRETS_VARIABLE
-from swarmtui.objects.specs import ALIASES_LABEL, HOSTNAME_LABEL, HealthConfig, Mount, PortConfig
-from swarmtui.objects.stacks import names_within, stack_of
+from swarmtui.objects.specs import HOSTNAME_LABEL, HealthConfig, Mount, PortConfig
+from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import MountType, PublishMode
 
-HOSTS = "/etc/hosts"
 LOOPBACK = "127.0.0.1"
 
 
@@ -119,13 +117,3 @@ def add_secrets(config: dict[str, Any], task: Task, directory: Path, image: Mapp
     if mounts:
         config["HostConfig"]["Mounts"] += mounts
         config["Env"].append(f"{SECRETS_VARIABLE}={SECRETS_DIRECTORY}")
-
-
-def on_network(made: Made, network: str, hosts: HostsFile | None, *, by_name: bool = True) -> dict[str, Any]:
-    """The same on the network of this id, where others find it by the name of its service, and it finds processes in `hosts`."""
-    names = names_within(made.stack, made.task.service_name) + made.config["Labels"].get(ALIASES_LABEL, "").split()
-    place = {"EndpointsConfig": {network: {"Aliases": names if by_name else []}}}
-    outside = {**made.config["HostConfig"], "NetworkMode": network}
-    if hosts is not None and all(mount["Target"] != HOSTS for mount in outside["Mounts"]):
-        outside["Mounts"] = [*outside["Mounts"], {"Type": "bind", "Source": str(hosts.path), "Target": HOSTS}]
-    return {**made.config, "HostConfig": outside, "NetworkingConfig": place}

@@ -17,10 +17,11 @@ from typing import Any, TypeVar
 import attrs
 import trio
 
-from swarmtui.agent.containers.cleanup import join_network, note_engine, provide_removal
-from swarmtui.agent.containers.create import Made, on_network
+from swarmtui.agent.containers.cleanup import note_engine, provide_removal
+from swarmtui.agent.containers.create import Made
 from swarmtui.agent.containers.hooks import run_hooks
 from swarmtui.agent.containers.naming import take_name
+from swarmtui.agent.containers.networks import Networking, prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.reuse import Reused, StoppedContainers
@@ -30,7 +31,6 @@ from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, La
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, Tell
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
-from swarmtui.engine.hosts_file import HostsFile
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.objects.compose_containers import keeps_container
 from swarmtui.objects.quantities import SECOND_NS
@@ -97,7 +97,8 @@ class ContainerWorkload:
             int, trio.lowlevel.FdStream
         ] = {}  # standard output and standard error, as the engine numbers them
         self._output: Output | None = None
-        self._hosts: HostsFile | None = None
+        self._networking = Networking()
+        self._failure = ""  # why we stopped it without an order
         self._ended = trio.Event()
         self._life = trio.CancelScope()
         self._lost = False  # its launcher was killed
@@ -173,6 +174,7 @@ class ContainerWorkload:
         self._output = await self._engine.output(self._id, is_terminal=self._made.config["Tty"])
         if state is None or not state.get("Running"):
             await take_name(self._engine, self._id, self._made)
+            await self._networking.connect(self._engine, self._id)
             await self._copy_synced()
             await self._engine.start(self._id)
             await run_hooks(self._engine, self._id, "post_start", self._made.task.spec.container_spec.post_start)
@@ -222,11 +224,11 @@ class ContainerWorkload:
     async def _create(self) -> str:
         await check_volumes(self._engine, self._made.task, self._made.config, self._around.manifest)
         await wait_for_handover(self._engine, self._made.slot_volumes, self._made.config["Labels"])
-        network, self._hosts = await join_network(self._engine, self._around, self._made)
+        self._networking = await prepare_networking(self._engine, self._around, self._made)
         if self._reused is not None:
             return self._reused.id
         try:
-            config, spec = on_network(self._made, network, self._hosts), self._made.task.spec
+            config, spec = self._networking.added_to(self._made.config), self._made.task.spec
             return await create_container(self._engine, self._made.name, config, spec, self._around.environment)
         except EngineRefused as error:
             earlier = await self._engine.containers({TASK: self._made.task.id}) if error.status == 409 else []
@@ -267,8 +269,7 @@ class ContainerWorkload:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._keep_output, all_kept)
             nursery.start_soon(self._kill_if_lost)
-            if self._hosts is not None:
-                nursery.start_soon(self._hosts.follow)
+            nursery.start_soon(self._follow_network)
             outcome = await self._outcome()
             if isinstance(outcome, Exit):
                 await all_kept.wait()
@@ -289,6 +290,8 @@ class ContainerWorkload:
             return Exit(137, reason=f"the container was removed externally: {error}")
         if self._lost:
             return Exit(code, lost=True)
+        if self._failure:
+            return Exit(code or CANNOT_RUN, reason=self._failure)
         limit = self._made.task.spec.resources.limits.memory_bytes
         return Exit(code, out_of_memory(limit) if state.get("OOMKilled") else "")
 
@@ -312,6 +315,15 @@ class ContainerWorkload:
                 if stream in self._pipes:
                     await self._pipes[stream].send_all(data)
         all_kept.set()
+
+    async def _follow_network(self) -> None:
+        if hosts := self._networking.hosts:
+            await hosts.follow()
+        elif peer := self._networking.peer:
+            await peer.wait_until_replaced(self._engine)
+            if not self._ordered:  # it would run on without any network; the restart policy decides what follows
+                self._failure = f"lost its network because {peer.service} was restarted"
+                await self.stop()
 
     async def _kill_if_lost(self) -> None:
         """Without its launcher nobody would keep what it writes, nor end it with its node."""

@@ -7,11 +7,11 @@ each begins to look at a place that the task's id decides, and two that look at 
 from __future__ import annotations
 
 import errno
-import socket
+import os
 import zlib
 
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.platforms.ports import check_before_bind
+from swarmtui.platforms.ports import bind_error
 from swarmtui.util import loopback
 
 ATTEMPTS_MAX = 500
@@ -45,21 +45,7 @@ class Ports:
 def is_free(port: int) -> bool:
     """True if a server could listen there now. Connections of an earlier server that are winding down do not count, as
     they do not for servers: SO_REUSEADDR."""
-    try:
-        _try_bind(socket.AF_INET, loopback.IPV4, port)
-    except OSError as error:
-        if error.errno in (errno.EMFILE, errno.ENFILE):
-            raise  # says nothing about the port
-        return False
-    try:
-        _try_bind(socket.AF_INET6, loopback.IPV6, port)
-    except OSError as error:
-        return error.errno != errno.EADDRINUSE  # the machine may have no IPv6
-    return True
-
-
-def _try_bind(family: socket.AddressFamily, address: str, port: int) -> None:
-    with socket.socket(family, socket.SOCK_STREAM) as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        check_before_bind(address, port)
-        probe.bind((address, port))
+    error = bind_error(loopback.IPV4, port)
+    if error in (errno.EMFILE, errno.ENFILE):
+        raise OSError(error, os.strerror(error))  # says nothing about the port
+    return not error and bind_error(loopback.IPV6, port) != errno.EADDRINUSE  # the machine may have no IPv6

@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.commands.deploy.apply_secrets import stored_values
+from swarmtui.commands.deploy.port_choice import with_chosen_ports
 from swarmtui.commands.deploy.timing import ANEW
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import exit_code_of
@@ -272,6 +273,7 @@ async def apply_services(
 ) -> int:
     """Writes the changed services, one line each, and returns how many parts were refused. What was refused because another
     client wrote meanwhile, as another `up` of the same file, is worked out anew."""
+    wanted = await with_chosen_ports(context, wanted)
     refused: list[str] = []
     refused_for: Changes | None = None
     for _ in range(ATTEMPTS_MAX):

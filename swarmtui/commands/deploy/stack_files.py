@@ -16,6 +16,7 @@ from swarmtui.commands.deploy.cluster_files import (
     with_override,
 )
 from swarmtui.commands.deploy.compose_files import compose_files
+from swarmtui.commands.deploy.network_check import check_declared_networks
 from swarmtui.commands.deploy.plan import NO_PROJECT, name_of
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.deploy.volume_check import check_declared_volumes
@@ -43,6 +44,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     """In docker's order: what is pruned goes first, and so leaves its ports to what comes."""
     stack, began = arguments.text("stack"), context.wall()
     file = await _read(context, arguments, stack)
+    await check_declared_networks(context, file.services.values(), context.cluster.manifest, stack)
     await check_declared_volumes(
         context, file.services.values(), context.cluster.directory.parent, context.cluster.manifest
     )

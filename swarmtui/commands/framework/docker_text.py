@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from swarmtui.objects.specs import EndpointSpec
+import itertools
+
+from swarmtui.objects.specs import EndpointSpec, PortConfig
 from swarmtui.util.screen_text import one_line as one_line
 
 ID_SHOWN = 12  # characters of an id in tables
@@ -57,8 +59,18 @@ def short_id(id: str, no_trunc: bool = False) -> str:
     return id if no_trunc else id[:ID_SHOWN]
 
 
-def port_words(endpoint: EndpointSpec) -> str:
-    """`*:8080->80/tcp`, `*:8080->auto/tcp` where each task has a port of its own."""
-    return ", ".join(
-        f"*:{port.published_port}->{port.target_port or 'auto'}/{port.protocol}" for port in endpoint.ports
-    )
+def port_words(endpoint: EndpointSpec, default_address: str = "*") -> str:
+    """`*:8080->80/tcp`, or `*:8080->auto/tcp` where each task has its own port. Three or more consecutive ports form a range."""
+
+    def run_of(item: tuple[int, PortConfig]) -> tuple[str, str, int, int]:
+        position, port = item
+        return port.address, port.protocol, port.published_port - position, port.target_port - position
+
+    words = []
+    for (address, protocol, _, _), run in itertools.groupby(enumerate(endpoint.ports), run_of):
+        pairs = [(str(port.published_port), str(port.target_port or "auto")) for _, port in run]
+        if len(pairs) > 2:
+            pairs = [(f"{pairs[0][0]}-{pairs[-1][0]}", f"{pairs[0][1]}-{pairs[-1][1]}")]
+        host = f"[{address}]" if ":" in address else address or default_address
+        words += [f"{host}:{published}->{target}/{protocol}" for published, target in pairs]
+    return ", ".join(words)

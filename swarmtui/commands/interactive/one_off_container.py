@@ -7,6 +7,7 @@ a service that was stopped: it takes the published ports that are free, and then
 from __future__ import annotations
 
 import contextlib
+import errno
 import subprocess
 from collections.abc import AsyncIterator, Mapping, Sequence
 from pathlib import Path
@@ -15,14 +16,14 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.containers.cleanup import join_network, note_engine, removal_command
-from swarmtui.agent.containers.create import Made, add_secrets, make_config, on_network
+from swarmtui.agent.containers.cleanup import note_engine, removal_command
+from swarmtui.agent.containers.create import Made, add_secrets, make_config
 from swarmtui.agent.containers.executor import have_images
 from swarmtui.agent.containers.lifecycle import REMOVE_LIMIT_S
+from swarmtui.agent.containers.networks import prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.volumes import check_volumes, is_own_volume
 from swarmtui.agent.task.executor import TaskRejected, Tell
-from swarmtui.agent.task.ports import is_free
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.containers import engine_at
@@ -34,7 +35,9 @@ from swarmtui.engine.labels import CLUSTER, NODE, TASK
 from swarmtui.engine.removal import remove_containers
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.specs import PortConfig, ServiceSpec
+from swarmtui.platforms.ports import accepts, bind_error
+from swarmtui.util import loopback
 
 
 @attrs.frozen
@@ -56,7 +59,7 @@ async def one_off_container(
     if project.manifest is None and any(is_own_volume(mount) for mount in task.spec.container_spec.mounts):
         raise CannotRun(NO_VOLUMES_YET)
     labels = {CLUSTER: around.manifest.id or task.id, TASK: task.id}
-    ports = () if request.command else tuple(one for one in service.endpoint_spec.ports if is_free(one.published_port))
+    ports = () if request.command else tuple(one for one in service.endpoint_spec.ports if _can_publish(one))
     try:
         with scratch_directory(project.base, "run") as private:
             async with engine_at(find_engine(shell)) as engine:
@@ -68,13 +71,28 @@ async def one_off_container(
                 if project.manifest is not None:
                     note_engine(engine, around, config)
                 await check_volumes(engine, task, config, around.manifest)
-                if running_host(around.state_directory) is not None:
-                    made = Made(task, name, config, Path(private), ports, None)
-                    config = on_network(made, *await join_network(engine, around, made), by_name=bool(ports))
+                networking = await prepare_networking(
+                    engine,
+                    around,
+                    Made(task, name, config, Path(private), ports, None),
+                    as_service=bool(ports),
+                    cluster_runs=running_host(around.state_directory) is not None,
+                )
+                config = networking.added_to(config)
                 async with _removed_afterwards(engine.address, labels, private):
-                    yield engine.address, await create_container(engine, name, config, task.spec, shell)
+                    container = await create_container(engine, name, config, task.spec, shell)
+                    await networking.connect(engine, container)
+                    yield engine.address, container
     except (NoEngine, NotReached, TaskRejected, OSError) as error:
         raise CannotRun(str(error)) from None
+
+
+def _can_publish(port: PortConfig) -> bool:
+    host = port.address or loopback.IPV4
+    error = bind_error(host, port.published_port, port.protocol)
+    if error == errno.EACCES and port.protocol == "tcp":  # the engine may bind it, but we can only try to connect
+        return not accepts(host, port.published_port)
+    return not error
 
 
 def _as_requested(config: dict[str, Any], request: Request, labels: Mapping[str, str]) -> dict[str, Any]:

@@ -298,7 +298,7 @@ def _written(instance: Any, arguments: Arguments, **options: str) -> Any:
 
 
 def _with_ports(spec: Spec, ports: tuple[PortConfig, ...]) -> Spec:
-    published = [(port.published_port, port.protocol) for port in ports]
+    published = [port.binding for port in ports]
     twice = next((port[0] for port in published if published.count(port) > 1), None)
     if twice is not None:
         raise WrongUsage(f"port {twice} is published twice")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 _NOT_A_CONTAINER = "service create runs processes; define containers in a Compose file"
-_NO_NETWORKS = "processes use this machine's network, and a project's containers share one network"
+_NO_NETWORKS = "processes use this machine's network, and a container's networks are set in the project's file"
 _NO_REGISTRY = "a process's IMAGE is only a version label, and nodes pull container images with your logins"
 
 _OF_CONTAINERS = (

@@ -132,7 +132,17 @@ def task_spec_to_engine(spec: TaskSpec) -> dict[str, Any]:
         },
         "ForceUpdate": spec.force_update,
         "Runtime": "container",
+        **_networks(spec.container_spec),
     }
+
+
+def _networks(spec: ContainerSpec) -> dict[str, Any]:
+    networks = [
+        {"Target": one.network.name or one.network.key, "Aliases": list(one.aliases), "Addresses": one.addresses}
+        for one in spec.networks
+    ]
+    shown = {"Networks": networks, "NetworkMode": spec.network_mode, "Links": list(spec.links)}
+    return {key: value for key, value in shown.items() if value}
 
 
 def node_spec_to_engine(spec: NodeSpec) -> dict[str, Any]:
@@ -227,7 +237,7 @@ def _update_config(config: UpdateConfig) -> dict[str, Any]:
 
 
 def _endpoint_spec(spec: EndpointSpec) -> dict[str, Any]:
-    return {"Mode": "vip", "Ports": [_port(port, "ingress") for port in spec.ports]}
+    return {"Mode": "vip", "Ports": [_port(port, port.publish_mode.value or "ingress") for port in spec.ports]}
 
 
 def _port(port: PortConfig, publish_mode: str) -> dict[str, Any]:
@@ -236,6 +246,7 @@ def _port(port: PortConfig, publish_mode: str) -> dict[str, Any]:
         "TargetPort": port.target_port,
         "PublishedPort": port.published_port,
         "PublishMode": publish_mode,
+        **({"HostIp": port.address} if port.address else {}),
     }
 
 

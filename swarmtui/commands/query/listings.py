@@ -18,7 +18,7 @@ from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
 from swarmtui.objects.jobs import job_words, run_of
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.specs import replicas_of
+from swarmtui.objects.specs import EndpointSpec, replicas_of
 from swarmtui.objects.states import TaskState
 
 if TYPE_CHECKING:
@@ -162,7 +162,7 @@ def task_listing(
             "DesiredState": task.desired_state.word,
             "CurrentState": state,
             "Error": f'"{task.status.error}"' if task.status.error else "",
-            "Ports": f"127.0.0.1:{task.status.port}/tcp" if task.status.port and runs else "",
+            "Ports": _task_ports(task) if task.status.state is TaskState.RUNNING and task.node_id not in down else "",
             "NodeID": task.node_id,
             "PID": task.status.pid if runs else None,
             **shown.marks,
@@ -185,3 +185,9 @@ def natural(text: str) -> list[tuple[int, int, str]]:
     return [
         (0, int(part), "") if part.isdecimal() else (1, 0, part.lower()) for part in re.split(r"(\d+)", text) if part
     ]
+
+
+def _task_ports(task: Task) -> str:
+    if task.spec.is_container:
+        return port_words(EndpointSpec(task.ports), "127.0.0.1")
+    return f"127.0.0.1:{task.status.port}/tcp" if task.status.port and task.status.pid > 0 else ""

@@ -60,6 +60,9 @@ def pretty_service(service: Service) -> str:
     lines += [("Resources", "")]
     lines += _resources(" Reservations", template.resources.reservations)
     lines += _resources(" Limits", template.resources.limits)
+    networks = ", ".join(" ".join((one.network.key, *one.addresses)) for one in container.networks)
+    lines += [("Networks", networks)] if networks else []
+    lines += [("NetworkMode", container.network_mode)] if container.network_mode else []
     lines += [("Ports", port_words(spec.endpoint_spec))] if spec.endpoint_spec.ports else []
     return _aligned(lines)
 

@@ -9,6 +9,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.client.discovery import list_clusters
+from swarmtui.commands.deploy.network_check import check_declared_networks
 from swarmtui.commands.deploy.plan import UpPlan, plan_up
 from swarmtui.commands.deploy.timing import with_timing
 from swarmtui.commands.deploy.volume_check import check_declared_volumes
@@ -34,6 +35,7 @@ async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
     if file is not None:
         if not running:
             await _refuse_ports_of_others(context, file.services, plan.directory)
+        await check_declared_networks(context, file.services.values(), existing if running else None)
         await check_declared_volumes(context, file.services.values(), plan.base, None if plan.copied else existing)
     if plan.introduction:
         context.out.show(Line(plan.introduction))
@@ -89,7 +91,8 @@ async def _refuse_ports_of_others(context: Context, services: Mapping[str, Servi
     """With the port of its database taken by a first checkout, a second one would migrate the database of the first."""
     needed_by = {other: name for name, others in names_of(services.values()).items() for other in others}
     for name in sorted(needed_by.keys() & services.keys()):
-        for port in (one.published_port for one in services[name].endpoint_spec.ports if one.protocol == "tcp"):
+        fixed = (one for one in services[name].endpoint_spec.ports if not one.published_range)
+        for port in (one.published_port for one in fixed if one.protocol == "tcp"):
             other = context.machine.cluster_at_port(port) if await context.machine.accepts(port) else None
             if other is not None and not is_same(other, directory):
                 raise CommandFailed(

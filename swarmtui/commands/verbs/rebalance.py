@@ -17,7 +17,7 @@ from swarmtui.commands.verbs.members import DETACH
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import known_from, why_not_running
-from swarmtui.objects.fixed_ports import fixed_port
+from swarmtui.objects.fixed_ports import why_stop_first
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.quantities import SECOND_NS, parse_duration_s
 from swarmtui.objects.records import Move, Service, Task
@@ -122,8 +122,8 @@ async def await_drain(context: Context, arguments: Arguments, before: Tables, no
         own = sorted((task for task in running if task.service_id == service.id), key=lambda task: task.slot)
         if not own or not isinstance(service.mode, ReplicatedMode):
             continue
-        if port := fixed_port(service.spec):
-            context.out.show(Note(f"{service.name} stops first: two of its tasks cannot listen on port {port}"))
+        if why := why_stop_first(service.spec):
+            context.out.show(Note(f"{service.name} stops first: two of its tasks cannot {why}"))
         moving += own
     if arguments.flag("detach"):
         return

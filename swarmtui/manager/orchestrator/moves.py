@@ -19,7 +19,7 @@ from swarmtui.manager.orchestrator.slots import NOTHING, Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.tasks import ended_by_itself, want, want_all, why_ended
-from swarmtui.objects.fixed_ports import fixed_port
+from swarmtui.objects.fixed_ports import why_stop_first
 from swarmtui.objects.health import HEALTHY_AFTER_S, check_of, is_unhealthy
 from swarmtui.objects.operations import Create
 from swarmtui.objects.quantities import SECOND_NS
@@ -79,7 +79,7 @@ def _wait_for(slots: Slots, task: Task, delay_s: float = 0.0) -> Step | None:
 
 def _begin(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: str, node_hint: str = "") -> Step:
     old = slot.runnable[-1]
-    start_first = order is UpdateOrder.START_FIRST and not fixed_port(slots.service.spec)
+    start_first = order is UpdateOrder.START_FIRST and not why_stop_first(slots.service.spec)
     new = attrs.evolve(slots.next_task(slot, at_once=start_first), node_hint=node_hint)
     text = f"{old.name} is being replaced: {subject} is {cause}" + (
         "; the new task starts first" if start_first else ""

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from swarmtui.parsing.tables import Table, as_flag, as_pairs
 from swarmtui.project.compose import engine_values as values
 from swarmtui.project.compose.engine_values import Reader, integer, list_of, matching, one_of, size, text, texts
+from swarmtui.project.compose.networks import read_mac_address
 
 
 class Row(NamedTuple):
@@ -60,6 +61,7 @@ ENGINE_KEYS = (
     Row("dns_search", texts, "HostConfig.DnsSearch"),
     Row("domainname", text, "Domainname"),
     Row("expose", values.exposed_ports, "ExposedPorts"),
+    Row("mac_address", read_mac_address, "MacAddress"),
     Row("extra_hosts", values.hosts, "HostConfig.ExtraHosts"),
     Row("gpus", values.gpus, "HostConfig.DeviceRequests"),
     Row("group_add", texts, "HostConfig.GroupAdd"),

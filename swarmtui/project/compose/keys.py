@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from swarmtui.project.compose.container_options import CONTAINER_KEYS
+from swarmtui.project.compose.networks import NETWORK_KEYS
 
 SERVICE_KEYS = (
     "image",
@@ -40,6 +41,7 @@ SERVICE_KEYS = (
     "volumes",
     "tmpfs",
     *CONTAINER_KEYS,
+    *NETWORK_KEYS,
 )
 DEPLOY_KEYS = (
     "mode",
@@ -65,12 +67,7 @@ MEANINGLESS = (
     "build",
     "container_name",
     "credential_spec",
-    "external_links",
-    "links",
-    "mac_address",
     "models",
-    "network_mode",
-    "networks",
     "pre_start",
     "provider",
     "pull_refresh_after",

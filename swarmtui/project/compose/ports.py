@@ -1,28 +1,29 @@
 """Parses the `ports` of a service.
 
     process      8080 or "8080:auto" (each task listens on $PORT), "8080:80", or the long syntax
-    container    "8080:80", "0.0.0.0:8080:80", "53:53/udp", or the long syntax
+    container    "8080:80", "0.0.0.0:8080:80", "53:53/udp", "80" (any free port), "8000-8009:80", or the long syntax
 
-Ports from a Compose file first go through `normalize_ports`, which expands ranges and fills in the published port.
+Ports from a Compose file first go through `normalize_ports`, which expands ranges and removes duplicates.
 """
 
 from __future__ import annotations
 
 import ipaddress
 import re
+from collections import Counter
 from collections.abc import Callable, Mapping
 from typing import Any
 
 import attrs
 
-from swarmtui.objects.fixed_ports import auto_port_hint, fixed_port, runs_alone, taken_by_program
-from swarmtui.objects.specs import PORT_MAX, PortConfig, ServiceSpec
+from swarmtui.objects.fixed_ports import auto_port_hint, runs_alone, taken_by_program, why_stop_first
+from swarmtui.objects.specs import ANY_PORT, PORT_MAX, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode, UpdateOrder
 from swarmtui.parsing.located import Written
-from swarmtui.parsing.tables import DIGITS_MAX, InvalidClusterFile, Problems, Table, as_text
+from swarmtui.parsing.tables import DIGITS_MAX, InvalidClusterFile, Problems, Table, as_scalar_text, as_text
 from swarmtui.project.loader import ProjectReader
 
-RANGE_PORTS_MAX = 100
+RANGE_PORTS_MAX = 1024
 _ANY_ADDRESS = re.compile(r"(?:0\.0\.0\.0|\[::\]):(?=\d)")
 _RANGES = re.compile(r"(.+:)?(\d{1,5})-(\d{1,5}):(\d{1,5})-(\d{1,5})(/\w+)?")
 
@@ -45,8 +46,11 @@ def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
                 ports.append((_long_container_port if is_container else _long_port)(item, path, table.problems))
             else:
                 ports.append(_short_port(item, path, parse_container_port if is_container else parse_port))
-    published = [(port.published_port, port.protocol) for port in ports]
-    for port, _ in sorted({port for port in published if published.count(port) > 1}):
+    if is_container:
+        ports = list(dict.fromkeys(ports))  # the same port in two notations
+    published = Counter(port.binding for port in ports if not port.published_range)
+    published.update((number, protocol, "") for number, protocol, address in list(published) if address == "0.0.0.0")
+    for port, _, _ in sorted(binding for binding, count in published.items() if count > 1):
         table.refuse("ports", f"port {port} is published twice")
     return tuple(ports)
 
@@ -89,13 +93,23 @@ def _long_port(value: object, path: str, problems: Problems) -> PortConfig:
 
 
 def parse_container_port(text: str | int) -> PortConfig:
-    """`[ADDRESS:]PUBLISHED:TARGET[/udp]`. Raises ValueError."""
+    """`[[ADDRESS:][PUBLISHED]:]TARGET[/udp]`. Raises ValueError."""
     words, slash, protocol = str(text).strip().partition("/")
     outer, _, target = words.rpartition(":")
     address, _, published = outer.rpartition(":")
-    outside, inside = (_port_number(word, text, _CONTAINER_PORT_HINT) for word in (published, target))
-    port = PortConfig(outside, inside, protocol if slash else "tcp")
-    return _published_at(port, address.strip("[]"))
+    port = _container_port(published, _port_number(target, text, _CONTAINER_PORT_HINT), text)
+    return _published_at(attrs.evolve(port, protocol=protocol if slash else "tcp"), address.strip("[]"))
+
+
+def _container_port(published: str, target: int, text: object) -> PortConfig:
+    """`published` is a port, a range to choose from, or "" or "0" for any port, preferably `target`."""
+    if published in ("", "0"):
+        return PortConfig(target, target, published_range=ANY_PORT)
+    numbers = [_port_number(word, text, _CONTAINER_PORT_HINT) for word in published.split("-", 1)]
+    first, last = numbers[0], numbers[-1]
+    if first > last:
+        raise ValueError(f"invalid port {text!r}: the range ends before it starts")
+    return PortConfig(first, target, published_range=(first, last) if first < last else ())
 
 
 def _long_container_port(value: object, path: str, problems: Problems) -> PortConfig:
@@ -104,7 +118,9 @@ def _long_container_port(value: object, path: str, problems: Problems) -> PortCo
         value, path, ("published", "target", "protocol", "host_ip"), problems, skipped=("mode", "name", "app_protocol")
     )
     target = table.integer("target", low=1, high=PORT_MAX)
-    port = PortConfig(table.integer("published", target, low=1, high=PORT_MAX), target, table.text("protocol", "tcp"))
+    any_port = _container_port("", target, "")
+    port = table.read("published", lambda value: _container_port(as_scalar_text(value), target, value), any_port)
+    port = attrs.evolve(port, protocol=table.text("protocol", "tcp"))
     return table.read("host_ip", lambda address: _published_at(port, as_text(address)), _published_at(port, ""))
 
 
@@ -134,7 +150,8 @@ def normalize_ports(ports: Written, is_container: bool, reader: ProjectReader) -
     found: list[Written] = []
     for port in ports.value if isinstance(ports.value, list) else [ports]:
         if isinstance(port.value, dict):
-            found.append(port if port.get("published") else port.with_keys(published=port.get("target")))
+            is_complete = is_container or port.get("published")
+            found.append(port if is_complete else port.with_keys(published=port.get("target")))
             continue
         written = str(port.value)
         text = completed = with_published_port(written)
@@ -146,8 +163,15 @@ def normalize_ports(ports: Written, is_container: bool, reader: ProjectReader) -
         expanded = _expand_range(text)
         if completed != written and not _is_port(expanded[-1].partition("/")[0].rpartition(":")[2]):
             expanded = [written]  # so that the error quotes what the user wrote
+        elif completed != written and is_container:
+            expanded = [_without_published_port(one) for one in expanded]
         found += [port.with_value(one) for one in expanded]
-    return found
+    return list({repr(port.plain()): port for port in found}.values())
+
+
+def _without_published_port(text: str) -> str:
+    *address, _, target = text.rsplit(":", 2)
+    return "::".join((*address, target))
 
 
 def with_published_port(text: str) -> str:
@@ -174,6 +198,8 @@ def refuse_shared_ports(services: Mapping[str, ServiceSpec], problems: Problems)
     owners: dict[tuple[int, str], tuple[str, str]] = {}
     for name, service in services.items():
         for port in service.endpoint_spec.ports:
+            if port.published_range:
+                continue
             fixed = taken_by_program(port)
             ours = {fixed: f"service {name} already listens on port {fixed}"} if fixed else {}
             ours[port.published_port] = f"port {port.published_port} is already published by {name}"
@@ -199,7 +225,7 @@ def sharing_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
 def start_first_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
     """One sentence for each service that asks for start-first and cannot have it."""
     return [
-        f"{name}: updates use stop-first instead of start-first, because two tasks cannot listen on port {port}"
+        f"{name}: updates use stop-first instead of start-first, because two tasks cannot {why}"
         for name, spec in services.items()
-        if spec.update_config.order is UpdateOrder.START_FIRST and (port := fixed_port(spec))
+        if spec.update_config.order is UpdateOrder.START_FIRST and (why := why_stop_first(spec))
     ]

@@ -23,7 +23,18 @@ def tables_of(file: ClusterFile) -> dict[str, Any]:
         }
         for name in file.services
     }
-    others = {key: file.tables[key] for key in ("raft", "nodes", "secrets", "configs") if file.tables.get(key)}
+    for name, spec in file.services.items():
+        if any(one.service not in services[name].get("depends_on", ()) for one in spec.depends_on):  # implied ones
+            services[name] = {key: item for key, item in services[name].items() if key.lower() != "depends_on"}
+            services[name]["depends_on"] = {
+                one.service: {"condition": one.condition.value, "required": one.required, "restart": one.restart}
+                for one in spec.depends_on
+            }
+    others = {
+        key: _as_written(file.tables[key])
+        for key in ("raft", "nodes", "networks", "secrets", "configs")
+        if file.tables.get(key)
+    }
     return {"cluster": cluster, **others, **({"services": services} if services else {})}
 
 

@@ -80,13 +80,21 @@ def _from_project(path: str, item: Written) -> str:
 
 
 def with_other_names(service: Written) -> Written:
-    """Other containers may call it by its `container_name`, its `hostname` and the `aliases` of its networks."""
+    """Other containers may call it by its `container_name` and its `hostname`."""
     none, hostname = service.with_value({}), service.get("hostname")
     said = [service.get("container_name"), hostname]
-    said += [network.get("aliases") for network in (service.get("networks") or none).table().values()]
     names = [str(item.value) for some in said for item in items_of(some)]
     labels = as_table(service.get("labels") or none, "labels")
     if not names or not isinstance(labels.value, dict | None):  # which is refused when it is read
         return service
     added = {ALIASES_LABEL: " ".join(dict.fromkeys(names)), HOSTNAME_LABEL: hostname}
     return service.without("container_name", "hostname").with_keys(labels=labels.with_keys(**added))
+
+
+def project_networks(service: Written) -> Written | None:
+    """Its `networks`, with an empty table for a name without a value, which would otherwise be dropped."""
+    networks = service.get("networks")
+    if networks is None or not networks.table():
+        return networks
+    table = {name: one.with_value({}) if one.value is None else one for name, one in networks.table().items()}
+    return networks.with_value(table)

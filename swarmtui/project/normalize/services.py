@@ -19,7 +19,7 @@ from swarmtui.parsing.merging import as_table, merged
 from swarmtui.project.compose.build import Build, default_image, read_build
 from swarmtui.project.compose.ports import normalize_ports
 from swarmtui.project.loader import ProjectReader, is_cluster_file
-from swarmtui.project.normalize.containers import ignored_by_process, project_mounts, with_other_names
+from swarmtui.project.normalize.containers import ignored_by_process, project_mounts, project_networks, with_other_names
 from swarmtui.project.normalize.literals import with_literals
 from swarmtui.project.procfile import is_procfile
 
@@ -160,6 +160,7 @@ def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader:
         reader.skip(f"{key}.volumes.{ignored}")
     if is_container:
         changed["volumes"] = project_mounts(service, root)
+        changed["networks"] = project_networks(service)
     elif directory := service.get("working_dir"):
         changed["working_dir"] = _from_project(directory)
     elif service.source.directory:

@@ -139,7 +139,7 @@ def test_a_container_needs_an_image() -> None:
 def test_a_container_has_all_the_names_that_compose_gives_it() -> None:
     said = "image: x, labels: [a=b], container_name: pg, hostname: one, networks: {back: {aliases: [pg, sql]}, front: }"
     labels = task(f"services: {{db: {{{said}}}}}").container_spec.labels
-    assert labels == {"a": "b", "swarmtui.aliases": "pg one sql", "swarmtui.hostname": "one"}
+    assert labels == {"a": "b", "swarmtui.aliases": "pg one", "swarmtui.hostname": "one"}
 
 
 @pytest.mark.parametrize(("written", "command"), [("[]", ("",)), ('""', ("",)), ("null", ())])
@@ -154,9 +154,9 @@ def test_options_of_a_tmpfs_are_named_as_skipped() -> None:
 @pytest.mark.parametrize(
     ("written", "meant"),
     [
-        ("'127.0.0.1::80'", "'80:80'"),
-        ("'${UNSET:-}:80'", "'80:80'"),
-        ("'[::1]::53/udp'", "'[::1]:53:53/udp'"),
+        ("'127.0.0.1::80'", "80"),
+        ("'${UNSET:-}:80'", "80"),
+        ("'[::1]::53/udp'", "'[::1]:0:53/udp'"),
         ("'0.0.0.0:70-71:80-81/udp'", "'0.0.0.0:70:80/udp', '0.0.0.0:71:81/udp'"),
     ],
 )
@@ -167,7 +167,7 @@ def test_other_spellings_of_ports(written: str, meant: str) -> None:
 
 def test_tcp_and_udp_may_have_the_same_number() -> None:
     assert len(project("services: {a: {image: x, ports: [53/udp]}, b: {image: x, ports: [53]}}").services) == 2
-    assert "published twice" in refusal("services: {a: {image: x, ports: [53/udp, 53/udp]}}")
+    assert "published twice" in refusal("services: {a: {image: x, ports: ['53:53/udp', '53:54/udp']}}")
     udp, tcp = project("services: {a: {image: x, ports: [53/udp, 53]}}").services["a"].endpoint_spec.ports
     assert (udp.protocol, tcp.protocol) == ("udp", "tcp")
 

@@ -1,0 +1,183 @@
+"""Attaches a container to its networks, or to the network namespace of another service."""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import os
+from collections.abc import AsyncIterator, Mapping
+from pathlib import Path
+from typing import Any
+
+import attrs
+import trio
+
+from swarmtui.agent.containers.create import Made
+from swarmtui.agent.task.environment import Surroundings
+from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+from swarmtui.engine.hosts_file import BRIDGE_NAME, HostsFile, file_of, local_bridge, read_bridges, until_forwarded
+from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
+from swarmtui.engine.networks import ensure_network, find_network, without_empty
+from swarmtui.objects.networks import CONTAINER_MODE, DEFAULT_NETWORK, NetworkAttachment, shared_service
+from swarmtui.objects.specs import ALIASES_LABEL
+from swarmtui.objects.stacks import names_within, prefix_of
+from swarmtui.storage.files import replace_file
+
+HOSTS = "/etc/hosts"
+LOCK_PAUSE_S = 0.01
+PEER_LIMIT_S = 10.0  # to wait for a container of the service whose network is shared
+PEER_POLL_S = 1.0
+
+
+@attrs.frozen
+class Peer:
+    """The container whose network namespace is shared. Each start gives it a new namespace."""
+
+    service: str
+    cluster_id: str
+    id: str
+    started_at: str
+
+    async def wait_until_replaced(self, engine: Engine) -> None:
+        while True:
+            await trio.sleep(PEER_POLL_S)
+            with contextlib.suppress(EngineAway, EngineRefused):
+                running = await _running_peers(engine, self.service, self.cluster_id)
+                if running and self not in running:
+                    return
+
+
+@attrs.frozen
+class Networking:
+    """`mode` is the engine's NetworkMode. `endpoints` has the settings for each network, by name."""
+
+    mode: str = "default"
+    endpoints: Mapping[str, Mapping[str, Any]] = {}
+    hosts: HostsFile | None = None
+    peer: Peer | None = None
+
+    def added_to(self, config: Mapping[str, Any]) -> dict[str, Any]:
+        """Returns the body of `containers/create`. Engines before Docker 25 accept only one network there."""
+        host_config = {**config["HostConfig"], "NetworkMode": self.mode}
+        if self.hosts is not None and all(mount["Target"] != HOSTS for mount in host_config["Mounts"]):
+            mount = {"Type": "bind", "Source": str(self.hosts.path), "Target": HOSTS}
+            host_config["Mounts"] = [*host_config["Mounts"], mount]
+        first = {name: endpoint for name, endpoint in self.endpoints.items() if name == self.mode}
+        return {
+            **config,
+            **without_empty({"MacAddress": first.get(self.mode, {}).get("MacAddress")}),
+            "HostConfig": host_config,
+            "NetworkingConfig": {"EndpointsConfig": first},
+        }
+
+    async def connect(self, engine: Engine, container: str) -> None:
+        """Connects the remaining networks before the container starts. Safe to repeat."""
+        if len(self.endpoints) > 1:
+            connected = (await engine.inspect(container))["NetworkSettings"]["Networks"]
+            for name, endpoint in self.endpoints.items():
+                if name not in connected:
+                    await engine.connect_network(name, container, endpoint)
+
+
+async def prepare_networking(
+    engine: Engine, around: Surroundings, made: Made, *, as_service: bool = True, cluster_runs: bool = True
+) -> Networking:
+    """Creates the missing networks. `as_service`: the container takes its service's names and fixed addresses.
+    Raises EngineRefused, EngineAway or OSError."""
+    spec = made.task.spec.container_spec
+    if service := shared_service(spec.network_mode):
+        peer = await _wait_for_peer(engine, prefix_of(made.stack) + service, around.manifest.id)
+        return Networking(CONTAINER_MODE + peer.id, peer=peer)
+    if spec.network_mode:
+        return Networking(spec.network_mode)
+    if not cluster_runs:
+        return await _without_cluster(engine, made)
+    endpoints, bridge = {}, ""
+    async with _locked(around.directory.parent):  # an engine would create one for each node that asks at the same time
+        for one in spec.attachments:
+            network = await ensure_network(engine, one.network, around.manifest, made.stack)
+            identity = _identity(one, made, around) if as_service else {}
+            endpoints[network["Name"]] = _endpoint(one, made) | identity
+            # Other projects' containers must not reach our processes, unless the whole project is on their network.
+            if not one.network.external or one.network.key == DEFAULT_NETWORK:
+                bridge = bridge or local_bridge(network)
+        if bridge:
+            _announce(bridge, around.state_directory, made.stack)
+    hosts = await _hosts_file(bridge, around, made) if bridge else None
+    return Networking(next(iter(endpoints)), endpoints, hosts)
+
+
+async def _without_cluster(engine: Engine, made: Made) -> Networking:
+    """Nothing would remove the project's networks afterwards, so only external ones are joined."""
+    attachments = made.task.spec.container_spec.attachments
+    endpoints = {
+        network["Name"]: _endpoint(one, made)
+        for one in attachments
+        if (network := await find_network(engine, one.network, None, made.stack))
+    }
+    fallback = "none" if all(one.network.internal for one in attachments) else "default"
+    return Networking(next(iter(endpoints), fallback), endpoints)
+
+
+def _endpoint(one: NetworkAttachment, made: Made) -> dict[str, Any]:
+    links = list(made.task.spec.container_spec.links)  # resolved at each lookup, so they follow a replaced container
+    return without_empty({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
+
+
+def _identity(one: NetworkAttachment, made: Made, around: Surroundings) -> dict[str, Any]:
+    task = made.task
+    names = [*names_within(made.stack, task.service_name), *made.config["Labels"].get(ALIASES_LABEL, "").split()]
+    if task.slot and not made.stack:
+        names.append(f"{around.manifest.name}-{task.service_name}-{task.slot}")  # Compose's name for the container
+    addresses = {"IPv4Address": one.ipv4_address, "IPv6Address": one.ipv6_address, "LinkLocalIPs": one.link_local_ips}
+    aliases = list(dict.fromkeys((*names, *one.aliases)))
+    return without_empty({"Aliases": aliases, "IPAMConfig": without_empty(addresses), "MacAddress": one.mac_address})
+
+
+def _announce(bridge: str, directory: Path, stack: str) -> None:
+    """Asks the host to forward connections from this bridge to the processes."""
+    known = [str(one) for one in read_bridges(directory, stack)]
+    if bridge not in known:
+        replace_file(file_of(directory, BRIDGE_NAME, stack), " ".join((*known, bridge)).encode(), durable=False)
+
+
+async def _hosts_file(bridge: str, around: Surroundings, made: Made) -> HostsFile:
+    gateway = bridge.partition("/")[0]
+    await until_forwarded(around.state_directory, gateway, made.stack)
+    links = made.task.spec.container_spec.links
+    hosts = HostsFile(made.directory / "hosts", around.state_directory, gateway, made.stack, links)
+    hosts.make(made.config["HostConfig"].get("ExtraHosts") or ())
+    return hosts
+
+
+async def _wait_for_peer(engine: Engine, service: str, cluster_id: str) -> Peer:
+    """Returns the newest container: during an update, the older ones are about to stop."""
+    with trio.move_on_after(PEER_LIMIT_S):
+        while not (running := await _running_peers(engine, service, cluster_id)):  # noqa: ASYNC110  (polls the engine)
+            await trio.sleep(PEER_POLL_S)
+        return max(running, key=lambda peer: peer.started_at)
+    raise EngineRefused(404, f"cannot share the network of {service}: it has no running container")
+
+
+async def _running_peers(engine: Engine, service: str, cluster_id: str) -> list[Peer]:
+    listed = await engine.list_containers({CLUSTER: cluster_id, SERVICE: service}, status=("running", "paused"))
+    return [
+        Peer(service, cluster_id, one["Id"], (await engine.inspect(one["Id"]))["State"]["StartedAt"])
+        for one in listed
+        if one["Labels"].get(NODE)  # the containers of `run` have no node
+    ]
+
+
+@contextlib.asynccontextmanager
+async def _locked(directory: Path) -> AsyncIterator[None]:
+    descriptor = os.open(directory, os.O_RDONLY | os.O_CLOEXEC)
+    try:
+        while True:
+            try:
+                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                break
+            except BlockingIOError:
+                await trio.sleep(LOCK_PAUSE_S)
+        yield
+    finally:
+        os.close(descriptor)

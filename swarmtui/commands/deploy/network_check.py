@@ -1,0 +1,38 @@
+"""Checks the networks that a file declares before `up` or `stack deploy` changes anything."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterable
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.specs import ServiceSpec
+
+
+async def check_declared_networks(
+    context: Context, services: Iterable[ServiceSpec], running: Manifest | None, stack: str = ""
+) -> None:
+    """Raises CommandFailed if an external network is missing, or if a network of the `running` cluster has other settings."""
+    networks = {
+        one.network.key: one.network
+        for service in services
+        for one in service.task_template.container_spec.attachments
+        if service.task_template.is_container and (running or one.network.external)
+    }
+    if not networks:
+        return
+    # These load an HTTP client.
+    from swarmtui.engine.address import NoEngine, find_engine
+    from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+    from swarmtui.engine.networks import find_network
+
+    try:
+        async with contextlib.aclosing(Engine(find_engine(context.place.environment))) as engine:
+            for network in networks.values():
+                await find_network(engine, network, running, stack)
+    except (NoEngine, EngineAway):
+        return  # the tasks report this, and repeat the check when the engine is back
+    except EngineRefused as error:
+        raise CommandFailed(str(error)) from None

@@ -1,0 +1,105 @@
+"""Decides what a file leaves open about a container's ports: which free port to use, and who listens on a privileged one."""
+
+from __future__ import annotations
+
+import errno
+import itertools
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+
+import attrs
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.query.views import fetch
+from swarmtui.objects.fixed_ports import runs_alone, taken_by_program
+from swarmtui.objects.records import Service
+from swarmtui.objects.specs import ANY_PORT, PORT_MAX, EndpointSpec, PortConfig, ServiceSpec
+from swarmtui.objects.states import PublishMode
+from swarmtui.platforms.ports import bind_error
+from swarmtui.util import loopback
+
+PRIVILEGED_PORT_MAX = 1023
+FIRST_DYNAMIC_PORT = 30_000  # as in Docker Swarm; below the ports of outgoing connections
+
+Probe = Callable[[PortConfig], int]
+"""Returns the errno of listening on the published port, or 0."""
+
+
+async def with_chosen_ports(context: Context, wanted: Mapping[str, ServiceSpec]) -> Mapping[str, ServiceSpec]:
+    if not any(port.published_range or _is_privileged(port) for port in _ports(wanted.values())):
+        return wanted
+    existing = (await fetch(context, "service", consistent=True)).services
+    published = (await context.cluster.host.report()).published
+    lost = {one.port for one in published if one.trouble and not one.listening}
+    chosen, notes = choose_ports(wanted, existing, lost, _probe)
+    for text in notes:
+        context.out.show(Note(text))
+    return chosen
+
+
+def choose_ports(
+    wanted: Mapping[str, ServiceSpec], existing: Sequence[Service], lost: Collection[int], probe: Probe
+) -> tuple[dict[str, ServiceSpec], list[str]]:
+    """Returns the services and notes for the user. An earlier choice is kept, unless the file now gives that port to another
+    service or it is `lost` to another program."""
+    taken = {_key(port) for port in _ports(wanted.values()) if not port.published_range}
+    taken |= {(taken_by_program(port), port.protocol) for port in _ports(wanted.values())}
+    taken |= {(number, "tcp") for number in lost}
+    in_cluster = {_key(port) for port in _ports(service.spec for service in existing)}
+    before = {service.name: (service.file_spec or service.spec).endpoint_spec.ports for service in existing}
+    chosen, notes = {}, []
+    for name, spec in wanted.items():
+        ports = []
+        for port in spec.endpoint_spec.ports:
+            if port.published_range:
+                kept = (old for old in before.get(name, ()) if old == _at(port, old.published_port))
+                free = (one for one in _candidates(port) if _key(one) not in in_cluster and not probe(one))
+                usable = (one for one in itertools.chain(kept, free) if _key(one) not in taken)
+                # If the whole range is taken, its first port is reported like any other port in use.
+                choice = next(usable, _at(port, port.published_port))
+                taken.add(_key(choice))
+                if choice.published_range:
+                    notes.append(f"{name}: port {port.target_port} is published at {choice.published_port}")
+            elif not _is_privileged(port) or probe(port) != errno.EACCES:
+                choice = port
+            elif runs_alone(spec):
+                choice = attrs.evolve(port, publish_mode=PublishMode.HOST)
+            else:
+                choice = port
+                notes.append(
+                    f"{name}: only the container engine may listen on port {port.published_port}, and it serves one "
+                    f"container; run one replica, or publish a port above {PRIVILEGED_PORT_MAX}"
+                )
+            ports.append(choice)
+        chosen[name] = attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports)))
+    return chosen, notes
+
+
+def _candidates(port: PortConfig) -> Iterable[PortConfig]:
+    first, last = (FIRST_DYNAMIC_PORT, PORT_MAX) if port.published_range == ANY_PORT else port.published_range
+    return (_at(port, number) for number in itertools.chain([port.published_port], range(first, last + 1)))
+
+
+def _at(port: PortConfig, number: int) -> PortConfig:
+    """At its preferred number it is stored as a fixed port, so that services created by 0.5.0 stay unchanged."""
+    if number == port.published_port:
+        return attrs.evolve(port, published_range=())
+    return attrs.evolve(port, published_port=number)
+
+
+def _ports(specs: Iterable[ServiceSpec]) -> list[PortConfig]:
+    return [port for spec in specs for port in spec.endpoint_spec.ports]
+
+
+def _key(port: PortConfig) -> tuple[int, str]:
+    return port.published_port, port.protocol
+
+
+def _is_privileged(port: PortConfig) -> bool:
+    return port.publish_mode is PublishMode.INGRESS and port.published_port <= PRIVILEGED_PORT_MAX
+
+
+def _probe(port: PortConfig) -> int:
+    error = bind_error(port.address or loopback.IPV4, port.published_port, port.protocol)
+    # The engine has privileges, and perhaps addresses, that we lack.
+    return 0 if port.publish_mode is PublishMode.HOST and error != errno.EADDRINUSE else error

@@ -1,0 +1,85 @@
+"""Finds and creates a project's networks in the engine."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.labels import network_labels, own_name
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.networks import NetworkSpec
+from swarmtui.objects.stacks import prefix_of
+
+DEFINITION = "swarmtui.definition"  # a label with the digest of the network's settings, unless all are defaults
+
+
+async def find_network(
+    engine: Engine, spec: NetworkSpec, manifest: Manifest | None, stack: str
+) -> dict[str, Any] | None:
+    """Returns the engine's description, or None if the network has to be created. `manifest` is None if no cluster runs.
+    Raises EngineRefused if an external network is missing, or if the cluster created this one with other settings."""
+    if spec.external:
+        if (found := await engine.network(spec.name)) is None:
+            advice = f"create it with: docker network create {spec.name}"
+            raise EngineRefused(404, f"external network {spec.name} not found; {advice}")
+        return found
+    if manifest is None or (found := await engine.network(_name(spec, manifest, stack))) is None:
+        return None
+    labels = found.get("Labels") or {}
+    if network_labels(manifest.id, stack).items() <= labels.items() and labels.get(DEFINITION, "") != _digest(spec):
+        command = f"stack rm {stack}" if stack else "down"
+        raise EngineRefused(
+            409, f"cannot change the settings of the existing network {spec.key}; first run: swarmtui {command}"
+        )
+    return found
+
+
+async def ensure_network(engine: Engine, spec: NetworkSpec, manifest: Manifest, stack: str) -> dict[str, Any]:
+    """Like `find_network`, but creates a missing network."""
+    if found := await find_network(engine, spec, manifest, stack):
+        return found
+    labels = {**spec.labels, **network_labels(manifest.id, stack), **without_empty({DEFINITION: _digest(spec)})}
+    try:
+        return await engine.create_network(_name(spec, manifest, stack), {**_settings(spec), "Labels": labels})
+    except EngineRefused as error:
+        raise EngineRefused(error.status, f"cannot create network {spec.key}: {error}") from None
+
+
+def without_empty(fields: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in fields.items() if value}
+
+
+def _name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
+    return spec.name or own_name(prefix_of(stack) + spec.key, manifest)
+
+
+def _digest(spec: NetworkSpec) -> str:
+    settings = _settings(spec)
+    if settings == _settings(NetworkSpec()):
+        return ""
+    return hashlib.sha256(json.dumps(settings, sort_keys=True).encode()).hexdigest()
+
+
+def _settings(spec: NetworkSpec) -> dict[str, Any]:
+    pools = [
+        {
+            "Subnet": pool.subnet,
+            "IPRange": pool.ip_range,
+            "Gateway": pool.gateway,
+            "AuxiliaryAddresses": dict(pool.aux_addresses),
+        }
+        for pool in spec.pools
+    ]
+    ipam = {"Driver": spec.ipam_driver, "Options": dict(spec.ipam_options), "Config": list(map(without_empty, pools))}
+    settings = {
+        "Driver": spec.driver,
+        "Options": dict(spec.driver_opts),
+        "Internal": spec.internal,
+        "Attachable": spec.attachable,
+        "EnableIPv6": spec.enable_ipv6,
+        "IPAM": without_empty(ipam),
+    }
+    return without_empty(settings) | ({} if spec.enable_ipv4 else {"EnableIPv4": False})

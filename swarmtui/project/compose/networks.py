@@ -1,0 +1,231 @@
+"""Parses a project's `networks` and the service keys that refer to networks or to other containers."""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+from collections.abc import Callable, Mapping
+from typing import Any
+
+import attrs
+
+from swarmtui.objects.fixed_ports import why_one_task
+from swarmtui.objects.networks import (
+    BUILT_IN_NETWORKS,
+    CONTAINER_MODE,
+    DEFAULT_NETWORK,
+    SERVICE_MODE,
+    AddressPool,
+    NetworkAttachment,
+    NetworkSpec,
+    shared_service,
+)
+from swarmtui.objects.specs import ContainerSpec, Dependency, EndpointSpec, ServiceSpec
+from swarmtui.parsing.tables import Table, as_scalar_text, as_text, nearest, shown
+
+NETWORK_KEYS = ("networks", "network_mode", "links", "external_links")
+
+_FLAGS = {"internal": False, "attachable": False, "enable_ipv4": True, "enable_ipv6": False}
+_DEFINITION_KEYS = ("name", "external", "driver", "driver_opts", "labels", "ipam", *_FLAGS)
+_ADDRESS_KEYS = ("ipv4_address", "ipv6_address")
+_ATTACHMENT_KEYS = (
+    *("aliases", "link_local_ips", "mac_address", "driver_opts", "priority", "gw_priority", "interface_name"),
+    *_ADDRESS_KEYS,
+)
+_INTERFACE_OPTION = "com.docker.network.endpoint.ifname"
+_MAC_ADDRESS = re.compile(r"[0-9a-f]{2}([:-][0-9a-f]{2}){5}", re.IGNORECASE)
+_PRIORITY_MIN = -(2**31)
+
+
+def with_networks(services: Mapping[str, ServiceSpec], top: Table, notes: dict[str, None]) -> dict[str, ServiceSpec]:
+    """Returns the services with their network settings. `top` is the whole file. Warnings are added to `notes`."""
+    declared = {}
+    for key, value in top.read("networks", _by_name, dict[str, Any]()).items():
+        with top.problems.collecting():
+            declared[key] = _network(key, Table(value, f"networks.{key}", _DEFINITION_KEYS, top.problems))
+    result = dict(services)
+    owners: dict[tuple[str, str], str] = {}
+    for name, spec in services.items():
+        own = {key: value for key, value in top.raw("services")[name].items() if key.lower() in NETWORK_KEYS}
+        table, warnings = Table(own, f"services.{name}", NETWORK_KEYS, top.problems), list[str]()
+        if not spec.task_template.is_container:
+            top.problems.skipped.update(map(table.at, own))
+            continue
+        with top.problems.collecting():
+            result[name] = _connected(spec, table, declared, services, warnings)
+        notes.update(dict.fromkeys(f"{name}: {text}" for text in warnings))
+        for one in result[name].task_template.container_spec.networks:
+            for address in one.addresses:
+                if (owner := owners.setdefault((one.network.key, address), name)) != name:
+                    table.refuse(f"networks.{one.network.key}", f"address {address} is already used by {owner}")
+    return result
+
+
+def _connected(
+    spec: ServiceSpec,
+    table: Table,
+    declared: Mapping[str, NetworkSpec],
+    services: Mapping[str, ServiceSpec],
+    warnings: list[str],
+) -> ServiceSpec:
+    mode, attachments = _mode_or_attachments(table, declared)
+    peer = shared_service(mode)
+    if peer in services and not services[peer].task_template.is_container:
+        warnings.append(f"network_mode is ignored because {peer} is a process; connect to it by name, not at localhost")
+        mode, peer, attachments = "", "", _attachments(table, declared)
+    links, external_links = (table.read(key, _texts, ()) for key in ("links", "external_links"))
+    if mode and (links or external_links):
+        warnings.append(f"links only set the start order with network_mode {mode}; their names do not resolve")
+
+    depends_on = {one.service: one for one in spec.depends_on}
+    needed = {link.partition(":")[0]: "links" for link in links} | ({peer: "network_mode"} if peer else {})
+    for other, key in needed.items():
+        if other not in services:
+            table.refuse(key, f"no such service: {other}", nearest(other, services))
+            continue
+        dependency = depends_on.get(other, Dependency(other))
+        # A new container has a new network namespace, so those that share it are replaced too.
+        depends_on[other] = attrs.evolve(dependency, restart=dependency.restart or other == peer)
+
+    container = attrs.evolve(
+        spec.task_template.container_spec,
+        network_mode=mode,
+        networks=attachments,
+        links=tuple(link for link in (*links, *external_links) if ":" in link),
+    )
+    connected = attrs.evolve(
+        spec,
+        task_template=attrs.evolve(spec.task_template, container_spec=container),
+        depends_on=tuple(depends_on.values()),
+    )
+    if spec.endpoint_spec.ports and (why := _why_no_ports(container)):
+        warnings.append(f"ports are not published because {why}")
+        connected = attrs.evolve(connected, endpoint_spec=EndpointSpec())
+    if not why_one_task(spec) and (why := why_one_task(connected)):
+        table.refuse("networks", why)
+    return connected
+
+
+def _why_no_ports(container: ContainerSpec) -> str:
+    mode = container.network_mode
+    if mode in ("host", "none") or mode.startswith((SERVICE_MODE, CONTAINER_MODE)):
+        return f"its network_mode is {mode}"
+    if container.networks and all(one.network.internal for one in container.networks):
+        return "all its networks are internal"
+    return ""
+
+
+def _mode_or_attachments(
+    table: Table, declared: Mapping[str, NetworkSpec]
+) -> tuple[str, tuple[NetworkAttachment, ...]]:
+    if mode := table.text("network_mode", ""):
+        if mode in (SERVICE_MODE, CONTAINER_MODE):
+            table.refuse("network_mode", f"needs a name after {mode!r}")
+        if table.raw("networks"):
+            table.refuse("network_mode", "cannot be combined with networks")
+        return mode, ()
+    attachments = _attachments(table, declared)
+    if len(attachments) == 1 and attachments[0].network.name in BUILT_IN_NETWORKS:  # how stack files select a mode
+        return attachments[0].network.name, ()
+    return "", attachments
+
+
+def _attachments(table: Table, declared: Mapping[str, NetworkSpec]) -> tuple[NetworkAttachment, ...]:
+    """Returns them in Compose's order, by priority and then by name. The plain default network is ()."""
+    ranked = {}
+    for key, value in (table.read("networks", _by_name, None) or {DEFAULT_NETWORK: {}}).items():
+        one = Table(value, table.at(f"networks.{key}"), _ATTACHMENT_KEYS, table.problems)
+        rank = -one.integer("priority", 0, low=_PRIORITY_MIN), key
+        ranked[rank] = _attachment(one, declared.get(key, NetworkSpec(key)))
+    attachments = tuple(ranked[rank] for rank in sorted(ranked))
+    return () if attachments == (NetworkAttachment(),) else attachments
+
+
+def _attachment(table: Table, network: NetworkSpec) -> NetworkAttachment:
+    interface = table.text("interface_name", "")
+    attachment = NetworkAttachment(
+        network,
+        aliases=table.read("aliases", _texts, ()),
+        ipv4_address=table.read("ipv4_address", _checked(ipaddress.IPv4Address, "IPv4 address"), ""),
+        ipv6_address=table.read("ipv6_address", _checked(ipaddress.IPv6Address, "IPv6 address"), ""),
+        link_local_ips=table.read("link_local_ips", lambda value: tuple(map(_address, _texts(value))), ()),
+        mac_address=table.read("mac_address", read_mac_address, ""),
+        driver_opts=table.pairs("driver_opts") | ({_INTERFACE_OPTION: interface} if interface else {}),
+        gw_priority=table.integer("gw_priority", 0, low=_PRIORITY_MIN),
+    )
+    subnets = [ipaddress.ip_network(pool.subnet, strict=False) for pool in network.pools if pool.subnet]
+    for key in _ADDRESS_KEYS if subnets else ():
+        address = getattr(attachment, key)
+        if address and not any(ipaddress.ip_address(address) in subnet for subnet in subnets):
+            table.refuse(key, f"{address} is outside the network's subnets ({', '.join(map(str, subnets))})")
+    return attachment
+
+
+def _network(key: str, table: Table) -> NetworkSpec:
+    name = table.text("name", "")
+    if isinstance(table.raw("external"), dict):  # the older `external: {name: NAME}`
+        return NetworkSpec(key, table.table("external", ("name",)).text("name", name or key), external=True)
+    if table.flag("external", False):
+        return NetworkSpec(key, name or key, external=True)
+    ipam = table.table("ipam", ("driver", "config", "options"))
+    pools = [
+        Table(value, ipam.at(f"config[{position}]"), attrs.fields_dict(AddressPool), table.problems)
+        for position, value in enumerate(ipam.read("config", _list, list[Any]()))
+    ]
+    driver, options = table.text("driver", "") or "bridge", table.pairs("driver_opts")
+    if driver == "overlay":  # all nodes share one engine, which need not be in swarm mode
+        driver, options = "bridge", {}
+    flags: dict[str, Any] = {flag: table.flag(flag, default) for flag, default in _FLAGS.items()}
+    return NetworkSpec(
+        key,
+        name,
+        driver=driver,
+        driver_opts=options,
+        labels=table.pairs("labels"),
+        ipam_driver=ipam.text("driver", "default"),
+        ipam_options=ipam.pairs("options"),
+        pools=tuple(map(_pool, pools)),
+        **flags,
+    )
+
+
+def _pool(table: Table) -> AddressPool:
+    return AddressPool(
+        table.read("subnet", _subnet, ""),
+        table.read("ip_range", _subnet, ""),
+        table.read("gateway", _address, ""),
+        table.pairs("aux_addresses"),
+    )
+
+
+def _by_name(value: Any) -> dict[str, Any]:
+    return value if isinstance(value, dict) else {name: {} for name in _texts(value)}
+
+
+def _list(value: Any) -> list[Any]:
+    if not isinstance(value, list):
+        raise ValueError(f"must be a list, not {shown(value)}")
+    return value
+
+
+def _texts(value: Any) -> tuple[str, ...]:
+    return (value,) if isinstance(value, str) else tuple(map(as_scalar_text, _list(value)))
+
+
+def _checked(parse: Callable[[str], object], what: str) -> Callable[[Any], str]:
+    """Returns a reader for text that `parse` accepts. Empty text, as left by an unset variable, means no value."""
+
+    def read(value: Any) -> str:
+        try:
+            if not as_text(value) or parse(value) is not None:
+                return str(value)
+        except ValueError:
+            pass
+        raise ValueError(f"invalid {what} {shown(value)}")
+
+    return read
+
+
+_address = _checked(ipaddress.ip_address, "IP address")
+_subnet = _checked(lambda text: ipaddress.ip_interface(text) if "/" in text else None, "subnet")
+read_mac_address = _checked(_MAC_ADDRESS.fullmatch, "MAC address")

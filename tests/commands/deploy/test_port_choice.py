@@ -1,0 +1,68 @@
+"""How `up` chooses the ports that a Compose file leaves open."""
+
+import errno
+import json
+from collections.abc import Collection, Mapping
+
+import pytest
+
+from swarmtui.commands.deploy.port_choice import choose_ports
+from swarmtui.commands.framework.docker_text import port_words
+from swarmtui.objects.records import Service
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.states import PublishMode
+from tests.objects.project_files import project
+
+Specs = Mapping[str, ServiceSpec]
+
+
+def up(
+    *ports: object, before: Mapping[str, ServiceSpec] = {}, errors: Mapping[int, int] = {}, lost: Collection[int] = ()
+) -> Specs:
+    """Applies a file with one service for each of `ports`."""
+    services = {f"s{number}": {"image": "x", "ports": port} for number, port in enumerate(ports)}
+    existing = [Service(id=name, spec=spec, file_spec=spec) for name, spec in before.items()]
+    wanted = project(json.dumps({"services": services})).services
+    return choose_ports(wanted, existing, lost, lambda port: errors.get(port.published_port, 0))[0]
+
+
+def numbers(specs: Specs) -> list[int]:
+    return [port.published_port for spec in specs.values() for port in spec.endpoint_spec.ports]
+
+
+@pytest.mark.parametrize("port", ["8080", "0:8080", "127.0.0.1::8080", {"target": 8080}])
+def test_a_lone_port_keeps_its_number_if_it_is_free(port: object) -> None:
+    assert up(port) == up("8080:8080")
+    assert numbers(up(port, port)) == [8080, 30000]
+    assert numbers(up(port, "8080:80")) == [30000, 8080]
+    assert numbers(up(port, errors={8080: errno.EADDRINUSE})) == [30000]
+
+
+def test_a_port_is_chosen_from_a_range() -> None:
+    long = {"target": 80, "published": "8000-8009"}
+    assert numbers(up("8000-8009:80", long, errors={8001: errno.EADDRINUSE})) == [8000, 8002]
+
+
+def test_a_choice_is_kept_until_the_port_is_lost() -> None:
+    first = up("8080", "8080")
+    assert up("8080", "8080", before=first, errors=dict.fromkeys(numbers(first), errno.EADDRINUSE)) == first
+    assert numbers(up("8080", "8080", before=first, lost={30000})) == [8080, 30001]
+    assert numbers(up("8080", before=up("9000:8080"))) == [8080]
+
+
+@pytest.mark.parametrize(("error", "mode"), [(errno.EACCES, PublishMode.HOST), (0, PublishMode.INGRESS)])
+def test_the_engine_publishes_a_port_that_we_may_not_bind(error: int, mode: PublishMode) -> None:
+    (port,) = up("80:80", errors={80: error})["s0"].endpoint_spec.ports
+    assert (port.published_port, port.publish_mode, port.address) == (80, mode, "")
+
+
+@pytest.mark.parametrize(
+    ("ports", "shown"),
+    [
+        (["7000-7200:8000-8200"], "*:7000-7200->8000-8200/tcp"),
+        (["127.0.0.1:80:80", "[::1]:80:80"], "*:80->80/tcp, [::1]:80->80/tcp"),
+        (["80:80", "80:80", "80:80/tcp"], "*:80->80/tcp"),
+    ],
+)
+def test_long_ranges_two_addresses_and_duplicates(ports: list[str], shown: str) -> None:
+    assert port_words(up(ports)["s0"].endpoint_spec) == shown
