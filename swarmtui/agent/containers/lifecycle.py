@@ -32,7 +32,6 @@ from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, Tell
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
 from swarmtui.engine.labels import RUN, TASK
-from swarmtui.objects.compose_containers import keeps_container
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.synced_files import outside_binds, pack, read_synced
@@ -173,7 +172,7 @@ class ContainerWorkload:
             self._id = await self._create()
         self._output = await self._engine.output(self._id, is_terminal=self._made.config["Tty"])
         if state is None or not state.get("Running"):
-            await take_name(self._engine, self._id, self._made)
+            await take_name(self._engine, self._id, self._made.config["Labels"])
             await self._networking.connect(self._engine, self._id)
             await self._copy_synced()
             await self._engine.start(self._id)
@@ -346,10 +345,8 @@ class ContainerWorkload:
     async def _remove(self, *, may_keep: bool) -> None:
         """What cannot be removed now is found at the next start."""
         with trio.move_on_after(REMOVE_LIMIT_S), contextlib.suppress(EngineAway, EngineRefused):
-            self._id = self._id or (self._reused.id if self._reused else "")
-            may_keep = may_keep and keeps_container(self._made.task) and not (await self._state() or {}).get("Running")
-            if self._id and not (may_keep and self._stopped.keep(self._made.task, self._id)):
-                await self._engine.remove(self._id)
+            if container := self._reused.id if self._reused else self._id:
+                await self._stopped.keep_or_remove(self._engine, self._made, container, may_keep=may_keep)
 
     # ------------------------------------------------------------------------------------------------------- orders
 

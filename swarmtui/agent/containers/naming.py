@@ -6,16 +6,15 @@ It is created under a unique name and then renamed, so a name that is taken neve
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Mapping
 
-from swarmtui.agent.containers.create import Made
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, SLOT
 from swarmtui.objects.compose_containers import NAME_LABEL
 
 
-async def take_name(engine: Engine, container: str, made: Made) -> None:
+async def take_name(engine: Engine, container: str, labels: Mapping[str, str]) -> None:
     """Takes it from the slot's previous container or one of the cluster's stopped ones, but from no other. Raises EngineAway."""
-    labels = made.config["Labels"]
     if not (name := labels.get(NAME_LABEL)):
         return
     with contextlib.suppress(EngineRefused):

@@ -13,11 +13,13 @@ from pathlib import Path
 import attrs
 
 from swarmtui.agent.containers.create import Made
+from swarmtui.agent.containers.naming import take_name
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task.ports import is_free
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, SLOT
 from swarmtui.engine.recreate import recreate_token
+from swarmtui.engine.responses import Json
 from swarmtui.objects.compose_containers import keeps_container
 from swarmtui.objects.records import Task
 
@@ -32,8 +34,8 @@ class Reused:
 
 
 @attrs.define
-class _Slot:
-    """The task that was last started in a slot on this node."""
+class _Started:
+    """A task that was started on this node."""
 
     made: Made
     settings: object
@@ -46,7 +48,7 @@ class StoppedContainers:
     def __init__(self, around: Surroundings) -> None:
         self._around = around
         self._links = around.directory / LINKS_NAME
-        self._slots: dict[str, _Slot] = {}
+        self._started: dict[str, _Started] = {}  # by task id
         shutil.rmtree(self._links, ignore_errors=True)
 
     async def take(self, engine: Engine, made: Made) -> tuple[Made, Reused | None]:
@@ -54,41 +56,43 @@ class StoppedContainers:
         Raises EngineAway, EngineRefused and OSError."""
         if not keeps_container(made.task):
             return made, None
-        key, settings = _slot_key(made.task), self._settings(made)
-        containers = await engine.list_containers({CLUSTER: self._around.manifest.id, SLOT: key})  # newest first
-        last, reused = self._slots.get(key), None
-        if last and last.settings == settings and containers and containers[0]["Id"] == last.stopped:
-            reused = await _reusable(engine, last)
+        settings, containers = self._settings(made), await self._in_slot(engine, made.task)
+        last = next((one for one in self._started.values() if containers and one.stopped == containers[0]["Id"]), None)
+        reused = await _reusable(engine, last) if last and last.settings == settings else None
         for container in containers[1:] if reused else containers:
             if container["State"] == "exited":
                 await engine.remove(container["Id"])
-        if last and reused:
+        if last and reused and self._started.pop(last.made.task.id, None):  # unless it was discarded meanwhile
             made = attrs.evolve(_linked(made, last.made.directory), ports=last.made.ports)
         else:
-            if last and last.stopped:
-                await self.discard(engine, last.made.task.id)
-            made = _linked(made, self._links / made.task.id)
-        self._slots[key] = _Slot(made, settings)
+            made, reused = _linked(made, self._links / made.task.id), None
+        self._started[made.task.id] = _Started(made, settings)
         return made, reused
 
-    def keep(self, task: Task, container: str) -> bool:
-        """Returns False if the stopped container is to be removed, as when its successor has already started."""
-        slot = self._slots.get(_slot_key(task))
-        if slot is None or slot.made.task.id != task.id:
-            return False
-        slot.stopped = container
-        return True
+    async def keep_or_remove(self, engine: Engine, made: Made, container: str, *, may_keep: bool) -> None:
+        """Keeps or removes the container of a task that has ended. It is not kept while one runs in its slot, as in a start-first
+        update. Raises EngineAway and EngineRefused."""
+        started = self._started.get(made.task.id)
+        in_slot = await self._in_slot(engine, made.task) if started else []
+        running = [one for one in in_slot if one["State"] in ("running", "paused")]
+        if started and may_keep and not running:
+            started.stopped = container
+            return
+        await engine.remove(container)
+        for survivor in running[:1]:  # a failed update gives the name back
+            await take_name(engine, survivor["Id"], survivor["Labels"])
 
     async def discard(self, engine: Engine, task_id: str) -> None:
         """Removes what is kept of this task. If the engine does not answer, `down` removes the container."""
-        for link in self._links.glob("*"):
-            with contextlib.suppress(OSError):
-                if link.readlink().name == task_id:
-                    link.unlink()
-        key = next((key for key, slot in self._slots.items() if slot.made.task.id == task_id), "")
-        if key and (container := self._slots.pop(key).stopped):
-            with contextlib.suppress(EngineAway, EngineRefused):
-                await engine.remove(container)
+        if started := self._started.pop(task_id, None):
+            with contextlib.suppress(EngineAway, EngineRefused, OSError):
+                started.made.directory.unlink(missing_ok=True)
+                if started.stopped:
+                    await engine.remove(started.stopped)
+
+    async def _in_slot(self, engine: Engine, task: Task) -> list[Json]:
+        """The slot's containers on all nodes, newest first."""
+        return await engine.list_containers({CLUSTER: self._around.manifest.id, SLOT: _slot_key(task)})
 
     def _settings(self, made: Made) -> object:
         """Everything whose change needs a new container."""
@@ -102,19 +106,19 @@ def _slot_key(task: Task) -> str:
     return f"{task.service_id}.{task.slot or task.node_id}"
 
 
-async def _reusable(engine: Engine, slot: _Slot) -> Reused | None:
+async def _reusable(engine: Engine, last: _Started) -> Reused | None:
     """None if it could not start again: one of its ports is taken, or a container whose namespace it shares is gone."""
     try:
-        found = await engine.inspect(slot.stopped)
+        found = await engine.inspect(last.stopped)
         for field in _SHARED_NAMESPACES:
             mode, _, peer = (found["HostConfig"].get(field) or "").partition(":")
             if mode == "container":
                 await engine.inspect(peer)
     except EngineRefused:
         return None
-    if found["State"]["Running"] or not all(is_free(port.published_port) for port in slot.made.ports):
+    if found["State"]["Running"] or not all(is_free(port.published_port) for port in last.made.ports):
         return None
-    return Reused(slot.stopped, found["State"]["StartedAt"])
+    return Reused(last.stopped, found["State"]["StartedAt"])
 
 
 def _linked(made: Made, link: Path) -> Made:
