@@ -39,6 +39,7 @@ from swarmtui.parsing.tables import (
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.depends_on import check_dependencies, with_jobs
+from swarmtui.project.compose.ignored import ignored_notes
 from swarmtui.project.compose.networks import with_networks
 from swarmtui.project.compose.ports import refuse_shared_ports, sharing_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
@@ -156,8 +157,7 @@ def parse_project(
     if read is None or problems.found:
         raise all_of(problems.once_each(), root, len(reader.names) > 1)
     notes = [*reader.notes, *surroundings.notes, *sharing_notes(read.services), *start_first_notes(read.services)]
-    if problems.skipped:
-        notes.append(f"ignored unsupported keys: {', '.join(sorted(problems.skipped))}")
+    notes += ignored_notes(problems.skipped, read.services)
     return attrs.evolve(
         read,
         others=services.inactive,

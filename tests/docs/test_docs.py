@@ -15,6 +15,7 @@ from swarmtui.project.cluster_file import parse_cluster_file, parse_project
 from swarmtui.project.compose import healthcheck
 from swarmtui.project.compose import keys as compose_keys
 from swarmtui.project.compose import watch as watching
+from swarmtui.project.compose.container_options import CONTAINER_KEYS
 from swarmtui.project.loader import FileText
 from tests.docs.commands_page import PAGE, page
 
@@ -24,7 +25,7 @@ KEYS = {
     "[cluster]": cluster_file.CLUSTER_KEYS,
     "[raft]": cluster_file.RAFT_KEYS,
     "[nodes.NAME]": cluster_nodes.NODE_KEYS,
-    "[services.NAME]": compose_keys.SERVICE_KEYS,
+    "[services.NAME]": set(compose_keys.SERVICE_KEYS) - set(CONTAINER_KEYS),
     "[services.NAME.deploy]": compose_keys.DEPLOY_KEYS,
 }
 
@@ -57,6 +58,11 @@ def test_so_is_every_key_of_a_table_within_a_service(table: str, keys: tuple[str
     text = (ROOT / "docs/reference/cluster-file.md").read_text()
     rows = text.split(f"| key of `{table}` | default | type | example |\n")[1].split("\n\n")[0].splitlines()
     assert {key for row in rows for key in re.findall(r"`(\w+)`", row.split("|")[1])} == set(keys)
+
+
+def test_every_container_key_is_listed_and_no_other() -> None:
+    rows = re.findall(r"^\|.*", (ROOT / "docs/reference/container-keys.md").read_text(), flags=re.MULTILINE)
+    assert set(re.findall(r"`(\w+)`", "".join(rows))) == set(CONTAINER_KEYS)
 
 
 def test_every_module_that_the_head_of_a_package_names_is_there() -> None:

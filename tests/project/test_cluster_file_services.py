@@ -108,11 +108,18 @@ def test_restart_as_compose_writes_it(written, policy):
     assert service(f"command = 'x'\n{written}").task_template.restart_policy == policy
 
 
-def test_keys_that_say_nothing_to_a_process_are_skipped_and_named_once():
+def test_keys_that_say_nothing_to_a_process_are_reported_with_service_and_consequence():
     body = "command = 'x'\nvolumes = ['./a:/b']\nprivileged = true\nx-mine = 3\ndeploy = { resources = { reservations = { pids = 5 } } }"
     text = f"[services.a]\n{body}\n[services.b]\n{body}\n[volumes.a]\n"
     file = parse_cluster_file(text, environment={}, name="x")
-    assert file.notes == ("ignored unsupported keys: pids, privileged, volumes",)
+    assert file.notes == tuple(
+        f"{name}: ignored {text}"
+        for name in "ab"
+        for text in (
+            "deploy.resources.reservations.pids: process IDs can only be limited",
+            "privileged, volumes: the service runs as a process, without container settings",
+        )
+    )
 
 
 def test_limits_by_their_long_and_their_short_keys():

@@ -29,7 +29,7 @@ async def create_container(
     """Returns its id. Raises EngineRefused, EngineAway and OSError."""
     spec = task.container_spec
     await _select_api_version(engine, spec)
-    body = with_options(config, _reservation(task) | _mount_fields(config, spec.mounts))
+    body = with_options(_with_mount_options(config, spec.mounts), _reservation(task))
     body["Env"] = with_proxies(body["Env"], engine.address, environment)
     for field, service in shared_namespaces(spec.engine_options).items():
         body = with_options(body, {field: f"container:{await _container_of(engine, service, body['Labels'])}"})
@@ -44,7 +44,7 @@ def _reservation(task: TaskSpec) -> Json:
     return {"HostConfig.MemoryReservation": reserved} if is_valid else {}
 
 
-def _mount_fields(config: Mapping[str, Any], mounts: tuple[Mount, ...]) -> Json:
+def _with_mount_options(config: Mapping[str, Any], mounts: tuple[Mount, ...]) -> Json:
     by_target = {mount.target: mount for mount in mounts}
     entries, binds = [], []
     for entry in config["HostConfig"]["Mounts"]:
@@ -54,7 +54,13 @@ def _mount_fields(config: Mapping[str, Any], mounts: tuple[Mount, ...]) -> Json:
             binds.append(f"{entry['Source']}:{mount.target}:{','.join(words)}")
         else:
             entries.append(with_options(entry, mount.engine_options if mount else {}))
-    return {"HostConfig.Mounts": entries, "HostConfig.Binds": binds or None}
+    tmpfs = dict(config["HostConfig"]["Tmpfs"])
+    for mount in mounts:
+        if mount.type is MountType.TMPFS and mount.engine_options:
+            del tmpfs[mount.target]
+            entry = {"Type": "tmpfs", "Target": mount.target, "ReadOnly": mount.read_only}
+            entries.append(with_options(entry, mount.engine_options))
+    return {**config, "HostConfig": {**config["HostConfig"], "Mounts": entries, "Binds": binds, "Tmpfs": tmpfs}}
 
 
 async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:

@@ -14,6 +14,7 @@ from typing import Any, cast
 
 import attrs
 
+from swarmtui.commands.query.inspect_container import container_fields
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import (
     Cluster,
@@ -164,6 +165,7 @@ def _container_spec(spec: ContainerSpec) -> dict[str, Any]:
         "Dir": spec.dir,
         "StopSignal": spec.stop_signal,
         "StopGracePeriod": spec.stop_grace_period_ns,
+        **container_fields(spec),
     }
     for kind, reference in references(spec):
         shown.setdefault(f"{kind.title()}s", []).append(_reference(kind.title(), reference))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 from collections.abc import Iterable, Mapping
 
@@ -12,6 +13,7 @@ from swarmtui.objects.quantities import format_duration_ns
 from swarmtui.objects.records import Config, Node, Secret, Service
 from swarmtui.objects.secret_references import references, target_of
 from swarmtui.objects.specs import (
+    ContainerSpec,
     HealthConfig,
     JobMode,
     ReplicatedJobMode,
@@ -49,7 +51,8 @@ def pretty_service(service: Service) -> str:
     lines += [(" Env", " ".join(container.env))] if container.env else []
     lines += [(" Dir", container.dir)] if container.dir else []
     lines += [(f" {kind.title()}", f"{one.name} at {target_of(kind, one)}") for kind, one in references(container)]
-    lines += [("image default", container.stop_signal or "the image's")]
+    lines += _container(container)
+    lines += [(" StopSignal", container.stop_signal or "image default")]
     lines += [(" StopGracePeriod", format_duration_ns(container.stop_grace_period_ns))]
     lines += _health(container.healthcheck)
     delay = "timing profile default" if restart.delay_ns is None else format_duration_ns(restart.delay_ns)
@@ -65,6 +68,18 @@ def pretty_service(service: Service) -> str:
     lines += [("NetworkMode", container.network_mode)] if container.network_mode else []
     lines += [("Ports", port_words(spec.endpoint_spec))] if spec.endpoint_spec.ports else []
     return _aligned(lines)
+
+
+def _container(spec: ContainerSpec) -> list[tuple[str, str]]:
+    lines = [(" Command", shlex.join(spec.command)), (" User", spec.user)]
+    lines += [(" Platform", spec.platform), (" PullPolicy", spec.pull_policy)]
+    for mount in spec.mounts:
+        options = ", ".join((mount.type.value, "ro" if mount.read_only else "rw", *mount.flags))
+        lines.append((" Mount", f"{mount.source} at {mount.target} ({options})".removeprefix(" at ")))
+    lines += [(" PostStart", shlex.join(hook.command)) for hook in spec.post_start]
+    lines += [(" PreStop", shlex.join(hook.command)) for hook in spec.pre_stop]
+    lines += [(f" {key.removeprefix('HostConfig.')}", json.dumps(value)) for key, value in spec.engine_options.items()]
+    return [line for line in lines if line[1]]
 
 
 def pretty_value(value: Secret | Config) -> str:

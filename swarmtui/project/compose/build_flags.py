@@ -84,6 +84,9 @@ def read_flags(name: str, item: Written, key: str, reader: ProjectReader, refere
             read, flag = BUILD_FLAGS[name]
             return [BuildFlag(flag, text(value)) for value in read(item.plain())]
         if name == "secrets":
+            for one in items(item.plain()):
+                for ignored in one.keys() & {"uid", "gid", "mode"} if isinstance(one, dict) else ():
+                    reader.skip(f"{key}.{ignored}")
             return [_secret(one, references) for one in items(item.plain())]
         if name == "additional_contexts":
             return list(_contexts(item, references))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import attrs
@@ -22,9 +23,9 @@ _RECURSIVE = {
 }
 
 
-def _tmpfs_mode(value: Any) -> list[str]:
-    is_octal_text = isinstance(value, str) and value.startswith("0") and set(value) <= set("01234567")
-    return [f"mode={integer(0, 0o7777)(int(value, 8) if is_octal_text else value):o}"]
+def _tmpfs_mode(value: Any) -> int:
+    is_octal_text = isinstance(value, str) and re.fullmatch("0o?[0-7]+", value)
+    return integer(0, 0o7777)(int(value, 8) if is_octal_text else value)
 
 
 MOUNT_KEYS = (
@@ -33,8 +34,8 @@ MOUNT_KEYS = (
     Row("bind.recursive", lambda value: _RECURSIVE[one_of(*_RECURSIVE)(value)], "BindOptions"),
     Row("bind.selinux", lambda value: [one_of("z", "Z")(value)], "flags"),
     Row("image.subpath", text, "ImageOptions.Subpath"),
-    Row("tmpfs.size", lambda value: [f"size={size(value)}"], "flags"),
-    Row("tmpfs.mode", _tmpfs_mode, "flags"),
+    Row("tmpfs.size", size, "TmpfsOptions.SizeBytes"),
+    Row("tmpfs.mode", _tmpfs_mode, "TmpfsOptions.Mode"),
     Row("volume.labels", as_pairs, "VolumeOptions.Labels"),
     Row("volume.nocopy", as_flag, "VolumeOptions.NoCopy"),
     Row("volume.subpath", text, "VolumeOptions.Subpath"),

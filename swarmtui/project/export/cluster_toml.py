@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import posixpath
+import shlex
 from collections.abc import Mapping
 from typing import Any
 
@@ -9,6 +11,7 @@ import tomli_w
 
 from swarmtui.parsing.tables import WrittenFloat
 from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.keys import SERVICE_KEYS
 
 
@@ -48,7 +51,21 @@ def _as_written(value: Any) -> Any:
 
 
 def as_toml(file: ClusterFile) -> str:
-    return tomli_w.dumps(escaped(tables_of(file)))
+    builds = "".join(_build_comment(name, build) for name, build in file.builds.items())
+    return tomli_w.dumps(escaped(tables_of(file))) + builds
+
+
+def _build_comment(name: str, build: Build) -> str:
+    """A cluster.toml cannot build images."""
+    file = "-" if build.dockerfile_inline else build.dockerfile and posixpath.join(build.context, build.dockerfile)
+    words = [
+        *build.options,
+        *(flag.word("") for flag in build.flags),
+        *(("--file", file) if file else ()),
+        build.context,
+    ]
+    command = "".join(one if one.isprintable() else ascii(one)[1:-1] for one in shlex.join(words))
+    return f"\n# {name}: docker build {command}\n"
 
 
 def escaped(value: Any) -> Any:

@@ -52,7 +52,8 @@ def test_a_service_with_an_image_is_a_container() -> None:
         Mount(MountType.BIND, "~/x", "/home/x"),
         Mount(MountType.TMPFS, "", "/run"),
     )
-    assert file.notes == ("ignored unsupported keys: runtime",)
+    assert file.services["db"].task_template.container_spec.engine_options == {"HostConfig.Runtime": "nvidia"}
+    assert file.notes == ()
     again = parse_cluster_file(as_toml(file), environment={}, name="shop", read_file=lambda _: "PORT=1\nSWARMTUI_X=2\n")
     assert again.services == file.services
 
@@ -99,7 +100,7 @@ services:
         "web": (".", "", "--tag shop-web"),
         "api": ("api", "dev/Dockerfile", "--tag me/api --target dev --build-arg A=1 --build-arg B"),
     }
-    assert file.notes == ("ignored unsupported keys: build.cache_from",)
+    assert file.notes == ()
 
 
 def test_in_a_cluster_file_an_image_is_a_label_unless_it_says_container() -> None:
@@ -121,7 +122,7 @@ def test_paths_are_seen_from_the_file_that_names_them() -> None:
         ("{image: x, ports: ['80:a']}", "services.db.ports: invalid port '80:a'"),
         ("{image: x, ports: ['80:80/sctp']}", "expected tcp or udp"),
         ("{image: x, volumes: ['a:b']}", "mount target 'b' is not an absolute path"),
-        ("{image: x, volumes: ['a:/b', 'c:/b/']}", "duplicate mount point /b"),
+        ("{image: x, volumes: ['a:/b'], tmpfs: /b/}", "duplicate mount point /b"),
         ("{image: x, volumes: ['a b:/b']}", "invalid volume name"),
         ("{image: x, volumes: [7]}", "7 is not a valid volume"),
         ('{image: x, command: "\'"}', "cannot be split into arguments"),
@@ -147,8 +148,8 @@ def test_an_empty_entrypoint_is_none_and_null_is_the_images(written: str, comman
     assert task(f"services: {{db: {{image: db, entrypoint: {written}}}}}").container_spec.command == command
 
 
-def test_options_of_a_tmpfs_are_named_as_skipped() -> None:
-    assert "tmpfs options" in project('services: {db: {image: db, tmpfs: "/t:size=1m"}}').notes[-1]
+def test_options_of_a_tmpfs_are_kept() -> None:
+    assert task('services: {db: {image: db, tmpfs: "/t:size=1m"}}').container_spec.mounts[0].flags == ("size=1m",)
 
 
 @pytest.mark.parametrize(

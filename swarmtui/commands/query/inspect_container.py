@@ -1,0 +1,68 @@
+"""Converts a container's command, mounts and engine options to JSON, for `inspect`.
+
+Fields that Docker's ContainerSpec has appear under its names. `EngineOptions` has all options, named as in `docker inspect`.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from swarmtui.objects.engine_options import with_options
+from swarmtui.objects.specs import HOSTNAME_LABEL, ContainerSpec, Hook, Mount
+
+_SWARM_NAMES = {
+    "HostConfig.CapAdd": "CapabilityAdd",
+    "HostConfig.CapDrop": "CapabilityDrop",
+    "HostConfig.Dns": "DNSConfig.Nameservers",
+    "HostConfig.DnsOptions": "DNSConfig.Options",
+    "HostConfig.DnsSearch": "DNSConfig.Search",
+    "HostConfig.GroupAdd": "Groups",
+    "HostConfig.Init": "Init",
+    "HostConfig.Isolation": "Isolation",
+    "HostConfig.OomScoreAdj": "OomScoreAdj",
+    "HostConfig.ReadonlyRootfs": "ReadOnly",
+    "HostConfig.Sysctls": "Sysctls",
+    "HostConfig.Ulimits": "Ulimits",
+    "Hostname": "Hostname",
+}
+
+
+def container_fields(spec: ContainerSpec) -> dict[str, Any]:
+    options = spec.engine_options
+    hosts = (entry.partition(":") for entry in options.get("HostConfig.ExtraHosts", ()))
+    fields = _not_empty(
+        Command=list(spec.command),
+        User=spec.user,
+        Hostname=spec.labels.get(HOSTNAME_LABEL),
+        Hosts=[f"{address} {name}" for name, _, address in hosts],
+        Mounts=[_mount(mount) for mount in spec.mounts],
+        Platform=spec.platform,
+        PullPolicy=spec.pull_policy,
+        PostStart=[_hook(hook) for hook in spec.post_start],
+        PreStop=[_hook(hook) for hook in spec.pre_stop],
+        EngineOptions=with_options({}, options),
+    )
+    return with_options(fields, {name: options[field] for field, name in _SWARM_NAMES.items() if field in options})
+
+
+def _mount(mount: Mount) -> dict[str, Any]:
+    fields = _not_empty(
+        Type=mount.type.value,
+        Source=mount.source,
+        Target=mount.target,
+        ReadOnly=mount.read_only,
+        Mode=",".join(mount.flags),
+        BindOptions=None if mount.create_source else {"CreateMountpoint": False},
+        VolumeOptions=_not_empty(DriverConfig=_not_empty(Name=mount.driver, Options=dict(mount.driver_opts))),
+    )
+    return with_options(fields, mount.engine_options)
+
+
+def _hook(hook: Hook) -> dict[str, Any]:
+    return _not_empty(
+        Command=list(hook.command), User=hook.user, Privileged=hook.privileged, Dir=hook.dir, Env=list(hook.env)
+    )
+
+
+def _not_empty(**fields: Any) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value}
