@@ -45,6 +45,7 @@ class Translation:
     awaited: Collection[str]
     secret_variables: Collection[str]
     notes: list[str] = attrs.field(factory=list)
+    published: set[str] = attrs.field(factory=set)  # by the services translated so far
 
     def path(self, text: str, place: Written) -> str:
         """Whole, so that the printed file may be saved anywhere. Raises InvalidClusterFile."""
@@ -62,7 +63,7 @@ def swarm_service(name: str, service: Written, how: Translation) -> Written:
     service = _with_deploy(service, table, name in how.awaited, said)
     mounts = [_mount(item, how) for item in items_of(service.get("volumes"))]
     mounts += [_tmpfs(item) for item in items_of(service.get("tmpfs"))]
-    ports = [port for item in items_of(service.get("ports")) if (port := _port(item, said)) is not None]
+    ports = [port for item in items_of(service.get("ports")) if (port := _port(item, how.published, said)) is not None]
     service = service.without("tmpfs").with_keys(volumes=service.with_value(mounts), ports=service.with_value(ports))
     if networks := service.get("networks"):
         service = service.with_keys(networks=as_table(networks, "networks"))
@@ -138,19 +139,24 @@ def _tmpfs(item: Written) -> Written:
     return item.with_value({}).with_keys(type="tmpfs", target=target, tmpfs=said or None)
 
 
-def _port(item: Written, said: list[str]) -> Written | None:
+def _port(item: Written, taken: set[str], said: list[str]) -> Written | None:
     """The swarm publishes on every address of every node: what was meant for this machine alone must not end up there."""
     if isinstance(item.value, dict):
         address, target = str(item.plain().get("host_ip", "")), item.get("target")
         port = item.without("host_ip").with_keys(published=item.get("published") or target)
         shown = str(port.plain().get("published"))
+        if not item.get("published") and shown in taken:
+            port = port.without("published")
     elif isinstance(item.value, str | int):
         *before, published, inner = with_published_port(as_scalar_text(item.value)).rsplit(":", 2)
         address, shown = "".join(before).strip("[]"), published or inner
         port = item.with_value(f"{shown.partition('/')[0]}:{inner}")
+        if shown == "0" or (shown in taken and with_published_port(str(item.value)) != item.value):
+            port = item.with_value(inner)  # Docker chooses a free port
     else:
         return item
     if not address or _is_every_address(address):
+        taken.add(shown)
         return port
     said.append(f"port {shown} is left out: it is bound to {address}, but Docker would publish it on every address")
     return None

@@ -35,6 +35,7 @@ def of_web(keys: str, more: str = "") -> SwarmFile:
             {"ports": ["80:80", "53:53/udp"]},
             "port 5432 is left",
         ),
+        ("ports: ['80:81', 80, '0:82']", {"ports": ["80:81", "80", "82"]}, ""),
         ("ports: [{target: 80, host_ip: '::1'}]", {}, "port 80 is left out"),
         ("container_name: a, x-swarmtui: {command: serve}", {}, "does not support: container_name, x-swarmtui.command"),
         (
