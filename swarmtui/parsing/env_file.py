@@ -47,6 +47,20 @@ class _Fault(ValueError):
     """This statement cannot be read."""
 
 
+def read_raw_env_file(text: str, shell: Mapping[str, str]) -> EnvFile:
+    """Reads `format: raw`, in which quotes, `$` and `#` are part of a value."""
+    variables, faults = {}, []
+    for number, line in enumerate(text.split("\n"), 1):
+        key, equals, value = line.removesuffix("\r").lstrip().partition("=")
+        if key.startswith("#") or not (key or equals):
+            continue
+        if not _NAME.fullmatch(key) or "\0" in value:
+            faults.append(f"line {number}: expected KEY=value")
+        elif equals or key in shell:
+            variables[key] = value if equals else shell[key]
+    return EnvFile(variables, tuple(faults[:FAULTS_MAX]))
+
+
 def read_env_file(text: str, shell: Mapping[str, str] | None = None) -> EnvFile:
     """Every variable of the file, a later one in the place of an earlier one of its name."""
     variables: dict[str, str] = {}

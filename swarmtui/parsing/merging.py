@@ -10,10 +10,10 @@ from __future__ import annotations
 from swarmtui.parsing.located import Merge, Written, written
 
 REPLACED = ("command", "entrypoint", "test", "profiles")
-PAIRS = ("environment", "labels", "annotations", "args", "extra_hosts", "sysctls")
+PAIRS = ("environment", "labels", "annotations", "args", "sysctls", "additional_contexts", "ssh")
 NAMES = ("depends_on", "networks")  # a list of names, or a table by name
 NAMED = (*NAMES, "services", "nodes")  # tables by names that are the user's own words
-LISTS = ("env_file", "dns", "dns_search", "tmpfs")  # or one text
+LISTS = ("env_file", "dns", "dns_search", "tmpfs", "label_file")  # or one text
 UNIQUE = ("ports", "expose", "volumes", "secrets", "configs", "env_file", "profiles", "cap_add", "cap_drop")
 
 
@@ -27,6 +27,8 @@ def merged(base: Written, later: Written, key: str = "") -> Written:
         return later
     if key in PAIRS or key in NAMES:
         base, later = as_table(base, key), as_table(later, key)
+    elif key == "extra_hosts":
+        base, later = _host_list(base), _host_list(later)
     elif key in LISTS:
         base, later = _as_list(base), _as_list(later)
     if isinstance(base.value, dict) and isinstance(later.value, dict):
@@ -68,6 +70,14 @@ def as_table(one: Written, key: str) -> Written:
 
 def _as_list(one: Written) -> Written:
     return one if isinstance(one.value, list) else one.with_value([one])
+
+
+def _host_list(hosts: Written) -> Written:
+    """A host may have several addresses, so a later file adds to them."""
+    if not isinstance(hosts.value, dict):
+        return hosts
+    pairs = [(name, one) for name, some in hosts.table().items() for one in _as_list(some).value]
+    return hosts.with_value([one.with_value(f"{name}={one.plain()}") for name, one in pairs if one.value is not None])
 
 
 def _once_each(items: list[Written]) -> list[Written]:

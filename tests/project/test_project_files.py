@@ -105,7 +105,10 @@ def test_ports_as_compose_writes_them() -> None:
     ports = [(port.published_port, port.target_port) for port in file.services["web"].endpoint_spec.ports]
     own = [(3000, 3000), (3001, 3001), (3002, 3002)]
     assert sorted(ports) == sorted([*own, (8000, 80), (9000, 90), (9001, 91), (8001, 81), (8002, 82)])
-    assert file.notes == ("ignored unsupported keys: host_ip, ports (UDP)",)
+    assert file.notes == (
+        "web: ignored ports (UDP): UDP is not forwarded to a process",
+        "web: ignored ports[7].host_ip: the port is not bound to that address",
+    )
     assert "published ports listen on 127.0.0.1 only" in refusal(text.replace("0.0.0.0", "10.0.0.1"))
 
 

@@ -153,7 +153,7 @@ async def _sync(context: Context, name: str, files: Sequence[Path], rule: WatchR
     """Directories are never among the files: those of the container keep their owners, and its links stay links."""
     if rule.target and files:
         with _going_on(context, name):
-            count = await sync(context, name, places_of(files, rule, base), rule.command)
+            count = await sync(context, name, places_of(files, rule, base), rule)
             if not rule.restarts:
                 later = "" if count else f", for its next container; start one with: swarmtui start {name}"
                 context.out.show(Line(f"synced {name}: {_named(files, base)}{later}"))

@@ -6,7 +6,7 @@ from __future__ import annotations
 import os
 import subprocess
 import tempfile
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from pathlib import Path, PurePosixPath
 from typing import IO
 
@@ -48,8 +48,8 @@ async def remember(context: Context, name: str, places: Places, *, alone: bool =
     return before
 
 
-async def sync(context: Context, name: str, places: Places, command: Sequence[str]) -> int:
-    """Returns how many containers got them, and ran the command if there is one. Raises CommandFailed."""
+async def sync(context: Context, name: str, places: Places, rule: WatchRule) -> int:
+    """Returns how many containers got them, and ran the rule's command if there is one. Raises CommandFailed."""
     before = await remember(context, name, places)
     view = await fetch_view(context, "node", "service", "task")
     live = (TaskState.STARTING, TaskState.RUNNING)
@@ -67,8 +67,8 @@ async def sync(context: Context, name: str, places: Places, command: Sequence[st
             raise
         if gone:  # last, as an image may have no rm
             await _run(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *gone))
-        if command:
-            await _run(context, (*docker, "exec", found.container, *command))
+        if rule.command:
+            await _run(context, (*docker, "exec", *rule.exec_flags, found.container, *rule.command))
     return len(tasks)
 
 

@@ -63,10 +63,16 @@ def skip_container_options(table: Table) -> None:
     table.problems.skipped.update(table.at(key) for key in keys if value_at(table, key) is not None)
 
 
+def shared_services(spec: ContainerSpec) -> dict[str, str]:
+    """Maps each service whose namespaces or volumes it uses to the key that names it."""
+    namespaces = shared_namespaces(spec.engine_options)
+    owners = {name: "volumes_from" for is_service, name, _ in volume_owners(spec.engine_options) if is_service}
+    return owners | {namespaces[row.field]: row.key for row in ENGINE_KEYS if row.field in namespaces}
+
+
 def with_implied_dependencies(declared: tuple[Dependency, ...], spec: ContainerSpec) -> tuple[Dependency, ...]:
     """As in Compose, a service depends on those whose namespaces or volumes it uses."""
-    implied = {name: Dependency(name) for is_service, name, _ in volume_owners(spec.engine_options) if is_service}
-    implied |= {name: Dependency(name, restart=True) for name in shared_namespaces(spec.engine_options).values()}
+    implied = {name: Dependency(name, restart=key != "volumes_from") for name, key in shared_services(spec).items()}
     return (*declared, *(one for name, one in implied.items() if all(own.service != name for own in declared)))
 
 

@@ -12,6 +12,7 @@ from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.objects.states import DependencyCondition, RestartCondition
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_choice, as_text, nearest, shown
+from swarmtui.project.compose.container_options import shared_services
 
 
 def read_dependencies(table: Table) -> tuple[Dependency, ...]:
@@ -59,9 +60,14 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
     told: set[str] = set()
     for name, spec in services.items():
         key = f"services.{name}.depends_on"
+        shared = shared_services(spec.task_template.container_spec)
         for one in spec.depends_on:
-            if one.service not in services and one.required:
-                problems.add(key, f"no such service: {one.service}", nearest(one.service, services))
+            place = f"services.{name}.{shared[one.service]}" if one.service in shared else key
+            if one.service not in services:
+                if one.required:
+                    problems.add(place, f"no such service: {one.service}", nearest(one.service, services))
+            elif one.service in shared and not services[one.service].task_template.is_container:
+                problems.add(place, f"{one.service} is a process, not a container")
         cycle = cycle_from(name, depends_on)
         if cycle and told.isdisjoint(cycle):
             problems.add(key, f"dependency cycle: {' -> '.join(cycle)}")

@@ -13,6 +13,7 @@ HARMLESS = frozenset({"version", "expose", "ports.name", "ports.app_protocol", "
 CONSEQUENCES: Mapping[str, str] = {
     "attach": "`up` shows the service's output",
     "build": "only a Compose file builds images",
+    "container_name": "only a container from a Compose file gets a fixed name",
     "credential_spec": "Windows service accounts are not available",
     "deploy.endpoint_mode": "the service's name resolves to its tasks, without a virtual IP",
     "deploy.resources.limits.devices": "devices can only be reserved",

@@ -144,7 +144,7 @@ def _port_number(word: str, text: object, hint: str = _PROCESS_PORT_HINT) -> int
     return int(word)
 
 
-def normalize_ports(ports: Written, is_container: bool, reader: ProjectReader) -> list[Written]:
+def normalize_ports(ports: Written, key: str, is_container: bool, reader: ProjectReader) -> list[Written]:
     """In a Compose file `8000` is what the program listens on, and a range is many ports. For a process a port is everybody's unless
     it names an address, and what is sent over udp reaches it by itself."""
     found: list[Written] = []
@@ -158,7 +158,7 @@ def normalize_ports(ports: Written, is_container: bool, reader: ProjectReader) -
         if not is_container:
             text = _ANY_ADDRESS.sub("", text)
             if text.endswith("/udp"):
-                reader.skip("ports (UDP)")
+                reader.skip(f"{key} (UDP)")
                 continue
         expanded = _expand_range(text)
         if completed != written and not _is_port(expanded[-1].partition("/")[0].rpartition(":")[2]):

@@ -25,7 +25,7 @@ from swarmtui.objects.specs import (
 from swarmtui.objects.states import MountType, Runtime
 from swarmtui.objects.templates import as_template, check_template
 from swarmtui.parsing.command_text import read_argv, read_program, read_words
-from swarmtui.parsing.env_file import read_env_file
+from swarmtui.parsing.env_file import read_env_file, read_raw_env_file
 from swarmtui.parsing.tables import (
     InvalidClusterFile,
     Problems,
@@ -221,7 +221,7 @@ def read_env_files(table: Table, surroundings: Surroundings) -> dict[str, str]:
     for item in value if isinstance(value, list) else [value]:
         name, may_lack = (item.get("path"), item.get("required") is False) if isinstance(item, dict) else (item, False)
         try:
-            variables |= _env_file(name, surroundings)
+            variables |= _env_file(name, item.get("format") if isinstance(item, dict) else None, surroundings)
         except OSError as error:
             if not (may_lack and isinstance(error, FileNotFoundError)):
                 table.refuse("env_file", f"{name!r} cannot be read: {error.strerror or error}")
@@ -231,12 +231,14 @@ def read_env_files(table: Table, surroundings: Surroundings) -> dict[str, str]:
     return {key: text for key, text in variables.items() if key not in secret}
 
 
-def _env_file(name: object, surroundings: Surroundings) -> dict[str, str]:
+def _env_file(name: object, syntax: object, surroundings: Surroundings) -> dict[str, str]:
     if not isinstance(name, str):
         raise ValueError(f"must be a file name or a list of file names, not {shown(name)}")
     if surroundings.read_file is None:
         raise ValueError(f"{name!r} cannot be read here")
-    read = read_env_file(surroundings.read_file(name), surroundings.environment)
+    if syntax not in (None, "", "raw"):
+        raise ValueError(f"unknown format {shown(syntax)}: expected raw")
+    read = (read_raw_env_file if syntax else read_env_file)(surroundings.read_file(name), surroundings.environment)
     if read.faults:
         raise ValueError(f"{name!r}: {'; '.join(read.faults)}")
     for key, text in read.variables.items():

@@ -18,12 +18,12 @@ from typing import Any
 import attrs
 
 from swarmtui.parsing.command_text import read_words
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_entries, shown
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_entries, as_scalar_text, shown
 
 ACTIONS = {"restart": True, "rebuild": True, "sync+restart": True, "sync+exec": False, "sync": False}
 """Whether each restarts a process."""
 
-_EXEC_SKIPPED = ("user", "privileged", "working_dir", "environment")
+_EXEC_KEYS = ("command", "user", "privileged", "working_dir", "environment")
 _KEYS = ("path", "action", "ignore", "include", "target", "initial_sync", "exec")
 
 
@@ -38,6 +38,7 @@ class WatchRule:
     target: str = ""
     command: tuple[str, ...] = ()
     initial_sync: bool = False
+    exec_flags: tuple[str, ...] = ()  # of `docker exec`, for `command`
 
 
 def watch_rules(tables: Mapping[str, Any]) -> dict[str, tuple[WatchRule, ...]]:
@@ -67,15 +68,24 @@ def _rules(value: Any, key: str, problems: Problems) -> tuple[WatchRule, ...]:
 def _rule(value: Any, key: str, problems: Problems) -> WatchRule:
     table = Table(value, key, _KEYS, problems)
     action = table.read("action", _action, "restart")
+    hook = table.table("exec", _EXEC_KEYS)
     return WatchRule(
         table.text("path"),
         ACTIONS[action],
         table.read("ignore", _patterns, ()),
         table.read("include", _patterns, ()),
         table.text("target", "") if action.startswith("sync") else "",
-        table.table("exec", ("command",), _EXEC_SKIPPED).read("command", read_words, ()),
+        hook.read("command", read_words, ()),
         table.flag("initial_sync", False),
+        _exec_flags(hook),
     )
+
+
+def _exec_flags(hook: Table) -> tuple[str, ...]:
+    flags = [("--user", hook.read("user", as_scalar_text, "")), ("--workdir", hook.text("working_dir", ""))]
+    flags += [("--env", "=".join(pair)) for pair in hook.pairs("environment").items()]
+    flags += [("--privileged", "true")] if hook.flag("privileged", False) else []
+    return tuple(f"{flag}={value}" for flag, value in flags if value)
 
 
 def _action(value: Any) -> str:

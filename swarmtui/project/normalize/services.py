@@ -167,7 +167,7 @@ def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader:
         changed["working_dir"] = service.source.directory
     if not is_cluster_file(service.source.name):
         if ports := service.get("ports"):
-            changed["ports"] = ports.with_value(normalize_ports(ports, is_container, reader))
+            changed["ports"] = ports.with_value(normalize_ports(ports, f"{key}.ports", is_container, reader))
         if "restart" not in service.table() and not (service.get("deploy") or service).get("restart_policy"):
             changed["restart"] = "no"
         return with_literals(service.with_keys(**changed), is_container=is_container)
