@@ -214,12 +214,24 @@ class Cluster:
         """The name of the last known leader, or an empty string."""
         return self._connections.leader
 
+    @leader.setter
+    def leader(self, value: str) -> None:
+        self._connections.leader = value
+
     @property
     def index_seen(self) -> int:
         """The highest log index reported to this client."""
         return self._connections.index_seen
 
+    @index_seen.setter
+    def index_seen(self, value: int) -> None:
+        self._connections.index_seen = value
+
     @property
     def term_seen(self) -> int:
         """The highest term in which this client has seen a leader with a quorum."""
         return self._connections.term_seen
+
+    @term_seen.setter
+    def term_seen(self, value: int) -> None:
+        self._connections.term_seen = value
