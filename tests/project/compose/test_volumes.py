@@ -41,7 +41,7 @@ def test_invalid_driver_options_are_refused_with_their_line(declared: str) -> No
 
 def test_driver_options_of_a_process_are_reported_as_skipped() -> None:
     file = project(SERVICE.replace("image", "command") + "{driver_opts: {type: tmpfs}}")
-    assert "driver_opts of a process's volume" in file.notes[-1]
+    assert "db: ignored volumes.driver_opts: the service runs as a process" in file.notes[-1]
 
 
 def test_only_paths_inside_the_project_become_relative() -> None:
