@@ -24,10 +24,12 @@ from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS
 from swarmtui.console.keys.user_keys import load_own_keys
 from swarmtui.console.layouts import OUTPUT
 from swarmtui.console.listener import EVERYTHING
+from swarmtui.console.modals.election import ElectionPage
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import WhyPage
 from swarmtui.console.panes.command_line import CommandLine
+from swarmtui.console.panes.election_rows import elections_in
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.terminal.screen_files import free_names, save_screen
@@ -173,6 +175,15 @@ class ConsoleApp(ClusterApp):
         explanations = [explanation_of(subject, view) for subject in subjects(self.cluster, view)]
         self.push_screen(WhyPage(explanations, self.size.width, ascii_only=self.speaks_ascii))
 
+    def action_election(self) -> None:
+        view = self.view()
+        elections = elections_in(view.events)
+        if not elections:
+            self.notify("the events up to this time include no election")
+            return
+        selected = (term for one in subjects(self.cluster, view) for term in elections if one in elections[term])
+        self.push_screen(ElectionPage(elections, next(selected, max(elections)), view))
+
     def action_past(self) -> None:
         if self.cluster.place is self.cluster.output_view:
             self.listen_to(EVERYTHING)
@@ -317,6 +328,6 @@ _CLUSTER_ACTIONS = frozenset(
     {
         "work", "own", "order", "pace", "partition", "pane", "detail", "hold", "output", "past", "filter", "command", "step_back",
         "step", "leap", "go_to", "marker", "record",
-        "help", "leave", "theme", "explain",
+        "help", "leave", "theme", "explain", "election",
     }
 )  # fmt: skip

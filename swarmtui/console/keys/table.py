@@ -101,6 +101,7 @@ TIME_KEYS: tuple[Key, ...] = (
 )
 QUIET_KEYS: tuple[Key, ...] = (
     Key("view.detail", "enter", "enter", "detail", "detail", "show details of the node, service or task"),
+    Key("view.election", "d", "d", "election", "", "draw the selected or latest election as a sequence diagram"),
     Key("pane.raft", "1", "0  1–5", "pane(1)", "", "go to Nodes, Raft, Services, Tasks, Output, Events"),
     Key("pane.services", "2", "", "pane(2)", "", ""),
     Key("pane.tasks", "3", "", "pane(3)", "", ""),

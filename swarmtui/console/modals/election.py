@@ -1,0 +1,81 @@
+"""Shows a real election as a sequence diagram, frozen so that it does not change while being read."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Mapping, Sequence
+from typing import ClassVar
+
+import attrs
+from rich.text import Text
+from textual.binding import Binding, BindingType
+from textual.widgets import Static
+
+from swarmtui.console.modals.text import TextPage
+from swarmtui.console.modals.why import FRAME
+from swarmtui.console.panes.election_rows import election_rows, participants
+from swarmtui.console.panes.ink import Line, to_ascii
+from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram
+from swarmtui.console.view import View
+from swarmtui.objects.events import Event
+from swarmtui.util.durations import clock_text
+
+WIDTH_MIN, WIDTH_MAX = 60, 140
+TIME_WIDTH = 9
+TEXT_WIDTH_MIN = 20
+ROWS_MAX = 300  # a node without a quorum repeats its pre-vote indefinitely
+NOTE = "Drawn from the nodes' events. Unanswered requests are not shown, and a reply may not have arrived."
+
+
+class ElectionPage(TextPage):
+    """Shows the election for `term`; `[` and `]` open the other `elections`."""
+
+    BINDINGS: ClassVar[list[BindingType]] = [
+        Binding("left_square_bracket", "turn(-1)", "previous", show=False, priority=True),
+        Binding("right_square_bracket", "turn(1)", "next", show=False, priority=True),
+        Binding("d", "leave", "close", show=False, priority=True),
+    ]
+
+    def __init__(self, elections: Mapping[int, Sequence[Event]], term: int, view: View) -> None:
+        began = clock_text(elections[term][0].time, milliseconds=True, utc=view.utc)
+        super().__init__(f"Election for term {term}, from {began}", [], ascii_only=view.ascii)
+        self._elections, self._term, self._view = elections, term, view
+        terms = list(elections)
+        self._neighbours = {position - terms.index(term): other for position, other in enumerate(terms)}
+        keys = ((-1, "\\["), (1, "]"))  # the frame reads them as markup
+        self.more_keys = [f"{key} term {self._neighbours[step]}" for step, key in keys if step in self._neighbours]
+
+    def on_resize(self) -> None:
+        width = max(WIDTH_MIN, min(WIDTH_MAX, self.app.size.width - FRAME))
+        lines = election_lines(self._elections[self._term], width)
+        self.query_one(Static).update(Text("\n").join(map(self._styled, lines)))
+
+    def _styled(self, line: Line) -> Text:
+        styled = Text()
+        for text, ink in line:
+            style = self.app.screen_stack[0].get_component_rich_style(f"ink--{ink}", partial=True) if ink else None
+            styled.append(to_ascii(text) if self.ascii_only else text, style)
+        return styled
+
+    def action_turn(self, step: int) -> None:
+        if step in self._neighbours:
+            self.app.switch_screen(ElectionPage(self._elections, self._neighbours[step], self._view))
+
+
+def election_lines(events: Sequence[Event], width: int) -> list[Line]:
+    """Draw the diagram with a column of times. A reason that does not fit continues on the next lines."""
+    names, timed = participants(events), list(election_rows(events))
+    lifelines = sequence_diagram(names, [Row("", "", "")], width - TIME_WIDTH)[1]
+    room = max(TEXT_WIDTH_MIN, width - TIME_WIDTH - sum(len(text) for text, _ in lifelines))
+    times, rows = ["seconds"], []
+    for time, row in timed[-ROWS_MAX:]:
+        first, *rest = textwrap.wrap(f"{row.text} {row.detail}", room) or [""]
+        rows.append(attrs.evolve(row, text=first[: len(row.text)], detail=first[len(row.text) + 1 :]))
+        rows += [Row("", "", "", more) for more in rest]
+        times += [f"{time - events[0].time:.3f}", *[""] * len(rest)]
+    diagram = sequence_diagram(names, rows, width - TIME_WIDTH)
+    note = NOTE + (f" Only the last {ROWS_MAX} of {len(timed)} rows are shown." if len(timed) > ROWS_MAX else "")
+    return [
+        *(((f"{time} ".rjust(TIME_WIDTH), "quiet"), *line) for time, line in zip(times, diagram, strict=True)),
+        *(((line, "quiet"),) for line in ["", *textwrap.wrap(note, width)]),
+    ]

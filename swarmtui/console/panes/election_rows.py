@@ -1,0 +1,84 @@
+"""Turns the events of real elections into rows of a sequence diagram.
+
+Nodes report decisions, not messages. A request is drawn only if its answer was reported, so lost requests do not appear.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+
+from swarmtui.console.panes.sequence_diagram import Row
+from swarmtui.explain.elections import because, role_of
+from swarmtui.explain.explanation import in_order, listed
+from swarmtui.objects.events import Event
+
+PRE_VOTE_STARTS = ("pre-candidate", "pre-vote asked again")
+ANSWERS = ("vote granted", "vote refused", "pre-vote granted", "pre-vote refused")
+LEADER_LOSSES = ("dial-refused", "contact-lost")
+
+
+def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
+    """Group election events, oldest first, by the term being contested. Pre-votes take place in the term before."""
+    terms: defaultdict[int, list[Event]] = defaultdict(list)
+    wanted: dict[str, int] = {}  # the term of each node's latest pre-vote
+    for event in sorted((one for one in events if one.kind == "election"), key=lambda one: one.time):
+        step, data = _step(event), event.data
+        asked = data.get("asked") or data.get("operands", {}).get("asked")
+        if step in PRE_VOTE_STARTS:
+            term = wanted[event.node] = event.term + 1
+        elif step in ANSWERS and asked:
+            term = asked
+        elif step.startswith("pre-vote"):
+            term = wanted.get(data.get("to", event.node), event.term + 1)
+        elif step == "vote refused":  # a voter that still hears its leader does not adopt the candidate's term
+            term = max(event.term, wanted.get(data.get("to", ""), 0))
+        else:
+            term = event.term + (step == "follower" and data.get("rule") in LEADER_LOSSES)
+        terms[term].append(event)
+    contested = (*PRE_VOTE_STARTS, *ANSWERS, "candidate", "leader")
+    return {term: terms[term] for term in sorted(terms) if any(_step(one) in contested for one in terms[term])}
+
+
+def participants(events: Sequence[Event]) -> list[str]:
+    """Return the nodes that took part in an election, and the voters that its winner names."""
+    names = [name for _, row in election_rows(events) for name in (row.source, row.target) if name]
+    return list(in_order([*names, *(name for event in events for name in event.data.get("voters", ()))]))
+
+
+def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
+    """Yield the rows of one election, each with the time of the event that it is drawn from."""
+    # Both ends report a refusal. The candidate's report is drawn only if the voter's is missing.
+    by_voters = Counter((one.node, one.data.get("to"), _step(one)) for one in events)
+    for event in events:
+        refusal = (event.data.get("by", ""), event.node, _step(event))
+        if by_voters[refusal]:
+            by_voters[refusal] -= 1
+        else:
+            yield from ((event.time, row) for row in _rows_of(event))
+
+
+def _step(event: Event) -> str:
+    return role_of(event) or str(event.data.get("what", ""))
+
+
+def _rows_of(event: Event) -> list[Row]:
+    node, step, data = event.node, _step(event), event.data
+    if step in ANSWERS:
+        voter, candidate = data.get("by", node), data.get("to", node)
+        request = Row(candidate, voter, "PreVote" if step.startswith("pre-") else "RequestVote")
+        if step.endswith("granted"):
+            return [request, Row(voter, candidate, step, ink="good")]
+        return [request, Row(voter, candidate, f"{step}:", because(event, candidate), "bad")]
+    if step in PRE_VOTE_STARTS:
+        return [Row(node, "", f"{node} starts a pre-vote:", because(event), "candidate", glyph="△")]
+    if step == "candidate":
+        return [Row(node, "", f"{node} becomes a candidate", "and votes for itself", "candidate", glyph="▲")]
+    if step == "leader":
+        votes = f"with the votes of {listed(data['votes'])}" if data.get("votes") else ""
+        return [Row(node, "", f"{node} becomes leader", votes, "leader", glyph="◆")]
+    if data.get("rule") == "leader-heard" and (leader := data.get("operands", {}).get("leader")):
+        return [Row(leader, node, f"{node} hears from leader {leader}", ink="follower")]
+    if role_of(event):
+        return [Row(node, "", f"{node} is a {step}:", because(event), "follower")]
+    return [Row(node, "", event.text, ink="quiet")]

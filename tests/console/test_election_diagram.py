@@ -1,0 +1,89 @@
+"""The diagram of a real election shows what the nodes reported, and nothing else."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+
+import pytest
+
+from swarmtui.client.recording_file import RecordingReader
+from swarmtui.console.modals.election import election_lines
+from swarmtui.console.panes.election_rows import election_rows, elections_in, participants
+from swarmtui.console.replay_app import ReplayApp
+from swarmtui.console.terminal.screen_files import screen_text
+from swarmtui.raft.effects import Role
+from swarmtui.raft.reasons import Why
+from tests.explain.test_raft import VOTERS, became, election, said
+
+RECORDING = Path(__file__).parents[1] / "data" / "recording-1.rec"
+BEHIND = Why("log-behind", my_last=41, my_term=6, its_last=39, its_term=5)
+
+
+def arrows(events):
+    return [(row.source, row.target, row.text) for _, row in election_rows(events) if row.target]
+
+
+def test_only_reported_answers_get_arrows():
+    events = election(voters=VOTERS)
+    assert elections_in(reversed(events)) == {7: events}
+    assert participants(events) == list(VOTERS)
+    assert arrows(events) == [("n5", "n4", "RequestVote"), ("n4", "n5", "vote granted")]
+
+
+def test_a_refusal_is_drawn_once_whichever_end_reports_it():
+    voter, candidate = said("n4", "vote refused", BEHIND, to="n2"), said("n2", "vote refused", BEHIND, by="n4")
+    for events in ([voter], [candidate], [voter, candidate]):
+        assert arrows(events) == [("n2", "n4", "RequestVote"), ("n4", "n2", "vote refused:")]
+
+
+def test_answers_belong_to_the_term_that_the_candidate_asked_for():
+    events = [
+        became("n2", Role.PRE_CANDIDATE, term=3),
+        said("n4", "pre-vote refused", BEHIND, term=2, to="n2"),
+        said("n3", "pre-vote granted", term=1, to="n2", asked=4),
+        said("n5", "vote refused", Why("old-term/vote", asked=4, mine=9), term=9, to="n2"),
+    ]
+    assert elections_in(events) == {4: events}
+
+
+@pytest.mark.parametrize("width", [60, 73, 140])
+def test_a_long_reason_is_wrapped_without_losing_words(width):
+    events = [said("n4", "vote refused", BEHIND, to="n2"), *election(voters=VOTERS)]
+    lines = ["".join(text for text, _ in line) for line in election_lines(events, width)]
+    assert max(map(len, lines)) <= width
+    words = " ".join(" ".join(lines).replace("│", "").split())
+    assert "its log ends at 41 in term 6, n2's at 39 in the older term 5" in words
+
+
+def test_d_opens_the_election_of_the_displayed_time(ui):
+    async def scene(app, cluster, pilot):
+        cluster.order("kill", "n1")
+        first = cluster.leader.term
+        cluster.step(1)
+        await pilot.press("space")
+        cluster.order("kill", "n3")
+        await pilot.press("d", "]")
+        assert f"Election for term {first}," in screen_text(app)
+        await pilot.press("d", "space", "d")
+        assert f"Election for term {cluster.leader.term}," in screen_text(app)
+        await pilot.press("[")
+        assert "n3 becomes leader" in screen_text(app)
+
+    ui(scene)
+
+
+def test_d_draws_an_election_from_an_old_recording():
+    app = ReplayApp(RecordingReader(RECORDING), "vote granted", paint_interval_s=None, ascii_only=True)
+
+    async def perform():
+        async with app.run_test(size=(100, 40)) as pilot:
+            app.paint()
+            await pilot.press("d")
+            return screen_text(app)
+
+    text = asyncio.run(perform())
+    assert "starts a pre-vote" in text
+    assert "PreVote" in text
+    assert "becomes leader" not in text
+    assert text.isascii()
