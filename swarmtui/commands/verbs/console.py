@@ -11,6 +11,7 @@ from swarmtui.commands.framework.command import (
 )
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.follow_ups import OpenConsole
+from swarmtui.commands.options.share import SHARE_OPTIONS
 
 
 async def run_console(context: Context, arguments: Arguments) -> None:
@@ -30,7 +31,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("console",),
         summary="Open the console of a running cluster",
-        parameters=(flag("--watch", "Open the console read-only"),),
+        parameters=(flag("--watch", "Open the console read-only"), *SHARE_OPTIONS),
         run=run_console,
         needs=Needs.NOTHING,
         in_console=False,

@@ -13,6 +13,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Completes, C
 from swarmtui.commands.framework.errors import TryLater, WrongUsage
 from swarmtui.commands.framework.follow_ups import MakeRecording, OpenReplay
 from swarmtui.commands.framework.output import Document, Note
+from swarmtui.commands.options.share import SHARE_OPTIONS, share_address
 from swarmtui.commands.verbs.events import event_line
 from swarmtui.objects.events import Event
 from swarmtui.objects.quantities import parse_duration_s
@@ -38,6 +39,8 @@ async def run_record(context: Context, arguments: Arguments) -> None:
 async def run_replay(context: Context, arguments: Arguments) -> None:
     file, at, save = Path(arguments.text("file")), arguments.text("at"), arguments.text("save")
     size = arguments.get("size")
+    if share_address(arguments) and (save or size or arguments.flag("events")):
+        raise WrongUsage("--share cannot be used with --events, --save or --size")
     if not arguments.flag("events"):
         is_frame = save or size or not context.place.has_screen
         context.follow_up = OpenReplay(
@@ -83,6 +86,7 @@ COMMANDS: tuple[Command, ...] = (
             ),
             option("--size", "Size of the frame (default 120x36)", metavar="COLUMNSxROWS", reader=parse_frame_size),
             flag("--events", "Print the recorded events and exit"),
+            *SHARE_OPTIONS,
         ),
         run=run_replay,
         needs=Needs.NOTHING,
