@@ -17,6 +17,7 @@ INTENDED: dict[tuple[str, ...], str] = {
     ("Mounts./run/secrets/*.Source", "Mounts./run/configs/*.Source", "Config.Env.SWARMTUI_SECRETS"): (
         "Secrets and configs, at any target, are copies delivered by the cluster."
     ),
+    ("Mounts./run/secrets/*.config.*",): "A config also appears in `$SWARMTUI_SECRETS`, where processes find it.",
 }
 
 

@@ -108,7 +108,7 @@ def show_for_docker(context: Context, arguments: Arguments) -> None:
         )
     except InvalidClusterFile as error:
         raise texts.refusal(error) from None
-    context.out.show(Document(made.tables, text=as_yaml(made.tables).rstrip("\n")))
+    context.out.show(Document(made.tables, text=as_yaml(made.tables).rstrip("\n"), escapable=True))
     for note in (*texts.notes, *made.notes):
         context.out.show(Note(note))
 
