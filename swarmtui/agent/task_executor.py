@@ -27,7 +27,8 @@ class TaskExecutor:
         return await executor.prepare(task, addresses, tell)
 
     async def remove(self, task_id: str) -> None:
-        await self._processes.remove(task_id)  # a container leaves no more than its directory
+        await self._containers.remove(task_id)
+        await self._processes.remove(task_id)  # deletes the directory of either kind of task
 
     @cached_property
     def _containers(self) -> Executor:

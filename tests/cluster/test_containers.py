@@ -67,7 +67,8 @@ services:
     inside = project.run("logs", "inside").stdout
     assert "hello" in inside
     assert "/ named" in inside
-    assert len(engine.names()) == 2
+    assert len(engine.names("status=running")) == 2
+    assert len(engine.names("status=exited")) == 1
     assert (
         project.run("exec", "-e", "A=1", "web", "sh", "-c", "cat /here/word; echo $A; exit 3", expect=3).stdout
         == "hello1\n"

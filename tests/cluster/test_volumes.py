@@ -136,6 +136,7 @@ def test_an_external_volume_is_never_created_and_one_with_data_never_replaced(
     project.run("exec", "app", "touch", "/c/row")
     project.run("stop", "app")
 
+    engine.docker("rm", *engine.names())  # the stopped container holds the volume
     engine.docker("volume", "rm", "theirs")
     for words in ("stack deploy shop", "run app true", "start app"):
         done = project.run(*words.split(), expect=None)

@@ -113,9 +113,9 @@ class ContainerExecutor:
         taken.clear()
 
     async def remove(self, task_id: str) -> None:
+        """Removes the task's stopped container, if it was kept."""
         if self._engine is not None:
             await self._stopped.discard(self._engine, task_id)
-        await run_in_thread(TaskDirectory(self._tasks, task_id).remove)
 
 
 async def have_images(

@@ -19,6 +19,7 @@ from swarmtui.parsing.merging import as_table, merged
 from swarmtui.project.compose.build import Build, default_image, read_build
 from swarmtui.project.compose.ports import normalize_ports
 from swarmtui.project.loader import ProjectReader, is_cluster_file
+from swarmtui.project.normalize.compose_rules import with_compose_rules
 from swarmtui.project.normalize.containers import ignored_by_process, project_mounts, project_networks, with_other_names
 from swarmtui.project.normalize.literals import with_literals
 from swarmtui.project.procfile import is_procfile
@@ -76,6 +77,8 @@ def project_services(
                 image_name = str(image.value) if image is not None else default_image(project, name)
                 builds[name] = read_build(service, f"services.{name}.build", image_name, reader, root, project)
                 service = service.without("build").with_keys(image=image_name)
+            if not is_stack:
+                service = with_compose_rules(service)
             service = _with_runtime(service)
             if is_stack and not service.get("restart"):
                 service = service.with_keys(restart="always")

@@ -140,7 +140,13 @@ def test_a_container_needs_an_image() -> None:
 def test_a_container_has_all_the_names_that_compose_gives_it() -> None:
     said = "image: x, labels: [a=b], container_name: pg, hostname: one, networks: {back: {aliases: [pg, sql]}, front: }"
     labels = task(f"services: {{db: {{{said}}}}}").container_spec.labels
-    assert labels == {"a": "b", "swarmtui.aliases": "pg one", "swarmtui.hostname": "one"}
+    assert labels == {
+        "a": "b",
+        "swarmtui.aliases": "pg one",
+        "swarmtui.hostname": "one",
+        "swarmtui.compose": "true",
+        "swarmtui.container-name": "pg",
+    }
 
 
 @pytest.mark.parametrize(("written", "command"), [("[]", ("",)), ('""', ("",)), ("null", ())])
