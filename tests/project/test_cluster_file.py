@@ -169,7 +169,7 @@ def test_variables_are_replaced_everywhere_and_missing_ones_noted():
     ("text", "sentence"),
     [
         ("[cluster", "invalid TOML: "),
-        ("x = 1", "x: unknown key; valid: cluster, configs, nodes, raft, secrets, services"),
+        ("x = 1", "x: unknown key; valid: cluster, configs, networks, nodes, raft, secrets, services"),
         ("[clutser]", "clutser: unknown key; did you mean cluster? valid:"),
         ("cluster = 3", "cluster: must be a table, not 3"),
         ("[cluster]\nprofil = 'fast'", "cluster.profil: unknown key; did you mean profile?"),

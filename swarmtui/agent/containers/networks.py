@@ -128,7 +128,8 @@ def _identity(one: NetworkAttachment, made: Made, around: Surroundings) -> dict[
     task = made.task
     names = [*names_within(made.stack, task.service_name), *made.config["Labels"].get(ALIASES_LABEL, "").split()]
     if task.slot and not made.stack:
-        names.append(f"{around.manifest.name}-{task.service_name}-{task.slot}")  # Compose's name for the container
+        project = around.manifest.compose_project or around.manifest.name
+        names.append(f"{project}-{task.service_name}-{task.slot}")  # Compose's name for the container
     addresses = {"IPv4Address": one.ipv4_address, "IPv6Address": one.ipv6_address, "LinkLocalIPs": one.link_local_ips}
     aliases = list(dict.fromkeys((*names, *one.aliases)))
     return without_empty({"Aliases": aliases, "IPAMConfig": without_empty(addresses), "MacAddress": one.mac_address})
