@@ -9,6 +9,9 @@ import posixpath
 from collections.abc import Mapping
 from typing import Any
 
+import trio
+
+from swarmtui.agent.containers.networks import PEER_LIMIT_S
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 from swarmtui.engine.proxies import with_proxies
@@ -18,6 +21,8 @@ from swarmtui.objects.specs import ContainerSpec, Mount, TaskSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import MountType
 
+POLL_S = 0.1
+_RUNNING = ("running", "paused")
 RESERVATION_BYTES_MIN = 6 * 1024 * 1024  # the engine rejects less
 # The API versions 1.N that introduced these features. Earlier ones would drop them silently.
 ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR = 43, 44, 45, 48
@@ -32,7 +37,9 @@ async def create_container(
     body = with_options(_with_mount_options(config, spec.mounts), _reservation(task))
     body["Env"] = with_proxies(body["Env"], engine.address, environment)
     for field, service in shared_namespaces(spec.engine_options).items():
-        body = with_options(body, {field: f"container:{await _container_of(engine, service, body['Labels'])}"})
+        body = with_options(
+            body, {field: f"container:{await _container_of(engine, service, body['Labels'], _RUNNING)}"}
+        )
     if VOLUMES_FROM in spec.engine_options:
         body = await _with_volumes_from(engine, body, spec)
     return await engine.create(name, body, spec.platform)
@@ -83,19 +90,23 @@ async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
                 )
 
 
-async def _container_of(engine: Engine, service: str, labels: Mapping[str, str]) -> str:
-    """Returns the id of the service's newest task container, preferring one that runs. Those of `run` have no node."""
+async def _container_of(engine: Engine, service: str, labels: Mapping[str, str], states: tuple[str, ...]) -> str:
+    """Returns the id of the service's newest task container in one of these states. A dependency counts as started
+    shortly before its container exists, so this waits."""
     wanted = {CLUSTER: labels[CLUSTER], SERVICE: prefix_of(stack_of(labels)) + service}
-    found = [one for one in await engine.list_containers(wanted) if one["Labels"].get(NODE)]
-    if not found:
-        raise EngineRefused(404, f"cannot share the volumes or namespaces of service {service}: it has no container")
-    return str(max(found, key=lambda one: one["State"] == "running")["Id"])
+    with trio.move_on_after(PEER_LIMIT_S):
+        while True:
+            for container in await engine.list_containers(wanted, status=states):
+                if container["Labels"].get(NODE):  # the containers of `run` have no node
+                    return str(container["Id"])
+            await trio.sleep(POLL_S)
+    raise EngineRefused(404, f"cannot share the volumes or namespaces of {service}: it has no running container")
 
 
 async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> Json:
     owners, inherited = [], set[str]()
     for is_service, name, access in volume_owners(spec.engine_options):
-        container = await _container_of(engine, name, body["Labels"]) if is_service else name
+        container = await _container_of(engine, name, body["Labels"], (*_RUNNING, "exited")) if is_service else name
         owners.append(container + access)
         inherited.update(mount["Destination"] for mount in (await engine.inspect(container))["Mounts"])
     inherited -= {posixpath.normpath(mount.target) for mount in spec.mounts}

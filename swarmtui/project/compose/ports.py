@@ -120,7 +120,7 @@ def _long_container_port(value: object, path: str, problems: Problems) -> PortCo
     target = table.integer("target", low=1, high=PORT_MAX)
     any_port = _container_port("", target, "")
     port = table.read("published", lambda value: _container_port(as_scalar_text(value), target, value), any_port)
-    port = attrs.evolve(port, protocol=table.text("protocol", "tcp"))
+    port = table.read("protocol", lambda name: _published_at(attrs.evolve(port, protocol=as_text(name)), ""), port)
     return table.read("host_ip", lambda address: _published_at(port, as_text(address)), _published_at(port, ""))
 
 
