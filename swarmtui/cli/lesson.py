@@ -17,7 +17,8 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenLesson
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.teaching.catalogue import find_lesson, packaged
+from swarmtui.commands.framework.request_log import RequestLog
+from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged
 from swarmtui.commands.teaching.own_cluster import own_cluster, with_check_timings
 from swarmtui.commands.teaching.player import Player
 from swarmtui.interpreter.captured_run import run_order
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
 
 def open_lesson(context: Context, order: OpenLesson, share: Share | None) -> int:
     """The exit code. Raises what commands do."""
-    lesson = find_lesson(order.word, context.place.start, check_command)
+    lesson = load_tour(check_command) if order.is_tour else find_lesson(order.word, context.place.start, check_command)
     if order.only_read:
         steps = counted(len(lesson.steps), "step")
         context.out.show(
@@ -45,19 +46,26 @@ def open_lesson(context: Context, order: OpenLesson, share: Share | None) -> int
         raise CommandFailed(f"a lesson needs a terminal; without one: swarmtui lesson run --check {order.word}")
     code = None
     while code is None:  # the user asked for a restart
-        player = Player(_run_command)
+        player = Player(run_command)
         context.out.show(Line(f"{lesson.title}: starting a cluster of {counted(len(lesson.cluster.nodes), 'node')}"))
         with _signals_interrupt(), own_cluster(context, lesson, player) as directory:
             if order.check:
                 trio.run(_play_through, context, directory, lesson, player)
                 return DONE
-            from swarmtui.console.lesson_app import show_lesson
-
-            code = show_lesson(directory, lesson, player, notes=order.notes, share=share)
+            code = _show(directory, lesson, player, order, share)
     if code == DONE:
         after = f"; next: swarmtui lesson run {lesson.number + 1}" if 0 < lesson.number < len(packaged()) else ""
-        context.out.show(Line(f"deleted the lesson's cluster{after}"))
+        context.out.show(Line(f"deleted the {lesson.noun}'s cluster{after}"))
     return code
+
+
+def _show(directory: Path, lesson: Lesson, player: Player, order: OpenLesson, share: Share | None) -> int | None:
+    from swarmtui.console.lesson_app import LessonApp, show_lesson  # --check does not need Textual
+    from swarmtui.console.tour_app import TourApp
+
+    if order.is_tour:
+        return show_lesson(TourApp.for_cluster(directory, lesson, player, loops=order.loops), share)
+    return show_lesson(LessonApp.for_cluster(directory, lesson, player, notes=order.notes), share)
 
 
 def check_command(words: Sequence[str]) -> None:
@@ -69,8 +77,9 @@ def check_command(words: Sequence[str]) -> None:
         raise ValueError(f"{' '.join(words)!r} cannot be used in a lesson; only console commands are allowed")
 
 
-async def _run_command(cluster: Cluster, words: Sequence[str]) -> str:
-    answer = await run_order(cluster, words, stays=False)  # nothing needs to be held: the cluster ends with the lesson
+async def run_command(cluster: Cluster, words: Sequence[str], request_log: RequestLog) -> str:
+    # Nothing needs to be held: the cluster ends with the lesson.
+    answer = await run_order(cluster, words, stays=False, request_log=request_log)
     return (answer.error or f"exit code {answer.exit_code}") if answer.exit_code else ""
 
 
@@ -94,7 +103,8 @@ def _signals_interrupt() -> Iterator[None]:
 
 async def _play_through(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
     course = Course(lesson, player.figures)
-    async with connect_to(directory) as cluster:
+    async with connect_to(directory) as cluster, trio.open_nursery() as nursery:
+        await nursery.start(player.run_client, cluster)
         while not (page := course.page).is_last:
             context.out.show(Line(" ".join(filter(None, (f"{page.place}:", page.verdict, page.text)))))
             for step in page.steps:
@@ -105,4 +115,5 @@ async def _play_through(context: Context, directory: Path, lesson: Lesson, playe
                 except CommandFailed as error:
                     raise CommandFailed(f"{lesson.name}: line {step.line}: {error}") from None
             course.turn(Turn(player.figures))
+        nursery.cancel_scope.cancel()
     context.out.show(Line(f"{lesson.name}: passed"))

@@ -29,7 +29,7 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("recordings", "record, replay"),
     ("faults", "kill, stop, start, restart, pause, resume, partition, cut, link, heal, undo"),
     ("timers", "pace, timeout"),
-    ("experiments", "offer, fill"),
+    ("experiments", "offer, ask, fill"),
     ("node", "drain, activate, node ls, node inspect, node ps, node update"),
     ("members", "node promote, node demote, node rm, swarm join, swarm leave"),
     ("swarm_init", "swarm init"),
@@ -47,7 +47,7 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("stack", "stack deploy, stack config, stack ls, stack ps, stack services, stack rm"),
     ("kv", "kv get, kv put, kv cas, kv delete, kv ls, kv watch"),
     ("lock", "lock"),
-    ("lesson", "lesson ls, lesson run, lesson show, lesson check"),
+    ("lesson", "demo, lesson ls, lesson run, lesson show, lesson check"),
     ("completion", "completion"),
     ("raft", "raft log, raft state, raft transfer, raft snapshot, raft snapshot save"),
 )

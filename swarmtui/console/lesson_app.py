@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import signal
 from collections.abc import Awaitable, Callable
-from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from textual import on
 from textual.binding import Binding, BindingType
@@ -17,9 +16,9 @@ from swarmtui.client.discovery import read_manifest
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
-from swarmtui.console.backend import NOT_YET, Backend
+from swarmtui.console.backend import Backend
 from swarmtui.console.layouts import RAFT
-from swarmtui.console.live.cluster_link import ClusterLink
+from swarmtui.console.live.lesson_link import LessonLink
 from swarmtui.console.live.trio_host import TrioStopped
 from swarmtui.console.panes.lesson_panel import LessonPanel
 from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
@@ -61,6 +60,11 @@ class LessonApp(ConsoleApp):
         self.cluster.hides_services = not lesson.cluster.services
         self._player, self._play = player, play
 
+    @classmethod
+    def for_cluster(cls, directory: Path, lesson: Lesson, player: Player, **options: Any) -> Self:
+        link = LessonLink(directory, player)
+        return cls(read_manifest(directory), link, lesson, player, link.play, directory=directory, **options)
+
     @on(Ready)
     async def _begin_lesson(self) -> None:
         await self.cluster.mount(self.panel)
@@ -91,6 +95,11 @@ class LessonApp(ConsoleApp):
         if event.input is self.panel.answer:
             self.action_leaf(1)
 
+    def restart(self) -> None:
+        """Exit, so that the lesson starts again on a new cluster."""
+        self.wants_restart = True
+        self.exit()
+
     def action_leaf(self, pages: int) -> None:
         course, panel = self.course, self.panel
         if self.held is not None:  # the past has the lesson's room
@@ -98,9 +107,8 @@ class LessonApp(ConsoleApp):
         elif pages < 0 or not course.is_at_newest:
             course.leaf(pages)
         elif course.page.is_off_course:
-            self.wants_restart = True
-            self.exit()
-        elif panel.is_busy or course.page.is_last or (course.page.asks and self.focused is not panel.answer):
+            self.restart()
+        elif panel.is_busy or course.page.is_last or (self._asks and self.focused is not panel.answer):
             pass
         elif not course.page.steps:
             self._turn()
@@ -108,6 +116,10 @@ class LessonApp(ConsoleApp):
             panel.is_busy = True
             self.run_worker(self._play_page(course.page.steps))
         self._open_page()
+
+    @property
+    def _asks(self) -> bool:
+        return bool(self.course.page.asks) and not self.panel.is_automatic
 
     async def _play_page(self, steps: list[Step]) -> None:
         try:
@@ -137,7 +149,7 @@ class LessonApp(ConsoleApp):
 
     def _open_page(self) -> None:
         page, answer = self.course.page, self.panel.answer
-        answer.display = bool(page.asks) and self.course.is_at_newest and not self.panel.is_busy
+        answer.display = self._asks and self.course.is_at_newest and not self.panel.is_busy
         answer.placeholder = f"type {page.asks} here"
         if answer.display and self.held is None and not self.cluster.command_line.display:
             self.cluster.set_focus(answer)
@@ -146,19 +158,8 @@ class LessonApp(ConsoleApp):
         self.paint()
 
 
-class _LessonLink(ClusterLink):
-    async def play(self, player: Player, step: Step) -> None:
-        if self._cluster is None:
-            raise CommandFailed(self._failure or NOT_YET)
-        await self._trio.ask(partial(player.play, step, self._cluster))
-
-
-def show_lesson(directory: Path, lesson: Lesson, player: Player, *, notes: bool, share: Share | None) -> int | None:
-    """Return the exit code, or None if the user wants to restart the lesson."""
-    link = _LessonLink(directory)
-    app = LessonApp(
-        read_manifest(directory), link, lesson, player, partial(link.play, player), notes=notes, directory=directory
-    )
+def show_lesson(app: LessonApp, share: Share | None) -> int | None:
+    """Return the exit code, or None if the lesson is to be restarted."""
     app.share = share
     hang_up_with_the_terminal()
     app.run()

@@ -12,6 +12,7 @@ from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Item, Progress
+from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.answer import Answer
@@ -32,7 +33,9 @@ class WithoutProgress(Terminal):
             super().show(item)
 
 
-async def run_order(cluster: Cluster, words: Sequence[str], *, stays: bool = True) -> Answer:
+async def run_order(
+    cluster: Cluster, words: Sequence[str], *, stays: bool = True, request_log: RequestLog | None = None
+) -> Answer:
     """Run it in trio. Every failure is an answer with the exit code of the command line."""
     try:
         parsed = parse(words)
@@ -50,6 +53,8 @@ async def run_order(cluster: Cluster, words: Sequence[str], *, stays: bool = Tru
     terminal = WithoutProgress(out, error_stream, parsed.format, parsed.arguments.flag("quiet"), width)
     place = Place(selector=None, start=cluster.directory.parent, environment=os.environ)
     context = Context(out=terminal, place=place, machine=ThisMachine(), found=cluster, stays=stays)
+    if request_log is not None:
+        context.request_log = request_log
     code = 0
     with cluster.clock.move_on_after(ORDER_SECONDS) as limit:
         try:

@@ -33,7 +33,7 @@ SECTIONS: Mapping[str, tuple[str, ...]] = {
     ),
     "Share state": ("kv", "lock"),
     "Inject faults": ("kill", "pause", "resume", "partition", "cut", "link", "heal", "undo"),
-    "Explore Raft": ("lesson", "raft", "pace", "timeout", "offer", "fill"),
+    "Explore Raft": ("demo", "lesson", "raft", "pace", "timeout", "offer", "ask", "fill"),
     "Set up your shell": ("completion",),
 }
 """The top-level commands by purpose, for `swarmtui --help` and the command reference."""

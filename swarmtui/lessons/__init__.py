@@ -4,6 +4,8 @@
     lesson_file   parses and validates a lesson file
     figures       the cluster values that text and conditions can refer to
     course        a lesson's pages and the student's position
+    autoplay      when the demo tour turns a page
+    tour.toml     the lesson that `swarmtui demo` plays
     packaged/     the built-in lessons
 
 `cli/lesson.py` runs a lesson, and `console/lesson_app.py` shows it below the live cluster.

@@ -30,6 +30,7 @@ class Page:
     is_last: bool = False
     leads_to: Step | None = None
     filter: str = ""
+    commands: str = ""  # those of `plays`, with figures filled in
 
     @property
     def is_off_course(self) -> bool:
@@ -57,6 +58,10 @@ class Course:
     def __init__(self, lesson: Lesson, figures: Figures) -> None:
         self.lesson = lesson
         self._figures = figures
+        self.rewind()
+
+    def rewind(self) -> None:
+        """Start from the first page, forgetting those already seen."""
         self._coming = self._pages()
         self._seen = [self._filled(next(self._coming))]
         self._at = 0
@@ -84,7 +89,10 @@ class Course:
 
     def _filled(self, page: Page) -> Page:
         text, notes, words = (filled(text, self._figures) for text in (page.text, page.notes, page.filter))
-        return attrs.evolve(page, text=text, notes=notes, filter=words)
+        step = page.plays or Step()
+        remembered = {name: self._figures.get(figure, NONE) for name, figure in step.remember}
+        commands = filled("; ".join(step.run), {**self._figures, **remembered})
+        return attrs.evolve(page, text=text, notes=notes, filter=words, commands=commands)
 
     def _pages(self) -> Generator[Page, Turn, None]:
         lesson, prediction = self.lesson, self.lesson.prediction
@@ -104,7 +112,7 @@ class Course:
         answer = Page("your prediction", prediction.because, plays=lesson.reset)
         yield _judged(answer, said, prediction.answers[0], prediction.is_right(said))
         free = (
-            "That was the lesson. Now experiment: K kills the selected node, X partitions the network, H heals, - slows "
+            f"That was the {lesson.noun}. Now experiment: K kills the selected node, X partitions the network, H heals, - slows "
             "everything down, space and [ go back in time, e explains. q quits and deletes this cluster."
         )
         yield Page("end", free, is_last=True)

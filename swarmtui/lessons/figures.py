@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import attrs
 
+from swarmtui.objects.membership import majority
 from swarmtui.objects.records import AnyRecord, KeyValue, Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.versions import version_of
@@ -17,7 +18,8 @@ from swarmtui.wire.node_calls import NodeReport
 
 NONE = "none"  # the value is missing, or its node is not responding
 KEYS = "kv."
-OF_CLUSTER = ("leader", "leaders", "term", "commit", "faults")
+OUTCOME = "client.outcome"
+OF_CLUSTER = ("leader", "leaders", "term", "commit", "faults", "raft.voters", "raft.quorum", OUTCOME)
 OF_LOG = ("term", "first", "last", "commit", "snapshot")
 OF_NODE = ("role", *OF_LOG, "status", "tasks")
 OF_SERVICE = ("running", "failed", "update", "version")
@@ -45,6 +47,7 @@ def figures_of(reports: Sequence[NodeReport], records: Sequence[AnyRecord], faul
         found |= {f"{report.name}.role": report.raft_role, "term": report.term}
         if report.holds_quorum:
             found |= {"leader": report.name, "commit": report.commit}
+            found |= {"raft.voters": len(report.voters), "raft.quorum": majority(len(report.voters))}
     tasks = [record for record in records if isinstance(record, Task)]
     for record in records:
         if isinstance(record, KeyValue):

@@ -54,3 +54,4 @@ class Lesson:
     steps: tuple[Step, ...]
     reset: Step
     number: int = 0  # among the packaged ones
+    noun: str = "lesson"  # what messages call it

@@ -163,8 +163,8 @@ class _Reader:
         words = shlex.split(PLACEHOLDER.sub("1", self._text(text)))
         self._check_command(words)
         self._has_grown |= words[:2] == ["swarm", "join"]
-        if words[:1] == ["offer"]:
-            self._check_nodes(words[1:2])
+        if words[:1] in (["offer"], ["ask"]):
+            self._check_nodes([word for word in words if not word.startswith("-")][1:2])
         elif words and words[0] in FAULTS:
             self._check_nodes(words[1:])
         return text

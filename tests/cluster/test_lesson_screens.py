@@ -44,11 +44,15 @@ CLAIMS = {
         r"(n\d) leads term (\d+)": ["{0} LEADER +{1} "],
     },
     "partition": {
-        "in n1's column only": [r"colour = red +\d+ +· +· +waiting 1/3"],
+        "in n1's column only": [r"colour = red +\d+ +· +· +waiting 1/3", "red at n1: pending"],
         ANSWER: [" {0} t.*colour = red"],
         r"leads term (\d+) .* index (\d+) has two rows": [" {1} t{0} +new leader", " {1} t.*colour = red.*only on n1"],
         "Two copies of three": ["colour = green.*committed 2/3", "colour = red.*only on n1"],
-        r"entry (\d+): red is struck out": [" {0} t.*colour = red.*overwritten", " {0} t.*new leader.*committed 3/3"],
+        r"entry (\d+): red is struck out": [
+            " {0} t.*colour = red.*overwritten",
+            " {0} t.*new leader.*committed 3/3",
+            "red at n1: refused",
+        ],
     },
     "two-leaders": {
         r"have elected (n\d)": ["{0} LEADER", "n1 PAUSED"],
@@ -84,12 +88,40 @@ CLAIMS = {
         r"a snapshot at (\d+)": ["n1 .*snapshot at {0}"],
         ANSWER: ["n3 .*snapshot {0} installed"],
     },
+    "one-write": {
+        "The row colour": ["(n[1-5]: blue +){{5}}", "put colour=blue: acknowledged"],
+        r"added entry (\d+)": [" {0} t.*green.*waiting 1/5", "n1: blue ", r"n2: blue\?", "green at n1: pending"],
+        "Replicate:": ["green.*waiting 2/5", "n1: blue +n2: blue ", "green at n1: pending"],
+        ANSWER: ["n1 LEADER.* {0}/"],
+        "Commit:": ["green.*committed 3/5", "n1: green", "green at n1: acknowledged"],
+        "even a heartbeat": ["(n[1-5]: green +){{5}}"],
+    },
+    "reads": {
+        "and answered blue": ["get colour at n1: blue"],
+        ANSWER: ["n1 LEADER.* {0}/", "n1: blue ", "n[23]: green", "put colour=green: acknowledged"],
+        "answered blue at once": ["green: acknowledged.*get --stale colour at n1: blue"],
+        "The read is pending": ["get colour at n1: pending"],
+        "The result: green": ["n1 follower", "get colour at n1: green"],
+    },
+    "membership": {
+        "That took two entries": ["voters n1 n2 n3 learners n4", "voters n1 n2 n3 n4 .*committed 4/4"],
+        "The answer is 3": ["4 of 4 up"],
+        "still a voter": ["AT RISK.*3 of 4 up", "colour = blue.*committed 3/4"],
+        "The voters are": ["voters n1 n2 n4 .*committed 3/3", "3 of 3 up"],
+        "yet green is committed": [LAST_MAJORITY, "n4: green", "put colour=green: acknowledged"],
+    },
 }
 
 
 class Student:
-    def __init__(self, terminal: RealTerminal) -> None:
-        self.terminal = terminal
+    def __init__(self, terminal: RealTerminal, heading: str = "─ Lesson ") -> None:
+        self.terminal, self._heading = terminal, heading
+
+    def checks(self, claims: dict[str, list[str]]) -> None:
+        for claim, patterns in claims.items():
+            groups = self.read_until(claim)
+            for pattern in patterns:
+                self.sees(pattern.format(*groups))
 
     def read_until(self, pattern: str) -> tuple[str, ...]:
         """Turn pages until the text matches, and return the pattern's groups."""
@@ -101,11 +133,11 @@ class Student:
         return found.groups()
 
     def sees(self, pattern: str) -> None:
-        self._wait(repr(pattern), lambda: re.search(pattern, self.terminal.read().partition("─ Lesson ")[0]))
+        self._wait(repr(pattern), lambda: re.search(pattern, self.terminal.read().partition(self._heading)[0]))
 
     def _page(self) -> str:
         """The lesson's text, or "" while a step runs or the panel is being redrawn."""
-        first, second = (self.terminal.read().partition("─ Lesson ")[2] for _ in range(2))
+        first, second = (self.terminal.read().partition(self._heading)[2] for _ in range(2))
         text = re.split("runs:|type .* here|\n.*pgup", first)[0]
         return " ".join(text.split()) if first == second and "pgup" in first else ""
 
@@ -128,17 +160,14 @@ def student_of(cluster: RealCluster, name: str) -> Iterator[Student]:
 @pytest.mark.parametrize("name", packaged())
 def test_what_the_text_points_at_is_on_the_screen(cluster, name):
     with student_of(cluster, name) as student:
-        for claim, patterns in CLAIMS[name].items():
-            groups = student.read_until(claim)
-            for pattern in patterns:
-                student.sees(pattern.format(*groups))
+        student.checks(CLAIMS[name])
         student.read_until("That was the lesson")
 
 
 def test_healing_too_early_stops_the_lesson_and_it_can_be_restarted(cluster):
     with student_of(cluster, "partition") as student:
         student.read_until("in n1's column only")
-        student.terminal.type(":offer n1 colour pink\r", "not acknowledged", "put colour = pink")
+        student.terminal.type(":offer n1 colour pink\r", "not acknowledged", "put colour = pink", "pink at n1: pending")
         student.terminal.type("H", "no faults")
         student.terminal.type(PAGE_DOWN, OFF_COURSE, "restart")
         student.terminal.type(PAGE_DOWN, "A partition will separate", "committed 3/3")

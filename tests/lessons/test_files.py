@@ -25,9 +25,10 @@ text = "Two."
 """
 
 
-def test_each_of_nine_has_notes_a_reset_and_one_number_to_read():
+def test_each_lesson_has_notes_a_reset_and_one_number_to_read():
     lessons = [find_lesson(name, Path(), check_command) for name in packaged()]
-    assert [lesson.number for lesson in lessons] == list(range(1, 10))
+    assert [lesson.number for lesson in lessons] == list(range(1, 13))
+    assert [lessons[at].name for at in (0, 1, 8, 9)] == ["first-election", "kill-leader", "catch-up", "one-write"]
     for lesson in lessons:
         assert 4 <= len(lesson.steps) <= 8
         assert sum(bool(step.read) for step in lesson.steps) == 1
@@ -52,6 +53,7 @@ def test_the_example_for_teachers_is_a_lesson():
         ('run = "pause n9"', "no node n9"),
         ('run = "partition n1 / n9"', "no node n9"),
         ('run = "offer n9 a b"', "no node n9"),
+        ('run = "ask --stale n9 a"', "no node n9"),
         ('until = "leader is n2"', "invalid condition"),
         ('until = "n1.last > commit"', "write {commit}"),
         ('until = "n1.trem > 2"', "did you mean n1.term"),

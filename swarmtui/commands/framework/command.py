@@ -12,6 +12,7 @@ import attrs
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Output
+from swarmtui.commands.framework.request_log import RequestLog
 
 if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
@@ -191,6 +192,7 @@ class Context:
     confirm: Callable[[str], bool] | None = None  # asks a person; None: nobody is there to be asked
     stays: bool = False  # whoever gave the order stays connected after it, as the console does
     wall: Callable[[], float] = time.time
+    request_log: RequestLog = attrs.field(factory=RequestLog)
 
     @property
     def cluster(self) -> Cluster:

@@ -43,9 +43,11 @@ class OpenReplay(FollowUp):
 
 @attrs.frozen
 class OpenLesson(FollowUp):
-    """Play the lesson that `word` names."""
+    """Play the lesson that `word` names, or the demo tour."""
 
     word: str
     only_read: bool = False
     check: bool = False
     notes: bool = False
+    is_tour: bool = False
+    loops: bool = False

@@ -18,10 +18,18 @@ from swarmtui.parsing.user_files import read_user_file
 
 def packaged() -> dict[str, Path]:
     """By name, in their order."""
-    return {
-        path.stem.partition("-")[2]: path
-        for path in sorted(Path(lessons.__file__).with_name("packaged").glob("*.toml"))
-    }
+    paths = Path(lessons.__file__).with_name("packaged").glob("*.toml")
+    ordered = sorted(paths, key=lambda path: int(path.stem.partition("-")[0]))
+    return {path.stem.partition("-")[2]: path for path in ordered}
+
+
+def load_tour(check_command: CheckCommand) -> Lesson:
+    """Return the demo tour, with its web service on a port that is free now."""
+    from swarmtui.host.provision.create import free_port  # slow to import, and `lesson ls` does not need it
+
+    text = Path(lessons.__file__).with_name("tour.toml").read_text(encoding="utf-8")
+    text = text.replace("WEB_PORT", str(free_port(lambda port: False)))
+    return attrs.evolve(parse_lesson(text, "tour", check_command), noun="tour")
 
 
 def lesson_text(word: str, start: Path) -> tuple[int, str, str]:

@@ -10,7 +10,9 @@ import trio
 from swarmtui.client import Cluster
 from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.lessons.figures import NONE, Condition, Figures, figures_of, filled
+from swarmtui.commands.framework.request_log import RequestLog
+from swarmtui.commands.teaching.node_values import NodeValues
+from swarmtui.lessons.figures import NONE, OUTCOME, Condition, Figures, figures_of, filled
 from swarmtui.lessons.lesson import Step
 from swarmtui.wire.node_calls import Consistency, ListRecords
 
@@ -19,7 +21,7 @@ REPORT_S = 1.0
 REQUIRE_LOOKS = 5  # a node that is slow to answer once does not end a lesson
 EVERYTHING = ListRecords(("node", "service", "task", "kv"), Consistency.STALE)
 
-RunCommand = Callable[[Cluster, Sequence[str]], Awaitable[str]]
+RunCommand = Callable[[Cluster, Sequence[str], RequestLog], Awaitable[str]]
 """Runs a command of the registry; why it failed, or ""."""
 
 
@@ -29,8 +31,20 @@ class Player:
     def __init__(self, run_command: RunCommand) -> None:
         self.figures: Figures = {}
         self.doing = ""
+        self.request_log = RequestLog()
+        self.values = NodeValues(self.request_log)
         self._run_command = run_command
         self._remembered: dict[str, str] = {}
+
+    async def run_client(self, cluster: Cluster, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Until cancelled, let requests stay pending across steps and keep `values` up to date."""
+        async with trio.open_nursery() as nursery:
+            self.request_log.nursery = nursery
+            task_status.started()
+            try:
+                await self.values.follow(cluster)
+            finally:
+                self.request_log.nursery = None
 
     async def look(self, cluster: Cluster) -> Figures:
         """It needs no quorum: records are those of the manager that has applied most."""
@@ -39,6 +53,8 @@ class Player:
         found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None
         faults = (await cluster.host.report()).faults
         self.figures = {**figures_of(reports, found.records if found is not None else (), faults), **self._remembered}
+        if self.request_log.requests:
+            self.figures = {**self.figures, OUTCOME: self.request_log.requests[-1].outcome}
         return self.figures
 
     async def play(self, step: Step, cluster: Cluster) -> None:
@@ -51,7 +67,7 @@ class Player:
                 for command in step.run:
                     words = [filled(word, {**figures, **self._remembered}) for word in shlex.split(command)]
                     self.doing = f"running {shlex.join(words)}"
-                    if why := await self._run_command(cluster, words):
+                    if why := await self._run_command(cluster, words, self.request_log):
                         raise CommandFailed(why)
                 if step.run or step.until:
                     await self._wait(step, cluster)

@@ -1,36 +1,81 @@
-"""`offer` and `fill`: writes for experiments with the replicated log."""
+"""`offer`, `ask` and `fill`: reads and writes for experiments with the replicated log."""
 
 from __future__ import annotations
 
-from contextlib import suppress
+from collections.abc import Awaitable, Callable
 
 import trio
 
-from swarmtui.client.errors import Unknown
+from swarmtui.client.errors import ClientError, Refused, Unknown
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, positional
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.verbs.kv import KEY
+from swarmtui.commands.framework.request_log import UNSET, value_text
+from swarmtui.commands.verbs.kv import KEY, STALE, consistency_of, read_verb
 from swarmtui.objects.operations import Put, Transaction
-from swarmtui.wire.node_calls import Fate, GetStatus, Propose
+from swarmtui.objects.slow_motion import PACE_MAX
+from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, GetKey, GetStatus, Propose
+from swarmtui.wire.rules import NO_QUORUM
 
 OFFER_S = 0.5  # for the answer, which a leader without a majority never gives
+RESPONSE_MAX_S = PROPOSAL_TIMEOUT_MAX_S * PACE_MAX  # the pace may change while a request is pending
 FILL_MAX = 1000
 FILL_KEY = "count"
 
 
 async def run_offer(context: Context, arguments: Arguments) -> None:
-    node = arguments.text("node")
+    node, key, value = arguments.text("node"), arguments.text("key"), arguments.text("value").encode()
+
+    async def write() -> str:
+        call = Propose.of(Transaction((Put(key, value),)), timeout_s=PROPOSAL_TIMEOUT_MAX_S)
+        with context.request_log.track("put", key, value, node=node):
+            (outcome,) = (await context.cluster.ask(node, call, RESPONSE_MAX_S)).outcomes
+            if outcome.fate is Fate.REFUSED:
+                raise Refused(outcome.rule, outcome.reason)
+            if outcome.fate is Fate.UNKNOWN:
+                raise Unknown(outcome.reason)
+        return "committed"
+
+    await _send(context, node, write, "not acknowledged")
+
+
+async def run_ask(context: Context, arguments: Arguments) -> None:
+    node, key = arguments.text("node"), arguments.text("key")
+
+    async def read() -> str:
+        with context.request_log.track(read_verb(arguments), key, node=node) as request:
+            response = await context.cluster.ask(node, GetKey(key, consistency_of(arguments)), RESPONSE_MAX_S)
+            if response.refused:
+                raise Refused(NO_QUORUM, response.refused)
+            record = next(iter(response.records), None)
+            request.value_read = value_text(record)
+        return f"{key} is {UNSET}" if record is None else f"{key} = {record.value.decode(errors='replace')}"
+
+    await _send(context, node, read, "not answered")
+
+
+async def _send(context: Context, node: str, request: Callable[[], Awaitable[str]], failure: str) -> None:
+    """Print what is known after OFFER_S. In a lesson, the request then keeps waiting for its response."""
     # This also opens the connection, which on a busy machine may take longer than OFFER_S.
     if not (await context.cluster.ask(node, GetStatus())).raft_role:
         raise CommandFailed(f"{node} is a worker; name a manager")
-    write = Transaction((Put(arguments.text("key"), arguments.text("value").encode()),))
-    text = f"sent to {node}; not acknowledged yet"
-    with trio.move_on_after(OFFER_S), suppress(Unknown):
-        (outcome,) = (await context.cluster.ask(node, Propose.of(write))).outcomes
-        # A refusal is a result of the experiment, so a lesson can show one and continue.
-        text = "committed" if outcome.fate is Fate.DONE else f"not acknowledged by {node}: {outcome.reason}"
+    text, finished = f"sent to {node}; {failure} yet", trio.Event()
+
+    async def wait_for_response() -> None:
+        nonlocal text
+        try:
+            text = await request()
+        except ClientError as error:  # a result of the experiment, so a lesson can show it and continue
+            text = f"{failure} by {node}: {error}"
+        finished.set()
+
+    with trio.move_on_after(OFFER_S):
+        if context.request_log.nursery is None:
+            await wait_for_response()
+        else:
+            context.request_log.nursery.start_soon(wait_for_response)
+            await finished.wait()
     context.out.show(Line(text, "Text"))
 
 
@@ -43,7 +88,9 @@ def parse_count(text: str) -> int:
 async def run_fill(context: Context, arguments: Arguments) -> None:
     count = arguments.get("count")
     for number in range(1, count + 1):
-        await context.cluster.kv.put(FILL_KEY, str(number).encode())
+        value = str(number).encode()
+        with context.request_log.track("put", FILL_KEY, value):
+            await context.cluster.kv.put(FILL_KEY, value)
     context.out.show(Line(f"wrote the key {FILL_KEY} {counted(count, 'time')}", "Text"))
 
 
@@ -57,6 +104,15 @@ COMMANDS: tuple[Command, ...] = (
         run=run_offer,
         risk=Risk.CHANGE,
         examples=("offer n1 colour red",),
+    ),
+    Command(
+        name=("ask",),
+        summary="Send one read to one manager, without retrying",
+        detail="Unlike kv get it tries no other manager, so it shows how one that is cut off responds. "
+        f"It prints what is known after {OFFER_S} s. Exit code 0 means that the read was sent, not that it was answered.",
+        parameters=(STALE, positional("node", completes=Completes.NODE), KEY),
+        run=run_ask,
+        examples=("ask n1 colour", "ask --stale n1 colour"),
     ),
     Command(
         name=("fill",),

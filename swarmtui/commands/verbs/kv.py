@@ -12,6 +12,7 @@ from swarmtui.commands.framework.docker_text import ago
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row
+from swarmtui.commands.framework.request_log import value_text
 from swarmtui.objects.operations import KEY_BYTES_MAX, VALUE_BYTES_MAX
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import Consistency
@@ -79,13 +80,19 @@ def _value(context: Context, arguments: Arguments) -> bytes:
     return value
 
 
-def _consistency(arguments: Arguments) -> Consistency:
+def consistency_of(arguments: Arguments) -> Consistency:
     return Consistency.STALE if arguments.flag("stale") else Consistency.LINEARIZABLE
+
+
+def read_verb(arguments: Arguments) -> str:
+    return "get --stale" if arguments.flag("stale") else "get"
 
 
 async def run_get(context: Context, arguments: Arguments) -> None:
     key = arguments.text("key")
-    record = await context.cluster.kv.get(key, consistency=_consistency(arguments))
+    with context.request_log.track(read_verb(arguments), key) as request:
+        record = await context.cluster.kv.get(key, consistency=consistency_of(arguments))
+        request.value_read = value_text(record)
     if record is None:
         raise CommandFailed(f"no such key: {key}")
     context.out.show(Document(key_values(record), data=record.value))
@@ -93,12 +100,14 @@ async def run_get(context: Context, arguments: Arguments) -> None:
 
 async def run_put(context: Context, arguments: Arguments) -> None:
     key, value = arguments.text("key"), _value(context, arguments)
-    _show_version(context, key, await context.cluster.kv.put(key, value))
+    with context.request_log.track("put", key, value):
+        _show_version(context, key, await context.cluster.kv.put(key, value))
 
 
 async def run_cas(context: Context, arguments: Arguments) -> None:
     key, value = arguments.text("key"), _value(context, arguments)
-    _show_version(context, key, await context.cluster.kv.cas(key, int(arguments.get("version")), value))
+    with context.request_log.track("cas", key, value):
+        _show_version(context, key, await context.cluster.kv.cas(key, int(arguments.get("version")), value))
 
 
 def _show_version(context: Context, key: str, version: int) -> None:
@@ -107,7 +116,8 @@ def _show_version(context: Context, key: str, version: int) -> None:
 
 async def run_delete(context: Context, arguments: Arguments) -> None:
     async def delete(key: str) -> None:
-        await context.cluster.kv.delete(key)
+        with context.request_log.track("delete", key):
+            await context.cluster.kv.delete(key)
         context.out.show(Line(key, "key"))
 
     await for_each(context, arguments.texts("keys"), delete)
@@ -115,7 +125,7 @@ async def run_delete(context: Context, arguments: Arguments) -> None:
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
     prefix = arguments.text("prefix")
-    records = await context.cluster.kv.list(prefix, consistency=_consistency(arguments))
+    records = await context.cluster.kv.list(prefix, consistency=consistency_of(arguments))
     rows = [_row(record, context.wall()) for record in sorted(records, key=lambda record: record.id)]
     context.out.show(Listing(KEY_COLUMNS, rows, quiet="key"))
 

@@ -1,12 +1,14 @@
-"""`lesson ls`, `show`, `run` and `check`. The last two need the grammar of commands, so the shell does them (`cli/lesson`)."""
+"""`lesson ls`, `show`, `run`, `check` and `demo`. The last three need the grammar of commands, so the shell does them (`cli/lesson`)."""
 
 from __future__ import annotations
 
 import textwrap
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, flag, positional
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenLesson
 from swarmtui.commands.framework.output import Column, Document, Listing, Note, Row
+from swarmtui.commands.options.share import SHARE_OPTIONS
 
 COLUMNS = (Column("NO", "Number"), Column("NAME", "Name"), Column("TITLE", "Title"), Column("STEPS", "Steps"))
 SCRIPT_WIDTH = 78
@@ -66,9 +68,28 @@ async def run_check(context: Context, arguments: Arguments) -> None:
     context.follow_up = OpenLesson(arguments.text("file"), only_read=True)
 
 
+async def run_demo(context: Context, arguments: Arguments) -> None:
+    if not context.place.has_screen:
+        raise CommandFailed("the demo needs a terminal; to start a cluster without one: swarmtui up -d")
+    context.follow_up = OpenLesson("", is_tour=True, loops=arguments.flag("loop"))
+
+
 LESSON = positional("lesson", "A number or name from lesson ls, or a file", completes=Completes.FILE)
 
 COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("demo",),
+        summary="Play a 90-second tour on a temporary cluster",
+        detail="The tour kills the leader, partitions the network, loses the quorum and recovers. Press any key to "
+        "take over, and q to quit and delete the cluster.",
+        parameters=(
+            flag("--loop", "Repeat the tour; after a takeover, restart it once the console is idle"),
+            *SHARE_OPTIONS,
+        ),
+        run=run_demo,
+        needs=Needs.NOTHING,
+        in_console=False,
+    ),
     Command(
         name=("lesson", "ls"),
         summary="List the built-in lessons",
@@ -84,6 +105,7 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(
             flag("--check", "Run without a terminal, with fast timings; stop at the first failing step"),
             flag("--notes", "Show speaker notes"),
+            *SHARE_OPTIONS,
             LESSON,
         ),
         run=run_run,

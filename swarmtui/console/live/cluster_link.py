@@ -107,7 +107,7 @@ class ClusterLink:
         if cluster is None:
             return Answer(4, error=self._failure or "not connected yet")
         try:
-            answer = await self._trio.ask(partial(run_order, cluster, words))
+            answer = await self._trio.ask(partial(self._run_order, cluster, words))
         except TrioStopped as error:
             return Answer(4, error=str(error))
         self._host_moved.set()
@@ -137,6 +137,9 @@ class ClusterLink:
 
     # -------------------------------------------------------------------------------------------------------- trio
 
+    async def _run_order(self, cluster: Cluster, words: Sequence[str]) -> Answer:
+        return await run_order(cluster, words)
+
     def _say(self, observation: Observation) -> None:
         if self._sink is not None:
             self._sink(observation)
@@ -153,7 +156,7 @@ class ClusterLink:
         """Until cancelled; by itself where there is no screen."""
         self._sink = sink
         async with connect(self._directory, role=self._role) as cluster, trio.open_nursery() as nursery:
-            self._cluster = cluster
+            await self._connected(cluster, nursery)
             self._questions = LogQuestions(cluster, self._say, nursery)
             self._outputs = OutputStreams(cluster, self._say, nursery)
             nursery.start_soon(self._follow_nodes, cluster, nursery)
@@ -164,6 +167,9 @@ class ClusterLink:
             if self._starting is not None:
                 await self._starting()
                 self._starting = None
+
+    async def _connected(self, cluster: Cluster, nursery: trio.Nursery) -> None:
+        self._cluster = cluster
 
     async def _follow_nodes(self, cluster: Cluster, nursery: trio.Nursery) -> None:
         """An observer for each node that there is. One that is gone leaves nothing behind but its name in the log."""

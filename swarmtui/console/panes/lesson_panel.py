@@ -1,4 +1,4 @@
-"""Draws the current lesson page: its text, answer field and keys."""
+"""Draws the current lesson page: its client, text, answer field and keys."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ from textual.containers import Vertical
 from textual.widgets import Input
 
 from swarmtui.commands.teaching.player import Player
+from swarmtui.console.layouts import TALL
+from swarmtui.console.panes.client_rows import client_rows
 from swarmtui.console.panes.ink import Line, Pen, one_line, rule
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 from swarmtui.lessons.course import Course
-from swarmtui.lessons.figures import filled
 
 TEXT_ROWS = 3  # at least, so that the cluster above does not jump from page to page
 TEXT_WIDTH_MAX = 110
@@ -33,11 +34,11 @@ class _Lines(LineWidget):
 
 
 class LessonPanel(Vertical):
-    """`is_busy`: the newest page's step is being played."""
+    """`is_busy`: the newest page's step is being played. `is_automatic`: pages turn by themselves."""
 
     def __init__(self, course: Course, player: Player, *, notes: bool) -> None:
         super().__init__()
-        self.is_busy = False
+        self.is_busy = self.is_automatic = False
         self.text, self.keys = _Lines(), _Lines(id="lesson-keys")
         self.answer = Input(compact=True, max_length=ANSWER_LETTERS_MAX)
         self.answer.display = self.answer.cursor_blink = False
@@ -48,7 +49,9 @@ class LessonPanel(Vertical):
 
     def show(self, view: View) -> None:
         if width := self.size.width:
-            self.text.put(self._text_lines(width), view)
+            requests, managers = list(self._player.request_log.requests), [node.name for node in view.picture.managers]
+            client = client_rows(requests, self._player.values, managers, width, is_tall=self.app.size.height >= TALL)
+            self.text.put([*client, *self._text_lines(width)], view)
             self.keys.put([self._keys_line(width)], view)
 
     def _text_lines(self, width: int) -> list[Line]:
@@ -57,7 +60,7 @@ class LessonPanel(Vertical):
         lines = [rule([(f" {title} ", "key")], width, [(f" {page.place} ", "quiet")])]
         lines += _paragraph(page.verdict, "good" if page.is_good else "warn", page.text, width)
         if page.plays is not None and page.plays.run and page.plays is not lesson.reset:
-            lines += _paragraph("runs:", "quiet", filled("; ".join(page.plays.run), self._player.figures), width, "key")
+            lines += _paragraph("runs:", "quiet", page.commands, width, "key")
         lines += [()] * (1 + TEXT_ROWS - len(lines) - self.answer.display)
         if self._notes and page.notes:
             lines += _paragraph("notes:", "title", page.notes, width, "quiet")
@@ -65,6 +68,8 @@ class LessonPanel(Vertical):
 
     def _keys_line(self, width: int) -> Line:
         page, pen = self._course.page, Pen(width)
+        if self.is_automatic:
+            return pen.spans([(" any key ", "key"), ("take over ", "quiet"), (" q ", "key"), ("leave", "quiet")]).line()
         if self.is_busy:
             return pen.write(f" {one_line(self._player.doing)} …", "quiet").line()
         runs = self._course.is_at_newest and page.plays is not None and page.plays.run

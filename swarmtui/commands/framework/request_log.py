@@ -1,0 +1,74 @@
+"""Records a client's reads and writes of keys and what it was told, for a lesson to display."""
+
+from __future__ import annotations
+
+import enum
+from collections import deque
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+import attrs
+
+from swarmtui.client.errors import NoLeader, NoQuorum, NotReached, Refused
+
+if TYPE_CHECKING:
+    import trio
+
+    from swarmtui.objects.records import KeyValue
+
+REQUESTS_MAX = 10
+LETTERS_MAX = 16  # of a key or value
+UNSET = "unset"
+
+
+class RequestState(enum.StrEnum):
+    PENDING = "pending"
+    ACKNOWLEDGED = "acknowledged"
+    REFUSED = "refused"  # certainly had no effect
+    UNKNOWN = "unknown"  # may have taken effect, or still may
+
+
+@attrs.define
+class Request:
+    text: str
+    key: str
+    state: RequestState = RequestState.PENDING
+    reason: str = ""
+    value_read: str = ""
+
+    @property
+    def outcome(self) -> str:
+        return self.value_read or self.state.value
+
+
+@attrs.define
+class RequestLog:
+    """The latest requests, oldest first. In `nursery`, a request can wait for its response after its command has returned."""
+
+    requests: deque[Request] = attrs.field(factory=lambda: deque(maxlen=REQUESTS_MAX))
+    nursery: trio.Nursery | None = None
+
+    @contextmanager
+    def track(self, verb: str, key: str, value: bytes | None = None, *, node: str = "") -> Iterator[Request]:
+        """Record a request that is pending until the block ends."""
+        text = f"{verb} {_abbreviated(key.encode())}" + ("" if value is None else f"={_abbreviated(value)}")
+        request = Request(f"{text} at {node}" if node else text, key)
+        self.requests.append(request)
+        try:
+            yield request
+        except BaseException as error:
+            is_refused = isinstance(error, Refused | NoQuorum | NoLeader | NotReached)
+            request.state = RequestState.REFUSED if is_refused else RequestState.UNKNOWN
+            request.reason = str(error) if isinstance(error, Exception) else "the client stopped waiting"
+            raise
+        request.state = RequestState.ACKNOWLEDGED
+
+
+def value_text(record: KeyValue | None) -> str:
+    return UNSET if record is None else _abbreviated(record.value)
+
+
+def _abbreviated(value: bytes) -> str:
+    text = value.decode(errors="replace") or '""'
+    return text if len(text) <= LETTERS_MAX else text[: LETTERS_MAX - 1] + "…"

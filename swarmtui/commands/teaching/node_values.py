@@ -1,0 +1,50 @@
+"""Polls each manager for its own value of the key that the lesson's client used last."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+import attrs
+import trio
+
+from swarmtui.client import Cluster
+from swarmtui.client.errors import ClientError
+from swarmtui.commands.framework.request_log import RequestLog, value_text
+from swarmtui.wire.node_calls import Consistency, GetKey
+
+POLL_S = 0.2
+RESPONSE_S = 1.0
+
+
+@attrs.frozen
+class NodeValue:
+    text: str = ""
+    is_current: bool = False  # otherwise the node is not responding, and this is the last value it reported
+
+
+class NodeValues:
+    def __init__(self, log: RequestLog) -> None:
+        self._log = log
+        self._values: dict[tuple[str, str], NodeValue] = {}
+        self._polling: set[str] = set()
+
+    def get(self, node: str, key: str) -> NodeValue:
+        return self._values.get((node, key), NodeValue())
+
+    async def follow(self, cluster: Cluster) -> None:
+        """Poll until cancelled. A paused manager does not delay the others."""
+        async with trio.open_nursery() as nursery:
+            while True:
+                for node in cluster.manifest.managers:
+                    if self._log.requests and node.name not in self._polling:
+                        self._polling.add(node.name)
+                        nursery.start_soon(self._poll, cluster, node.name, self._log.requests[-1].key)
+                await trio.sleep(POLL_S)
+
+    async def _poll(self, cluster: Cluster, node: str, key: str) -> None:
+        value = NodeValue(self.get(node, key).text)
+        with suppress(ClientError):
+            response = await cluster.ask(node, GetKey(key, Consistency.STALE), RESPONSE_S)
+            value = NodeValue(value_text(next(iter(response.records), None)), is_current=True)
+        self._values[node, key] = value
+        self._polling.remove(node)

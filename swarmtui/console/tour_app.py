@@ -1,0 +1,45 @@
+"""Runs a lesson that turns its own pages until someone presses a key or clicks."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from textual import events, on
+
+from swarmtui.console.lesson_app import LessonApp
+from swarmtui.lessons.autoplay import Autoplay, Cue
+
+CUE_INTERVAL_S = 0.2
+
+
+class TourApp(LessonApp):
+    def __init__(self, *arguments: Any, loops: bool = False, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self.autoplay = Autoplay(loops)
+        self.panel.is_automatic = True
+
+    @on(events.Ready)
+    def _begin_tour(self) -> None:
+        self.set_interval(CUE_INTERVAL_S, self.follow_cue)
+
+    def follow_cue(self) -> None:
+        if self.panel.is_busy or not self.screen_stack:
+            return
+        match self.autoplay.cue(self.course.page, self.now()):
+            case Cue.TURN:
+                self.action_leaf(1)
+            case Cue.REWIND:
+                self.course.rewind()
+            case Cue.RESTART:
+                self.restart()
+        self.panel.is_automatic = self.autoplay.is_playing
+
+    async def on_event(self, event: events.Event) -> None:
+        """Key bindings run before any key handler, so a takeover has to be noticed here."""
+        if isinstance(event, events.Key | events.MouseDown) and not event.is_forwarded:
+            was_playing = self.autoplay.is_playing
+            self.autoplay.take_over(self.now())
+            self.panel.is_automatic = False
+            if was_playing and isinstance(event, events.Key) and event.key not in ("q", "ctrl+c"):
+                return  # "any key" must not kill a node
+        await super().on_event(event)

@@ -1,0 +1,48 @@
+"""The demo tour plays by itself, loops, and stops for any key."""
+
+import asyncio
+from unittest.mock import AsyncMock
+
+from swarmtui.cli.lesson import check_command
+from swarmtui.commands.teaching.catalogue import load_tour
+from swarmtui.commands.teaching.player import Player
+from swarmtui.console.tour_app import TourApp
+from tests.console.fake_cluster import FakeCluster
+
+
+def test_the_tour_loops_until_a_key_takes_over():
+    cluster, tour, play = FakeCluster(), load_tour(check_command), AsyncMock()
+    app = TourApp(
+        cluster.manifest,
+        cluster,
+        tour,
+        Player(AsyncMock()),
+        play,
+        loops=True,
+        now=lambda: cluster.now,
+        paint_interval_s=None,
+    )
+
+    def played():
+        return [call.args[0] for call in play.call_args_list if call.args[0].run]
+
+    async def let_time_pass():
+        cluster.now += 10
+        app.follow_cue()
+        await app.workers.wait_for_complete()
+
+    async def watch():
+        async with app.run_test(size=(80, 24)) as pilot:
+            while played().count(tour.steps[0]) < 2:
+                await let_time_pass()
+            assert played() == [*tour.steps, tour.reset, tour.steps[0]]
+            await pilot.press("?")
+            assert app.screen is app.cluster
+            page = app.course.page
+            for _ in range(3):
+                await let_time_pass()
+            assert app.course.page is page
+            await pilot.press("?")
+            assert app.screen is not app.cluster
+
+    asyncio.run(watch())

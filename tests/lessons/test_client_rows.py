@@ -1,0 +1,33 @@
+"""What a lesson shows of its client's requests."""
+
+import pytest
+
+from swarmtui.client.errors import NoQuorum, Unknown
+from swarmtui.commands.framework.request_log import RequestLog
+from swarmtui.commands.teaching.node_values import NodeValues
+from swarmtui.console.panes.client_rows import client_rows
+
+
+def shown(log: RequestLog, *, is_tall: bool = False) -> str:
+    rows = client_rows(list(log.requests), NodeValues(log), ["n1"], 80, is_tall=is_tall)
+    return "\n".join("".join(text for text, _ in row) for row in rows)
+
+
+@pytest.mark.parametrize(
+    ("error", "outcome"),
+    [(NoQuorum(1, 2, 3), "refused  no quorum"), (Unknown("late"), "unknown  late"), (KeyboardInterrupt(), "unknown")],
+)
+def test_a_write_is_refused_only_if_it_certainly_had_no_effect(error, outcome):
+    log = RequestLog()
+    with pytest.raises(type(error)), log.track("put", "a", b"1"):
+        raise error
+    assert f"put a=1: {outcome}" in shown(log, is_tall=True)
+
+
+def test_the_newest_outcome_is_visible_whatever_the_key_and_value():
+    log = RequestLog()
+    for _ in range(3):
+        with log.track("put", "k" * 200, b"\x1b[2J\xff\n" * 100, node="n1"):
+            assert shown(log).endswith("at n1: pending")
+    assert shown(log).endswith("at n1: acknowledged")
+    assert "\x1b" not in shown(log)
