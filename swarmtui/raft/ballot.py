@@ -32,6 +32,10 @@ class Ballot:
         self._sequence = 0  # the Write that makes (term, vote) durable
         self._commit_taken = known.commit
 
+    def may_vote_for(self, candidate: str) -> bool:
+        """A node votes for at most one candidate in a term (section 5.2)."""
+        return self.vote in ("", candidate)
+
     def change(self, term: int, vote: str, sequence: int) -> None:
         """Enter a new term, or vote in the current one. `sequence` is the Write that will persist the change."""
         require(term > self.term or (term == self.term and not self.vote), "one vote in a term", term=term, vote=vote)

@@ -202,15 +202,12 @@ class Leader:
         self.advance_commit()
 
     def advance_commit(self) -> None:
-        """Advance commitIndex to the highest index that is durable on a quorum, if its entry is from this term.
-
-        Entries from earlier terms are never committed by counting replicas (section 5.4.2, Figure 8).
-        """
+        """Advance commitIndex to the highest index that is durable on a quorum, if its entry is from this term (Figure 8)."""
         core, log = self.core, self.core.log
         held = {peer: progress.match for peer, progress in self.progress.items()}
         held[core.node_id] = log.durable
         index = core.members.quorum.majority_value(held, 0)
-        if index <= log.commit or log.term_at(index) != core.ballot.term:
+        if index <= log.commit or not core.may_commit(index):
             return
         core.commits.note(log.commit, index, held)
         log_changes.commit_to(core, index)
@@ -317,7 +314,7 @@ class Leader:
         core = self.core
         rounds = {peer: progress.round for peer, progress in self.progress.items()}
         rounds[core.node_id] = self.reads.number
-        for decided in self.reads.confirm(core.members.quorum.majority_value(rounds, 0)):
+        for decided in self.reads.confirm(core.confirmed_round(rounds)):
             for read in decided.reads:
                 self._answer_read(read, decided.index)
 

@@ -135,6 +135,14 @@ class RaftState(ABC):
         """Return the term at `index`, or None if it is compacted or past the end of the log."""
         return self.log.term_at(index)
 
+    def may_commit(self, index: int) -> bool:
+        """Entries from earlier terms are never committed by counting replicas (section 5.4.2, Figure 8)."""
+        return self.log.term_at(index) == self.ballot.term
+
+    def confirmed_round(self, rounds: Mapping[str, int]) -> int:
+        """Return the latest read round that a majority has replied to, given each node's latest (section 8)."""
+        return self.members.quorum.majority_value(rounds, 0)
+
     def configuration_at(self, index: int) -> Configuration:
         """Return the configuration in effect at `index`, which a snapshot at that index must include."""
         return self.members.at(index)

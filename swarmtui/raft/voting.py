@@ -33,7 +33,7 @@ def answer_vote_request(core: RaftState, request: VoteRequest) -> None:
 def answer_pre_vote(core: RaftState, request: VoteRequest) -> None:
     """Reply whether we would grant this vote. Our term, vote and election timer do not change (dissertation 9.6)."""
     ballot = core.ballot
-    could_vote = request.term > ballot.term or (request.term == ballot.term and ballot.vote in ("", request.source))
+    could_vote = request.term > ballot.term or (request.term == ballot.term and ballot.may_vote_for(request.source))
     rival = _fresh_candidate(core)
     if rival and rival != request.source:
         # A second candidate could split the vote.
@@ -68,7 +68,7 @@ def _answer_vote(core: RaftState, request: VoteRequest) -> None:
         core.become_follower(request.term, "", why)
     if request.term < ballot.term:
         _refuse(core, request, Why("old-term/vote", asked=request.term, mine=ballot.term))
-    elif ballot.vote not in ("", request.source):
+    elif not ballot.may_vote_for(request.source):
         _refuse(core, request, Why("voted", vote=core.name(ballot.vote), mine=ballot.term))
     elif not core.log.is_up_to_date(request.last_term, request.last_index):
         _refuse(core, request, _why_behind(core, request))

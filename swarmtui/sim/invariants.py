@@ -213,11 +213,14 @@ class Observer:
     # ---- the state machine ----
 
     def applies(self, node: ObservedNode, entry: Entry, digest: int) -> bool:
-        """State machine safety: the same entry at the same index everywhere, and only what is durable here. True if nobody
-        had applied it before."""
+        """A node applies only what is durable on its own disk. True if nobody had applied the entry before."""
+        require(node.disk.holds(entry.index, entry.term), "applied is durable", node=node.id, entry=entry)
+        return self.agrees(node, entry, digest)
+
+    def agrees(self, node: ObservedNode, entry: Entry, digest: int) -> bool:
+        """State machine safety: the same entry at the same index everywhere. True if nobody had applied it before."""
         core = node.core
         assert core is not None
-        require(node.disk.holds(entry.index, entry.term), "applied is durable", node=node.id, entry=entry)
         if entry.index <= self.base:
             return False  # of the epoch before, on somebody who does not know that it is over
         committed = self.committed.get(entry.index)
