@@ -47,7 +47,11 @@ class LineWidget(Widget):
         width, height = self.size
         if not self.display or not width or not height:
             return
-        lines = self.draw(view, width, height)[:height]
+        self.show_lines(self.draw(view, width, height)[:height])
+
+    def show_lines(self, lines: list[Line]) -> None:
+        """Repaint the lines that differ from those on the screen."""
+        width, height = self.size
         old, old_cursor = self._lines, getattr(self, "_cursor", None)
         cursor = self.cursor_line()
         focus = self.is_place

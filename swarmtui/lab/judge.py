@@ -1,0 +1,82 @@
+"""Runs the simulator's invariant checks and names the violations that they raise.
+
+The simulator also checks causes, such as a reply that is sent before the disk is synced. The lab leaves those checks out:
+they would fail as soon as a rule is off, before any harm is visible.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+
+import attrs
+
+from swarmtui.lab.client import Client, Outcome
+from swarmtui.lab.node import Node
+from swarmtui.raft.errors import InvariantViolation
+from swarmtui.sim.invariants import Observer
+
+
+class Harm(enum.StrEnum):
+    TWO_LEADERS = "two leaders"
+    WRITE_LOST = "acknowledged write lost"
+    ENTRY_LOST = "committed entry lost"
+    STALE_READ = "stale read"
+    OTHER = "invariant violated"
+
+
+@attrs.frozen
+class Violation:
+    harm: Harm
+    detail: str
+    term: object = None
+
+    @property
+    def name(self) -> str:
+        return f"{self.harm} in term {self.term}" if self.term else str(self.harm)
+
+
+class Judge:
+    """`violations` holds the first violation of each kind, in the order in which they happened."""
+
+    def __init__(self, nodes: Mapping[str, Node], client: Client) -> None:
+        self.observer = Observer(nodes)
+        self.violations: dict[Harm, Violation] = {}
+        self._client = client
+
+    @contextmanager
+    def checking(self, node: Node) -> Iterator[Observer]:
+        """Record a violation that the block raises. The run continues, so that its consequences can be seen."""
+        try:
+            yield self.observer
+        except InvariantViolation as error:
+            self.record(error, node)
+
+    def record(self, error: InvariantViolation, node: Node) -> None:
+        violation = self._describe(error, node)
+        if violation.harm is not Harm.OTHER or not self.violations:  # otherwise it follows from an earlier one
+            self.violations.setdefault(violation.harm, violation)
+
+    def _describe(self, error: InvariantViolation, node: Node) -> Violation:
+        match error.rule, error.operands:
+            case "one leader in a term", {"term": term, "one": one, "other": other}:
+                return Violation(Harm.TWO_LEADERS, f"{one} and {other} both won the election (Election Safety).", term)
+            case "a leader has all that is committed", {"term": term, "index": int(index)}:
+                harm, lost = self._loss(node, index)
+                return Violation(harm, f"{node.id} leads term {term} without {lost} (Leader Completeness).")
+            case "the same entry is applied everywhere", _:
+                harm, lost = self._loss(node, node.machine.index)
+                return Violation(harm, f"{node.id} applied another entry in place of {lost} (State Machine Safety).")
+            case "a read is not stale", {"acknowledged_before": int(index)}:
+                newer = f"the write at index {index} completed before the read began"
+                return Violation(Harm.STALE_READ, f"{node.id} answered x={node.value}, but {newer} (linearizability).")
+        return Violation(Harm.OTHER, f"{node.id} failed the check '{error.rule}'.")
+
+    def _loss(self, node: Node, index: int) -> tuple[Harm, str]:
+        """Return what the node lacks up to `index`: a write that the client was promised, or else that entry."""
+        for write in self._client.with_outcome(Outcome.ACKNOWLEDGED):
+            held = [(entry.term, entry.data) for entry in node.running.entries(write.index, write.index)]
+            if write.index <= index and held != [(write.term, write.value.encode())]:
+                return Harm.WRITE_LOST, f"the acknowledged write x={write.value}"
+        return Harm.ENTRY_LOST, f"the committed entry {index}/t{self.observer.committed[index].term}"

@@ -1,0 +1,225 @@
+"""Parses and performs moves. Each returns a sentence about what happened; an invalid move changes nothing."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+
+from swarmtui.commands.framework.docker_text import counted
+from swarmtui.lab.client import Outcome, Request
+from swarmtui.lab.cluster import Cluster
+from swarmtui.lab.narration import Kind
+from swarmtui.lab.node import Node
+from swarmtui.parsing.suggestions import did_you_mean
+from swarmtui.raft.effects import ReadRefused, Refused
+from swarmtui.raft.inputs import Proposed, ReadAsked
+from swarmtui.raft.leader import Leader
+
+SETTLE_MESSAGES_MAX = 1000
+VALUE_LETTERS_MAX = 4
+
+
+class InvalidMove(Exception):
+    """The move is malformed, or impossible in the current state."""
+
+
+def perform(cluster: Cluster, move: str) -> str:
+    name, *words = move.split()
+    if name not in MOVES:
+        raise InvalidMove(f"unknown move {name!r}; {did_you_mean(name, MOVES) or 'use one of ' + ', '.join(MOVES)}")
+    handler, usage = MOVES[name]
+    parameters = usage.split()
+    required = sum(not parameter.startswith("[") for parameter in parameters)
+    if len(words) < required or (len(words) > len(parameters) and "..." not in usage):
+        raise InvalidMove(f"usage: {name} {usage}".rstrip())
+    return handler(cluster, *words)
+
+
+def natural_move(cluster: Cluster) -> str:
+    """Return what would happen next if nobody interfered, or "" if that would change nothing."""
+    if cluster.in_flight:
+        return f"deliver {message_word(cluster, next(iter(cluster.in_flight)))}"
+    working = [node for node in cluster.nodes.values() if node.core and not node.is_stalled]
+    for node in sorted(working, key=lambda node: (-node.running.log.last_term, -node.running.log.last)):
+        peers = [peer for peer in working if not cluster.obstacle(node.id, peer.id)]
+        has_majority = node.running.members.quorum.reached({peer.id for peer in peers})
+        if node.is_leader:
+            has_reads = any(not request.is_write for request in cluster.client.waiting_for(node.id))
+            if (has_reads and has_majority) or any(_lags(peer, node) for peer in peers if peer is not node):
+                return f"timeout {node.id}"
+        elif has_majority and not any(peer.is_leader for peer in peers):
+            return f"timeout {node.id}"
+    return ""
+
+
+def _lags(peer: Node, leader: Node) -> bool:
+    log, core = leader.running.log, peer.running
+    return (
+        core.role.leader != leader.id
+        or core.log.commit < log.commit
+        or leader.running.progress[peer.id].match < log.last
+    )
+
+
+def _node(cluster: Cluster, id: str) -> Node:
+    if id not in cluster.nodes:
+        raise InvalidMove(f"unknown node {id!r}; the nodes are {', '.join(cluster.nodes)}")
+    return cluster.nodes[id]
+
+
+def _running_node(cluster: Cluster, id: str) -> Node:
+    node = _node(cluster, id)
+    if node.core is None:
+        raise InvalidMove(f"{id} is down")
+    return node
+
+
+def _message(cluster: Cluster, word: str) -> int:
+    """Find a message by its number, or the oldest one on a path such as n1>n2."""
+    for number, message in cluster.in_flight.items():
+        if word in (str(number), f"{message.source}>{message.target}"):
+            return number
+    raise InvalidMove(f"no message {word!r} is in flight")
+
+
+def message_word(cluster: Cluster, number: int) -> str:
+    """Name a message by its path if that identifies it, because a path is easier to read in a script."""
+    message = cluster.in_flight[number]
+    path = f"{message.source}>{message.target}"
+    return path if _message(cluster, path) == number else str(number)
+
+
+def _deliver(cluster: Cluster, word: str) -> str:
+    return cluster.deliver(_message(cluster, word))
+
+
+def _drop(cluster: Cluster, word: str) -> str:
+    if word != "all":
+        return cluster.lose(cluster.in_flight.pop(_message(cluster, word)), "dropped")
+    messages, cluster.in_flight = cluster.in_flight, {}
+    for message in messages.values():
+        cluster.lose(message, "dropped")
+    return f"Dropped {counted(len(messages), 'message')}."
+
+
+def _duplicate(cluster: Cluster, word: str) -> str:
+    number = _message(cluster, word)
+    return f"Message {cluster.enqueue(cluster.in_flight[number])} is a copy of message {number}."
+
+
+def _settle(cluster: Cluster) -> str:
+    count, last = 0, "No messages are in flight."
+    while cluster.in_flight and count < SETTLE_MESSAGES_MAX:
+        last = cluster.deliver(next(iter(cluster.in_flight)))
+        count += 1
+    return f"Last of {count} messages: {last}" if count > 1 else last
+
+
+def _timeout(cluster: Cluster, id: str) -> str:
+    node = _running_node(cluster, id)
+    if node.is_leader:
+        timer, result = "heartbeat", "sends an empty AppendEntries to every other node"
+    else:
+        timer, result = "election", f"starts term {node.running.term + 1} as a candidate and votes for itself"
+    cluster.note(Kind.ACTION, id, f"{timer} timeout")
+    node.expire_timer()
+    cluster.advance(node)
+    return f"{id}'s {timer} timer expires, so it {result}."
+
+
+def _write(cluster: Cluster, id: str, value: str = "") -> str:
+    node = _running_node(cluster, id)
+    if not re.fullmatch("[A-Za-z0-9]*", value) or len(value) > VALUE_LETTERS_MAX:
+        raise InvalidMove(f"invalid value {value!r}: use at most {VALUE_LETTERS_MAX} letters or digits")
+    request = Request(id, is_write=True, value=value or cluster.client.next_value())
+    cluster.note(Kind.ACTION, id, f"client writes x={request.value}")
+    proposal = Proposed(cluster.client.add(request), node.running.term, (request.value.encode(),))
+    for effect in cluster.advance(node, proposal):
+        if isinstance(effect, Refused):
+            return f"The write is refused: {effect.why}."
+    return (
+        f"{id} appends x={request.value} at index {request.index}; the client waits until it is committed and applied."
+    )
+
+
+def _read(cluster: Cluster, id: str) -> str:
+    node = _running_node(cluster, id)
+    request = Request(id, is_write=False, floor=cluster.judge.observer.acknowledged)
+    cluster.note(Kind.ACTION, id, "client reads x")
+    for effect in cluster.advance(node, ReadAsked(cluster.client.add(request))):
+        if isinstance(effect, ReadRefused):
+            return f"The read is refused: {effect.why}."
+    if request.outcome is Outcome.ANSWERED:
+        return f"{id} answers x={request.value} without waiting for any other node."
+    if isinstance(role := node.running.role, Leader) and not role.may_read:
+        return f"{id} holds the read: until its no-op entry is committed, its commitIndex may be out of date."
+    if node.is_leader:
+        return f"{id} holds the read until a majority confirms that it is still the leader."
+    return f"{id} asks the leader which index it must apply before it answers."
+
+
+def _crash(cluster: Cluster, id: str) -> str:
+    cluster.crash(_running_node(cluster, id), "crashes")
+    return f"{id} loses power, and with it everything that is not synced to its disk."
+
+
+def _restart(cluster: Cluster, id: str) -> str:
+    node = _node(cluster, id)
+    if node.core is not None:
+        raise InvalidMove(f"{id} is already running")
+    node.start()
+    cluster.note(Kind.ACTION, id, "restarts")
+    core = node.running
+    cluster.advance(node)
+    vote = f"a vote for {core.vote}" if core.vote else "no vote"
+    return f"{id} restarts as a follower; its disk has term {core.term}, {vote} and a log up to index {core.log.last}."
+
+
+def _partition(cluster: Cluster, *ids: str) -> str:
+    side = {_node(cluster, id).id for id in ids}
+    if len(side) == len(cluster.nodes):
+        raise InvalidMove("a partition needs a node on each side")
+    cluster.separated = side
+    sides = f"{' '.join(sorted(side))} | {' '.join(sorted(cluster.nodes.keys() - side))}"
+    cluster.note(Kind.FAULT, "", f"partition {sides}")
+    return f"The network is split into {sides}; messages between the sides are lost."
+
+
+def _heal(cluster: Cluster) -> str:
+    if not cluster.separated:
+        raise InvalidMove("there is no partition")
+    cluster.separated = set()
+    cluster.note(Kind.ACTION, "", "partition healed")
+    return "The partition is healed."
+
+
+def _stall(cluster: Cluster, id: str) -> str:
+    _running_node(cluster, id).is_stalled = True
+    cluster.note(Kind.FAULT, id, "disk stalls")
+    return f"{id}'s disk stalls: what it writes from now on stays in memory until it syncs."
+
+
+def _sync(cluster: Cluster, id: str) -> str:
+    node = _running_node(cluster, id)
+    node.is_stalled = False
+    cluster.note(Kind.ACTION, id, "disk syncs")
+    cluster.advance(node)
+    return f"{id}'s disk syncs its pending writes and works normally again."
+
+
+MOVES: Mapping[str, tuple[Callable[..., str], str]] = {
+    "deliver": (_deliver, "MESSAGE"),
+    "drop": (_drop, "MESSAGE|all"),
+    "duplicate": (_duplicate, "MESSAGE"),
+    "settle": (_settle, ""),
+    "timeout": (_timeout, "NODE"),
+    "write": (_write, "NODE [VALUE]"),
+    "read": (_read, "NODE"),
+    "crash": (_crash, "NODE"),
+    "restart": (_restart, "NODE"),
+    "partition": (_partition, "NODE..."),
+    "heal": (_heal, ""),
+    "stall": (_stall, "NODE"),
+    "sync": (_sync, "NODE"),
+}
+"""The handler and the parameters of each move."""

@@ -1,0 +1,162 @@
+"""Describes messages with the names of the paper's Figure 2, and says what a receiver did and why."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterator, Sequence
+
+import attrs
+
+from swarmtui.raft.candidate import Candidate
+from swarmtui.raft.core import RaftCore
+from swarmtui.raft.effects import Effect, Narrate, Role, Send, Write
+from swarmtui.raft.messages import AnyMessage, Append, AppendReply, ReadReply, ReadRequest, VoteReply, VoteRequest
+from swarmtui.raft.reasons import Why
+
+
+class Kind(enum.Enum):
+    DELIVERED = enum.auto()
+    LOST = enum.auto()
+    ACTION = enum.auto()
+    FAULT = enum.auto()
+    ELECTED = enum.auto()
+    ANSWER = enum.auto()
+
+
+@attrs.frozen
+class Event:
+    """A row of the sequence diagram: something that happened to `message`, or at `node`."""
+
+    kind: Kind
+    node: str = ""
+    text: str = ""
+    message: AnyMessage | None = None
+
+
+def describe(message: AnyMessage) -> tuple[str, str]:
+    """Return a message's name and its fields. An entry is written as index/term, such as 3/t2."""
+    match message:
+        case VoteRequest():
+            name = "RequestVote"
+            fields = f"lastLogIndex={message.last_index} lastLogTerm={message.last_term} candidateId={message.source}"
+        case VoteReply():
+            name, fields = "RequestVote reply", f"voteGranted={str(message.granted).lower()}"
+        case Append():
+            name, entries = "AppendEntries", ",".join(f"{entry.index}/t{entry.term}" for entry in message.entries)
+            fields = (
+                f"entries=[{entries}] prevLogIndex={message.previous_index} prevLogTerm={message.previous_term} "
+                f"leaderCommit={message.commit} leaderId={message.source}"
+            )
+        case AppendReply():
+            name = "AppendEntries reply"
+            fields = f"success=true matchIndex={message.match}" if message.accepted else "success=false"
+        case ReadReply():
+            name, fields = "ReadIndex reply", f"readIndex={message.index}" if message.index else "refused"
+        case _:
+            assert isinstance(message, ReadRequest)  # the lab has no snapshots, transfers or membership changes
+            name, fields = "ReadIndex", ""
+    return name, f"term={message.term} {fields}".rstrip()
+
+
+class Receipt:
+    """Remembers a node's state before it receives a message, to explain afterwards what changed."""
+
+    def __init__(self, core: RaftCore, message: AnyMessage) -> None:
+        self.core, self.message = core, message
+        self.term, self.vote, self.role, self.commit = core.term, core.vote, core.role.kind, core.log.commit
+        peer = core.progress.get(message.source)
+        self.next, self.match = (peer.next, peer.match) if peer else (0, 0)
+
+    def explain(self, effects: Sequence[Effect]) -> str:
+        return f"{self.core.node_id} {'; it '.join(self._clauses(effects))}."
+
+    def _clauses(self, effects: Sequence[Effect]) -> Iterator[str]:
+        core, message = self.core, self.message
+        if message.term < self.term:
+            verb = "rejects" if isinstance(message, VoteRequest | Append) else "ignores"
+            yield f"{verb} the {describe(message)[0]}: term {message.term} is older than its own term {self.term}"
+            return
+        if core.term > self.term:
+            yield f"adopts the newer term {core.term}" + ("" if self.role is Role.FOLLOWER else " and steps down")
+            if isinstance(message, VoteReply | AppendReply):
+                return
+        refusal = next((one.why for one in effects if isinstance(one, Narrate) and one.what.endswith("refused")), None)
+        match message:
+            case VoteRequest():
+                yield self._vote(message, refusal)
+            case VoteReply():
+                yield self._vote_reply(message)
+            case Append():
+                yield f"rejects the AppendEntries: {refusal}" if refusal else self._append(message, effects)
+            case AppendReply():
+                yield self._append_reply(message)
+            case ReadReply(index=0):
+                yield f"gets no read index: {message.why}"
+            case ReadReply():
+                yield f"may answer the read once it has applied index {message.index}"
+            case _:
+                yield self._read_request(effects)
+        if core.log.commit > self.commit:
+            reason = "a majority has that entry" if core.role.kind is Role.LEADER else "the leader has done so"
+            yield f"commits up to index {core.log.commit}, because {reason}"
+
+    def _vote(self, request: VoteRequest, refusal: Why | None) -> str:
+        if refusal:
+            return f"denies {request.source} its vote: {'it already ' if refusal.rule == 'voted' else ''}{refusal}"
+        vote = f"votes for {request.source}" + (
+            "" if self.core.hard_state_is_durable else " (the reply waits for the disk)"
+        )
+        if request.term == self.term and self.vote not in ("", request.source):
+            return f"{vote}, although it already voted for {self.vote} in this term"
+        if request.last_term < self.core.log.last_term:
+            return f"{vote}, whose log is long enough, although it ends in an older term"
+        return f"{vote}: votedFor names no other node, and {request.source}'s log is at least as up-to-date as its own"
+
+    def _vote_reply(self, reply: VoteReply) -> str:
+        role, voters = self.core.role, len(self.core.members.voters)
+        if self.role is not Role.CANDIDATE:
+            return "ignores the reply, because its election is over"
+        if isinstance(role, Candidate):
+            answer = "vote" if reply.granted else "refusal"
+            return f"counts {reply.source}'s {answer}: {sum(role.votes.values())} of {voters} votes is not a majority"
+        if role.kind is Role.LEADER:
+            return f"has a majority with {reply.source}'s vote, so it becomes leader and appends a no-op entry"
+        return "becomes a follower, because too many nodes denied their vote"
+
+    def _append(self, append: Append, effects: Sequence[Effect]) -> str:
+        matches = f"its log matches the leader's at index {append.previous_index}"
+        if not append.entries:
+            return f"accepts the heartbeat, because {matches}"
+        index = append.entries[0].index
+        write = next((one for one in effects if isinstance(one, Write) and one.entries), None)
+        if write is None:
+            return f"already has entry {index}, so its log does not change"
+        waits = " (the reply waits for the disk)" if self.core.log.durable < index else ""
+        if write.truncate_after is not None:
+            return f"replaces its log from index {index} on, because that entry conflicts with the leader's{waits}"
+        return f"appends entry {index}, because {matches}{waits}"
+
+    def _append_reply(self, reply: AppendReply) -> str:
+        peer = self.core.progress.get(reply.source)
+        if peer is None:
+            return "ignores the reply, because it is not the leader"
+        if not reply.accepted:
+            if peer.next < self.next:
+                return (
+                    f"lowers nextIndex for {reply.source} to {peer.next} and retries, because their logs do not match"
+                )
+            return "ignores the rejection, because it has already retried; its next heartbeat checks again"
+        if peer.match == self.match:
+            return f"learns that {reply.source} still follows it; matchIndex stays at {peer.match}"
+        raised = f"raises matchIndex for {reply.source} to {peer.match}"
+        if peer.match <= self.core.log.commit:
+            return raised
+        if not self.core.may_commit(peer.match):
+            return f"{raised}, but that entry is from an earlier term, so counting its replicas cannot commit it"
+        return f"{raised}, but does not yet know that a majority has that entry"
+
+    def _read_request(self, effects: Sequence[Effect]) -> str:
+        for effect in effects:
+            if isinstance(effect, Send) and isinstance(reply := effect.message, ReadReply):
+                return f"replies with its commitIndex, {reply.index}" if reply.index else f"refuses: {reply.why}"
+        return "holds the read until a majority confirms that it is still the leader"

@@ -1,0 +1,93 @@
+"""One node of the lab: a Raft core, a simulated disk and a state machine with a single variable, x."""
+
+from __future__ import annotations
+
+import random
+
+from swarmtui.raft.configuration import Configuration, encode_configuration
+from swarmtui.raft.core import RaftCore
+from swarmtui.raft.effects import Role
+from swarmtui.raft.entries import Entry, EntryKind
+from swarmtui.raft.inputs import Applied, Input, Tick
+from swarmtui.raft.options import RaftOptions
+from swarmtui.raft.reasons import Why
+from swarmtui.sim.disk import Ruin, SimulatedDisk
+from swarmtui.sim.machine import StateMachine
+
+INITIAL_VALUE = "0"
+OPTIONS = RaftOptions(
+    heartbeat_s=1.0,
+    election_timeout_s=1e9,  # only a move expires a timer
+    append_bytes_max=1,  # one entry per message; otherwise a new leader's no-op entry would hide Figure 8
+)
+
+
+class Node:
+    """`core` is None while the node is down. `value_index` is the index of the entry that set `value`."""
+
+    def __init__(self, id: str, members: Configuration, core_class: type[RaftCore]) -> None:
+        self.id = id
+        self.lost = False  # the invariant checks ask whether the disk was destroyed
+        genesis = Entry(1, 1, EntryKind.CONFIGURATION, encode_configuration(members))
+        self.disk = SimulatedDisk(members, genesis, random.Random(0))
+        self.is_stalled = False
+        self.core: RaftCore | None = None
+        self._core_class = core_class
+        self._random = random.Random(id)
+        self.start()
+
+    def start(self) -> None:
+        self.machine = StateMachine()
+        self.value, self.value_index = INITIAL_VALUE, 0
+        self.core = self._core_class(
+            node_id=self.id,
+            cluster="lab",
+            options=OPTIONS,
+            restored=self.disk.restore(),
+            draw=self._random.random,
+            now=0.0,
+        )
+
+    def crash(self) -> None:
+        self.core, self.is_stalled = None, False
+        self.disk.crash(Ruin.POWER)
+
+    @property
+    def running(self) -> RaftCore:
+        assert self.core is not None
+        return self.core
+
+    @property
+    def is_leader(self) -> bool:
+        return self.core is not None and self.core.role.kind is Role.LEADER
+
+    @property
+    def entries(self) -> list[Entry]:
+        """The log in memory or, while the node is down, on disk."""
+        return self.core.entries(1, self.core.log.last) if self.core else self.disk.entries
+
+    def feed(self, event: Input) -> None:
+        self.running.feed(event, self.running.now)
+
+    def expire_timer(self) -> None:
+        """Make a leader send heartbeats, or any other node start an election."""
+        core = self.running
+        if self.is_leader:
+            core.feed(Tick(), core.now + OPTIONS.heartbeat_s)
+        else:
+            # A transfer's election is that of Figure 2: it has no pre-vote, and followers of a live leader take part.
+            core.begin_election(Why("timer", timer_ms=0), transfer=True)
+
+    def sync(self) -> bool:
+        """Complete the pending disk writes, unless the disk is stalled. Return whether any completed."""
+        if self.is_stalled or not self.disk.take_batch():
+            return False
+        for report in self.disk.finish_batch():
+            self.feed(report)
+        return True
+
+    def apply(self, entry: Entry) -> None:
+        self.machine.apply(entry)
+        if entry.kind is EntryKind.TRANSACTIONS:
+            self.value, self.value_index = entry.data.decode(), entry.index
+        self.feed(Applied(entry.index))

@@ -1,0 +1,144 @@
+"""A list of moves and a position in it. The cluster is deterministic, so stepping back means playing fewer moves."""
+
+from __future__ import annotations
+
+import pickle
+from contextlib import suppress
+
+import attrs
+
+from swarmtui.lab.challenges import CHALLENGES
+from swarmtui.lab.cluster import Cluster
+from swarmtui.lab.judge import Violation
+from swarmtui.lab.moves import InvalidMove, perform
+from swarmtui.lab.narration import Event, Kind
+from swarmtui.lab.script import InvalidScript, Script, Step
+
+MOVES_MAX = 10_000
+CHECKPOINT_MOVES = 25  # stepping back replays fewer moves than this
+
+
+@attrs.frozen
+class Played:
+    """What a move caused. `violations` includes those of earlier moves."""
+
+    sentence: str
+    events: tuple[Event, ...]
+    violations: tuple[Violation, ...]
+
+
+class Run:
+    """`steps` begins as the script's, and branches off when the user makes another move."""
+
+    def __init__(self, script: Script) -> None:
+        self.script = script
+        self.challenge = CHALLENGES.get(script.challenge)
+        self.steps = list(script.steps)
+        self._reset()
+
+    def _reset(self) -> None:
+        self.cluster = Cluster(self.script.nodes, self.script.without)
+        self.played: list[Played] = []
+        # Copies of the cluster by position, which never leave this process. Pickling is much faster than deepcopy.
+        self._checkpoints = {0: pickle.dumps(self.cluster)}
+
+    @property
+    def position(self) -> int:
+        return len(self.played)
+
+    @property
+    def violations(self) -> tuple[Violation, ...]:
+        return tuple(self.cluster.judge.violations.values())
+
+    @property
+    def solved_in(self) -> int | None:
+        """The number of moves after which the challenge's goal was reached, if it was."""
+        goal = self.cluster.judge.violations.get(self.challenge.harm) if self.challenge else None
+        return self.move_of(goal) if goal else None
+
+    def move_of(self, violation: Violation) -> int:
+        return next(number for number, played in enumerate(self.played, 1) if violation in played.violations)
+
+    def text(self) -> str:
+        """Return the script that leads to the current position."""
+        return attrs.evolve(self.script, steps=tuple(self.steps[: self.position])).text()
+
+    def make(self, move: str) -> None:
+        """Make a move in place of those that were undone."""
+        self._play(move)
+        self.steps[self.position - 1 :] = [Step(move)]
+
+    def go_to(self, position: int) -> None:
+        """Step back or forward. Raises InvalidMove, and stops there, at a move that cannot be made."""
+        position = max(0, min(position, len(self.steps)))
+        if position < self.position:
+            self._checkpoints = {at: state for at, state in self._checkpoints.items() if at <= position}
+            nearest = max(self._checkpoints)
+            self.cluster = pickle.loads(self._checkpoints[nearest])
+            del self.played[nearest:]
+        while self.position < position:
+            self._play(self.steps[self.position].move)
+
+    def play_all(self) -> None:
+        """Play to the end, or to a `rewind` that would undo a violation. Raises InvalidScript for an invalid move."""
+        try:
+            self.go_to(len(self.steps))
+        except InvalidMove as error:
+            step = self.steps[self.position]
+            if not (self.violations and step.move == "rewind"):
+                raise InvalidScript(f"{self.script.name}: line {step.line}: {error}") from None
+
+    def switch_off(self, rule: str) -> None:
+        """Replay the same moves, as far as they are possible, without this rule or, for "", with all rules."""
+        position = self.position
+        self.script = attrs.evolve(self.script, without=rule)
+        self._reset()
+        with suppress(InvalidMove):
+            self.go_to(position)
+
+    def _play(self, move: str) -> None:
+        if self.position >= MOVES_MAX:
+            raise InvalidMove(f"a run is limited to {MOVES_MAX} moves")
+        if move == "mark":
+            sentence = self.played[-1].sentence if self.played else ""
+        else:
+            sentence = self._rewind() if move == "rewind" else perform(self.cluster, move)
+        self.played.append(Played(sentence, tuple(self.cluster.events), self.violations))
+        self.cluster.events.clear()
+        if move == "mark" or self.position % CHECKPOINT_MOVES == 0:
+            self._checkpoints[self.position] = pickle.dumps(self.cluster)
+
+    def _rewind(self) -> str:
+        """Restore the state at the last `mark`, so that a scene can show another ending."""
+        if self.violations:
+            raise InvalidMove("the scene ends at this violation; switch the rule on to see its other ending")
+        mark = next((at for at in range(self.position, 0, -1) if self.steps[at - 1].move == "mark"), None)
+        if mark is None:
+            raise InvalidMove("rewind needs an earlier mark")
+        self.cluster = pickle.loads(self._checkpoints[mark])
+        self.cluster.note(Kind.ACTION, "", f"back to the state after move {mark}")
+        return f"Everything is as it was after move {mark}."
+
+    # ---- pages ----
+
+    @property
+    def page_starts(self) -> list[int]:
+        """The positions at which the script has a caption."""
+        return [at for at, step in enumerate(self.script.steps) if step.caption]
+
+    @property
+    def followed(self) -> int:
+        """How many moves were played before the run left the script."""
+        pairs = zip(self.steps[: self.position], self.script.steps, strict=False)
+        differences = (at for at, (made, scripted) in enumerate(pairs) if made.move != scripted.move)
+        return next(differences, min(self.position, len(self.script.steps)))
+
+    def next_page(self) -> None:
+        """Return to the script if the run has left it, and play to the end of the next page."""
+        if self.page_starts and self.followed < len(self.script.steps):
+            self.go_to(self.followed)
+            self.steps = list(self.script.steps)
+        self.go_to(next((at for at in self.page_starts if at > self.position), len(self.steps)))
+
+    def previous_page(self) -> None:
+        self.go_to(max((at for at in self.page_starts if at < self.position), default=0))

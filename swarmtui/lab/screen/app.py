@@ -1,0 +1,289 @@
+"""The lab's Textual application: turns keys and clicks into moves."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import ClassVar
+
+from textual import events
+from textual.app import ComposeResult
+from textual.binding import Binding, BindingType
+from textual.screen import Screen
+
+from swarmtui.console.modals.text import TextPage
+from swarmtui.console.panes.ink import INKS, needs_ascii
+from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.console.share.app import ShareableApp
+from swarmtui.console.terminal.hangup import leave_on_signals
+from swarmtui.console.terminal.screen_files import free_names
+from swarmtui.console.theme_switcher import ThemeSwitcher
+from swarmtui.console.theming import VARIABLE_DEFAULTS
+from swarmtui.lab.challenges import CHALLENGES
+from swarmtui.lab.moves import InvalidMove, message_word, natural_move
+from swarmtui.lab.rules import RULES
+from swarmtui.lab.run import Run
+from swarmtui.lab.screen.keys import HELP, KEYS
+from swarmtui.lab.screen.layout import draw_screen
+from swarmtui.lab.screen.menu import Menu
+from swarmtui.lab.screen.view import Block, View
+from swarmtui.lab.script import Script, find_script
+
+RUN_INTERVAL_S = 0.6
+
+
+class Canvas(LineWidget):
+    """Shows the whole lab, and runs the action of whatever is clicked."""
+
+    DEFAULT_CSS = "Canvas { height: 1fr; }"
+
+    def __init__(self, lab: View) -> None:
+        super().__init__()
+        self.lab = lab
+        self.ascii = needs_ascii()
+        self.block = Block(0)
+
+    def redraw(self) -> None:
+        self.block = draw_screen(self.lab, *self.size)
+        self.show_lines(self.block.lines)
+
+    async def on_click(self, event: events.Click) -> None:
+        if action := self.block.action_at(event.x, event.y):
+            await self.app.run_action(action)
+
+    async def on_mouse_scroll_down(self) -> None:
+        await self.app.run_action("cursor(1)")
+
+    async def on_mouse_scroll_up(self) -> None:
+        await self.app.run_action("cursor(-1)")
+
+
+class LabScreen(Screen[None]):
+    COMPONENT_CLASSES: ClassVar[set[str]] = {f"ink--{name}" for name in INKS}
+    BINDINGS: ClassVar[list[BindingType]] = [
+        *(Binding(key.keys, f"app.{key.action}") for key in KEYS),
+        *(Binding(digit, f"app.select_node('n{digit}')") for digit in "12345"),
+    ]
+
+    def __init__(self, canvas: Canvas) -> None:
+        super().__init__()
+        self.canvas = canvas
+
+    def compose(self) -> ComposeResult:
+        yield self.canvas
+
+
+class LabApp(ShareableApp):
+    """`saved` holds the text of each script that was saved, by its path."""
+
+    CSS_PATH = "../../console/console.tcss"
+    TITLE = "swarmtui lab"
+    ENABLE_COMMAND_PALETTE = False
+
+    def __init__(self, run: Run) -> None:
+        super().__init__()
+        self.canvas = Canvas(View(run))
+        self.theme_switcher = ThemeSwitcher(self, self.say)
+        self.saved: dict[Path, str] = {}
+
+    @property
+    def lab(self) -> View:
+        return self.canvas.lab
+
+    def get_theme_variable_defaults(self) -> dict[str, str]:
+        return dict(VARIABLE_DEFAULTS)
+
+    def get_default_screen(self) -> LabScreen:
+        return LabScreen(self.canvas)
+
+    def on_load(self) -> None:
+        self.theme_switcher.open()
+
+    def on_mount(self) -> None:
+        self.theme_switcher.warn_of_bad_files()
+        self.set_class(self.canvas.ascii, "-ascii")
+        loop = asyncio.get_running_loop()
+        self._restore_signals = leave_on_signals(
+            lambda number: loop.call_soon_threadsafe(self.exit, None, 128 + number)
+        )
+        self.set_interval(RUN_INTERVAL_S, self.run_one_move)
+
+    def on_unmount(self) -> None:
+        self._restore_signals()
+
+    def notify(self, message: str, **options: object) -> None:
+        """Show a warning, such as that of a broken theme, as plain text among the lab's own."""
+        self.say(message)
+
+    def say(self, notice: str) -> None:
+        self.lab.notice = notice
+        self.canvas.redraw()
+
+    @contextmanager
+    def changing(self, *, pause: bool = False) -> Iterator[Run]:
+        """Redraw after the block. A new violation or an invalid move pauses the run."""
+        lab = self.lab
+        lab.notice, violations = "", lab.run.violations
+        try:
+            yield lab.run
+        except InvalidMove as error:
+            lab.notice, pause = str(error), True
+        if pause or lab.run.violations != violations:
+            lab.is_running = False
+        lab.cursor = max(0, min(lab.cursor, len(lab.run.cluster.in_flight) - 1))
+        self.canvas.redraw()
+
+    # ---- selecting ----
+
+    def action_cursor(self, rows: int) -> None:
+        with self.changing():
+            self.lab.cursor += rows
+
+    def action_click_message(self, number: int) -> None:
+        if number == self.lab.message:
+            self.action_message("deliver")
+        else:
+            self.action_cursor(list(self.lab.run.cluster.in_flight).index(number) - self.lab.cursor)
+
+    def action_select_node(self, id: str) -> None:
+        with self.changing() as run:
+            if id in run.cluster.nodes:
+                self.lab.node = id
+
+    def action_next_node(self) -> None:
+        ids = list(self.lab.run.cluster.nodes)
+        self.action_select_node(ids[(ids.index(self.lab.node) + 1) % len(ids)])
+
+    # ---- moves ----
+
+    def action_move(self, move: str) -> None:
+        with self.changing() as run:
+            run.make(move)
+
+    def action_message(self, verb: str) -> None:
+        if self.lab.message is None:
+            self.say("No messages are in flight. Press t to expire the selected node's timer.")
+        else:
+            self.action_move(f"{verb} {message_word(self.lab.run.cluster, self.lab.message)}")
+
+    def action_node(self, verb: str) -> None:
+        self.action_move(f"{verb} {self.lab.node}")
+
+    def action_crash(self) -> None:
+        self.action_node("crash" if self.lab.run.cluster.nodes[self.lab.node].core else "restart")
+
+    def action_disk(self) -> None:
+        self.action_node("sync" if self.lab.run.cluster.nodes[self.lab.node].is_stalled else "stall")
+
+    def action_partition(self) -> None:
+        cluster = self.lab.run.cluster
+        side = sorted(cluster.separated ^ {self.lab.node})
+        self.action_move(f"partition {' '.join(side)}" if 0 < len(side) < len(cluster.nodes) else "heal")
+
+    # ---- playing ----
+
+    def action_toggle_running(self) -> None:
+        with self.changing():
+            self.lab.is_running = not self.lab.is_running
+
+    def run_one_move(self) -> None:
+        """Play the next recorded move, pausing at the last. Beyond them, let the cluster work undisturbed."""
+        run = self.lab.run
+        if not self.lab.is_running or len(self.screen_stack) != 1:
+            return
+        if remaining := len(run.steps) - run.position:
+            with self.changing(pause=remaining == 1):
+                run.go_to(run.position + 1)
+        elif move := natural_move(run.cluster):
+            self.action_move(move)
+
+    def action_step(self, moves: int) -> None:
+        with self.changing(pause=True) as run:
+            run.go_to(run.position + moves)
+
+    def action_start(self) -> None:
+        self.action_step(-self.lab.run.position)
+
+    def action_next_page(self) -> None:
+        with self.changing(pause=True) as run:
+            if run.script.rule and run.followed == len(run.script.steps):
+                state = "with" if run.script.without else "without"
+                self.lab.notice = f"End of the scene. Press o to see it {state} the rule, or m for another scene."
+            run.next_page()
+
+    def action_previous_page(self) -> None:
+        with self.changing(pause=True) as run:
+            run.previous_page()
+
+    # ---- rules, scenes and files ----
+
+    def action_rule(self) -> None:
+        script = self.lab.run.script
+        if script.challenge:
+            self.say(f"This challenge is always played without {script.without}.")
+        elif script.without:
+            self._switch_off("")
+        elif script.rule:
+            self._switch_off(script.rule)
+        else:
+            choices = {name: rule.summary for name, rule in RULES.items()}
+            self.push_screen(Menu("Switch a rule off", choices), self._switch_off)
+
+    def _switch_off(self, rule: str | None) -> None:
+        if rule is not None:
+            with self.changing(pause=True) as run:
+                run.switch_off(rule)
+
+    def action_hint(self) -> None:
+        with self.changing() as run:
+            if run.challenge:
+                self.lab.hint = (self.lab.hint + 1) % (len(run.challenge.hints) + 1)
+
+    def action_menu(self) -> None:
+        empty = {f"{size} nodes": Script(nodes=size) for size in (3, 5)}
+        choices = {
+            **{rule.scene: rule.summary for rule in RULES.values()},
+            **{name: f"Challenge: {challenge.goal.lower()}" for name, challenge in CHALLENGES.items()},
+            **dict.fromkeys(empty, "Start an empty lab"),
+        }
+
+        def open_choice(name: str | None) -> None:
+            if name is not None:
+                self.canvas.lab = View(Run(empty.get(name) or find_script(name, Path())))
+                self.canvas.redraw()
+
+        if self._may_discard("m"):
+            self.push_screen(Menu("Scenes and challenges", choices), open_choice)
+
+    def action_save(self) -> None:
+        run = self.lab.run
+        [path] = free_names(run.script.challenge or "run", time.time(), (".lab",))
+        try:
+            with path.open("x", encoding="utf-8") as file:
+                file.write(run.text())
+        except OSError as error:
+            self.say(f"Cannot save {path}: {error.strerror}")
+        else:
+            self.saved[path] = run.text()
+            self.say(f"Saved. Open it with: swarmtui lab {path}")
+
+    def _may_discard(self, key: str) -> bool:
+        """Warn once before an unsaved solution is lost."""
+        run, warning = self.lab.run, f"Your answer is not saved. Press s to save it, or {key} again to discard it."
+        if not run.solved_in or self.lab.notice == warning or run.text() in (run.script.text(), *self.saved.values()):
+            return True
+        self.say(warning)
+        return False
+
+    def action_theme(self) -> None:
+        self.theme_switcher.next()
+
+    def action_help(self) -> None:
+        self.push_screen(TextPage("The Raft lab", HELP, ascii_only=self.canvas.ascii))
+
+    def action_leave(self) -> None:
+        if self._may_discard("q"):
+            self.exit()

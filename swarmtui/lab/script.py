@@ -1,0 +1,120 @@
+"""The text format of scenes and saved runs: settings, then one move per line.
+
+A comment is the caption of the moves that follow it. A comment above the settings introduces the script.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from importlib import resources
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.lab.challenges import CHALLENGES
+from swarmtui.lab.rules import RULES
+from swarmtui.parsing.suggestions import did_you_mean
+from swarmtui.parsing.text_files import decode_text, foreign_byte
+from swarmtui.parsing.user_files import read_user_file
+
+DEFAULT_NODES = 3
+LINE_LETTERS_MAX = 1000
+SCENES = tuple(rule.scene for rule in RULES.values())
+SETTINGS: Mapping[str, Collection[str]] = {
+    "nodes": ("3", "4", "5"),
+    "rule": RULES,
+    "without": RULES,
+    "challenge": CHALLENGES,
+}
+
+
+class InvalidScript(WrongUsage):
+    """The script cannot be read or played. Its exit code differs from that of a violation."""
+
+
+@attrs.frozen
+class Step:
+    move: str
+    caption: str = ""
+    line: int = attrs.field(default=0, eq=False)
+
+
+@attrs.frozen
+class Script:
+    """`rule` is the rule that a scene is about, and `without` the rule that is off."""
+
+    name: str = ""
+    nodes: int = DEFAULT_NODES
+    rule: str = ""
+    without: str = ""
+    challenge: str = ""
+    introduction: str = ""
+    steps: tuple[Step, ...] = ()
+
+    def with_setting(self, key: str, value: str) -> Script:
+        if value not in SETTINGS[key]:
+            noun = {"nodes": "number of nodes", "without": "rule"}.get(key, key)
+            raise InvalidScript(f"invalid {noun} {value!r}; use one of {', '.join(SETTINGS[key])}")
+        script = attrs.evolve(self, **{key: int(value) if key == "nodes" else value})  # type: ignore[arg-type]
+        if not script.challenge:
+            return script
+        rule = CHALLENGES[script.challenge].rule
+        if script.nodes != DEFAULT_NODES or script.without not in ("", rule):
+            raise InvalidScript(f"the challenge {script.challenge} is played on {DEFAULT_NODES} nodes without {rule}")
+        return attrs.evolve(script, without=rule)
+
+    def text(self) -> str:
+        lines = _comment(self.introduction)
+        lines += [f"{key} {value}" for key in SETTINGS if (value := getattr(self, key))]
+        for step in self.steps:
+            lines += [*_comment(step.caption), step.move]
+        return "\n".join(lines).lstrip() + "\n"
+
+
+def _comment(text: str) -> list[str]:
+    return ["", *(f"# {line}" for line in text.splitlines())] if text else []
+
+
+def parse_script(name: str, text: str) -> Script:
+    """Read the settings and moves. The moves themselves are checked when they are played."""
+    if problem := foreign_byte(text):
+        raise InvalidScript(f"{name}: {problem}")
+    script = Script(name)
+    steps: list[Step] = []
+    comments: list[str] = []
+    for number, line in enumerate(text.split("\n"), 1):
+        command, _, comment = line.partition("#")
+        words = command.split()
+        try:
+            if len(line) > LINE_LETTERS_MAX:
+                raise InvalidScript(f"the line is longer than {LINE_LETTERS_MAX} characters")
+            if not words:
+                comments += comment.strip().splitlines()
+                continue
+            if words[0] not in SETTINGS:
+                steps.append(Step(" ".join(words), "\n".join(comments), number))
+            elif steps:
+                raise InvalidScript(f"'{words[0]}' must come before the first move")
+            else:
+                script = script.with_setting(words[0], " ".join(words[1:]))
+                script = attrs.evolve(script, introduction=script.introduction or "\n".join(comments))
+        except InvalidScript as error:
+            raise InvalidScript(f"{name}: line {number}: {error}") from None
+        comments = []
+    return attrs.evolve(script, steps=tuple(steps))
+
+
+def find_script(word: str, directory: Path) -> Script:
+    """Return the scene, challenge or file that `word` names."""
+    if word in SCENES:
+        return parse_script(word, (resources.files("swarmtui.lab") / "scenes" / f"{word}.lab").read_text("utf-8"))
+    if word in CHALLENGES:
+        return Script(word).with_setting("challenge", word)
+    try:
+        return parse_script(word, decode_text(read_user_file(directory / word)))
+    except FileNotFoundError:
+        advice = did_you_mean(word, [*SCENES, *CHALLENGES]) or "list the scenes with: swarmtui lab ls"
+        raise InvalidScript(f"no such scene, challenge or file: {word!r}; {advice}") from None
+    except OSError as error:
+        raise InvalidScript(f"cannot read {word}: {error.strerror}") from None

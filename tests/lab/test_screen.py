@@ -1,0 +1,92 @@
+"""The lab's keys and mouse, in a headless terminal."""
+
+import asyncio
+import random
+from pathlib import Path
+
+import pytest
+
+from swarmtui.console.terminal.screen_files import screen_text
+from swarmtui.lab.run import Run
+from swarmtui.lab.screen.app import LabApp
+from swarmtui.lab.screen.keys import KEYS
+from swarmtui.lab.script import Script, find_script
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def own_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+
+
+def drive(script: Script, user, size=(80, 24)) -> None:
+    async def main():
+        app = LabApp(Run(script))
+        async with app.run_test(size=size) as pilot:
+            await pilot.pause()
+            await user(app, pilot)
+
+    asyncio.run(main())
+
+
+def test_a_scene_is_opened_paged_through_and_replayed_without_its_rule():
+    async def user(app, pilot):
+        assert "SIMULATED" in screen_text(app)
+        await pilot.press("m", "down", "down", "down", "enter", *["pagedown"] * 9)
+        assert "(e) n1 crashes" in screen_text(app)
+        assert "no violation" in screen_text(app)
+        await pilot.press("o")
+        assert "VIOLATION: committed entry lost" in screen_text(app)
+
+    drive(Script(), user)
+
+
+@pytest.mark.parametrize("size", [(80, 24), (160, 48)])
+def test_a_write_is_committed_with_the_mouse(size):
+    async def user(app, pilot):
+        for text in ("n2  ", "t timeout", "n2→n3", "n2→n3", "a all", "w write", "a all"):
+            y, line = next((y, line) for y, line in enumerate(screen_text(app).splitlines()) if text in line)
+            await pilot.click(offset=(line.index(text), y))
+        assert app.lab.run.steps[1].move == "deliver n2>n3"
+        assert "write x=1 to n2: acknowledged" in screen_text(app)
+
+    drive(Script(), user, size)
+
+
+def test_a_challenge_is_solved_and_saved():
+    async def user(app, pilot):
+        await pilot.press("i")
+        assert "Hint 1/2" in screen_text(app)
+        await pilot.press("t", "c", "left", "2", "t", "a", "q")
+        assert "Your answer is not saved" in screen_text(app)
+        await pilot.press("s")
+
+    drive(find_script("break-vote-once", Path()), user)
+    [answer] = Path().glob("*.lab")
+    run = Run(find_script(answer.name, Path()))
+    run.play_all()
+    assert run.solved_in == 3
+
+
+def test_running_elects_a_leader_and_stepping_back_pauses():
+    async def user(app, pilot):
+        await pilot.press("space")
+        for _ in range(20):
+            app.run_one_move()
+        assert app.lab.run.cluster.nodes["n1"].is_leader
+        await pilot.press("left")
+        assert not app.lab.is_running
+
+    drive(Script(), user)
+
+
+def test_random_keys_violate_nothing():
+    async def user(app, pilot):
+        actions = [key.action for key in KEYS if key.action not in ("leave", "menu", "help", "rule", "theme")]
+        for action in random.Random(1).choices(actions, k=1000):
+            assert await app.run_action(action)
+            assert not app.lab.run.violations
+
+    drive(find_script("figure-8", Path()), user)
