@@ -24,7 +24,7 @@ class Row(NamedTuple):
 _OTHER = "(service|container):.+"
 _ipc = matching(f"host|none|private|shareable|{_OTHER}", "host, none, private, shareable or service:NAME")
 _pid = matching(f"host|private|{_OTHER}", "host, service:NAME or container:NAME")
-_capabilities = list_of(matching("[A-Za-z_]+", "a capability such as NET_ADMIN"))
+_capabilities = list_of(values.capability)
 _security = list_of(matching("no-new-privileges|[a-z-]+[:=].+", "an option such as seccomp=unconfined"))
 _cpuset = matching(r"\d+([,-]\d+)*", "CPU numbers such as 0-3 or 0,1")
 _device_rules = list_of(matching(r"[abc] (\d+|\*):(\d+|\*) [rwm]{1,3}", "a rule such as 'c 1:3 mr'"))

@@ -74,6 +74,11 @@ texts = list_of(text)
 platform = matching(r"[\w.-]+(/[\w.-]+){0,2}", "a platform such as linux/amd64")
 
 
+def capability(value: Any) -> str:
+    name = matching("[A-Za-z_]+", "a capability such as NET_ADMIN")(value).upper()
+    return name if name == "ALL" else f"CAP_{name.removeprefix('CAP_')}"
+
+
 def size(value: Any) -> int:
     return parse_size_bytes(value if isinstance(value, int) else text(value))
 

@@ -1,0 +1,53 @@
+# Every service key of the Compose specification, with a value other than its default. Each entry is part of one service.
+- {annotations: [a=b], attach: false, cap_add: [NET_ADMIN], cap_drop: [MKNOD], cgroup: host, cgroup_parent: p}
+- blkio_config: {weight: 300, weight_device: [{path: /dev/a, weight: 400}]}
+- blkio_config: {device_read_bps: [{path: /dev/a, rate: 1mb}], device_read_iops: [{path: /dev/a, rate: 10}]}
+- blkio_config: {device_write_bps: [{path: /dev/a, rate: 1mb}], device_write_iops: [{path: /dev/a, rate: 10}]}
+- build: {context: app, dockerfile: Other, args: [A=1], target: dev, tags: [b], platforms: [linux/arm64], pull: true}
+- build: {dockerfile_inline: FROM x, entitlements: [network.host], ssh: [default], labels: [a=b], network: none}
+- build: {cache_from: [a], cache_to: [b], no_cache: true, no_cache_filter: base, provenance: mode=max, sbom: true}
+- build: {additional_contexts: [a=lib], shm_size: 1m, extra_hosts: [a=192.0.2.1], isolation: default, privileged: true}
+- build: {secrets: [{source: s, target: t, uid: "1", gid: "1", mode: 256}], ulimits: {nofile: {soft: 1, hard: 2}}}
+- {command: a, entrypoint: b, container_name: named, hostname: h, domainname: d, image: other, user: u, working_dir: /w}
+- configs: [{source: c, target: /t, uid: "1", gid: "1", mode: 256}]
+- secrets: [{source: s, target: t, uid: "1", gid: "1", mode: 256}]
+- {cpu_count: 1, cpu_percent: 5, cpu_shares: 9, cpu_quota: 5000, cpu_period: 10ms, cpu_rt_period: 9, cpu_rt_runtime: 8}
+- {cpus: 1, cpuset: 0-1, mem_limit: 9m, mem_reservation: 8m, mem_swappiness: 1, memswap_limit: -1, pids_limit: 9}
+- credential_spec: {config: a, file: b, registry: c}
+- depends_on: {db: {condition: service_healthy, required: false, restart: true}}
+- deploy: {mode: global, endpoint_mode: vip, labels: [a=b]}
+- deploy: {replicas: 2, restart_policy: {condition: on-failure, delay: 9s, max_attempts: 2, window: 9s}}
+- deploy: {placement: {constraints: [node.role==worker], preferences: [{spread: node.labels.a}], max_replicas_per_node: 2}}
+- deploy: {update_config: &update {parallelism: 2, delay: 9s, failure_action: continue, monitor: 9s, max_failure_ratio: 0.5, order: start-first}}
+- deploy: {rollback_config: *update}
+- deploy: {resources: {limits: {cpus: 1, memory: 9m, pids: 9}, reservations: {cpus: 1, memory: 9m}}}
+- deploy: {resources: {reservations: {generic_resources: [{discrete_resource_spec: {kind: a, value: 1}}]}}}
+- deploy: {resources: {reservations: {devices: &gpus [{capabilities: [compute], count: 1, driver: d, options: [a=b]}, {capabilities: [video], device_ids: [a]}]}}}
+- gpus: *gpus
+- develop: {watch: [{path: a, action: sync, target: /a, ignore: [b], include: [c], initial_sync: true}]}
+- develop: {watch: [{path: a, action: sync+exec, target: /a, exec: &hook {command: a, user: u, privileged: true, working_dir: /w, environment: [A=1]}}]}
+- {post_start: [*hook], pre_stop: [*hook]}
+- pre_start: [{<<: *hook, image: a, per_replica: true}]
+- {device_cgroup_rules: ["c 1:3 mr"], devices: [{source: /dev/a, target: /dev/b, permissions: r}]}
+- {dns: 192.0.2.1, dns_opt: [use-vc], dns_search: a, expose: [80], extra_hosts: [a=192.0.2.1]}
+- {env_file: [{path: a.env, format: raw}, {path: missing.env, required: false}], environment: [B=1]}
+- {label_file: a.env, labels: [b=c], logging: {driver: local, options: {max-size: 1m}}}
+- extends: {file: base.yaml, service: base}
+- {external_links: ["a:b"], links: ["db:other"], mac_address: "02:42:ac:11:00:02"}
+- network_mode: none
+- networks: {n: {aliases: [a], ipv4_address: 192.0.2.9, ipv6_address: "2001:db8::9", link_local_ips: ["fe80::9"], interface_name: e}}
+- networks: {default: , n: {mac_address: "02:42:ac:11:00:02", driver_opts: {a: b}, priority: 9, gw_priority: 9}}
+- {group_add: [mail], init: true, ipc: "service:db", isolation: default, oom_kill_disable: true, oom_score_adj: 9, pid: host}
+- healthcheck: {test: a, interval: 9s, retries: 9, timeout: 9s, start_period: 9s, start_interval: 9s}
+- healthcheck: {disable: true}
+- {models: {m: {endpoint_var: A, model_var: B}}, provider: {type: a, options: {a: b}}, use_api_socket: true}
+- ports: [{name: a, mode: host, host_ip: 0.0.0.0, target: 80, published: 8000, protocol: udp, app_protocol: http}]
+- {platform: linux/arm64, privileged: true, pull_policy: always, pull_refresh_after: 1h, read_only: true, restart: always}
+- profiles: [a]
+- {runtime: crun, scale: 2, security_opt: [no-new-privileges], shm_size: 1m, sysctls: [a=1], storage_opt: {size: 1G}}
+- {stdin_open: true, stop_grace_period: 9s, stop_signal: SIGRTMIN+3, tmpfs: /t, tty: true, uts: host, userns_mode: host}
+- {ulimits: {nofile: {soft: 1, hard: 2}}, volumes_from: [db]}
+- volumes: [{type: bind, source: ./a, target: /a, read_only: true, consistency: cached, bind: {selinux: z}}]
+- volumes: [{type: bind, source: ./a, target: /a, bind: {propagation: rslave, create_host_path: false, recursive: disabled}}]
+- volumes: [{source: v, target: /a, volume: {labels: [a=b], nocopy: true, subpath: a}}]
+- volumes: [{type: tmpfs, target: /a, tmpfs: {size: 1m, mode: 448}}, {type: image, source: "a:1", target: /b, image: {subpath: a}}]
