@@ -12,6 +12,7 @@ INTENDED: dict[tuple[str, ...], str] = {
     ("HostConfig.RestartPolicy.*", "Config.StopTimeout"): "The cluster stops and restarts tasks, not the engine.",
     ("Config.Healthcheck.*",): "The node runs the health check. `swarmtui ps` shows the result; `docker ps` does not.",
     ("HostConfig.PortBindings.*",): "Ports listen on 127.0.0.1 by default, and swarmtui balances them across replicas.",
+    ("Config.MacAddress",): "`mac_address` is set on the container, where engines before Docker 25 expect it.",
     ("Config.Attach*",): "The node attaches to the container itself.",
     ("Mounts./etc/hosts.*",): "This file also lists the services that run as processes.",
     ("Mounts./run/secrets/*.Source", "Mounts./run/configs/*.Source", "Config.Env.SWARMTUI_SECRETS"): (

@@ -65,7 +65,7 @@ def test_the_host_listens_for_containers_on_this_machine_and_the_engine_elsewher
         PortConfig(5432, 5432, publish_mode=ingress),
         PortConfig(53, 53, "udp", publish_mode=host),
         PortConfig(80, 8080, publish_mode=host, address="0.0.0.0"),
-        PortConfig(9000, 9000, publish_mode=ingress),
+        PortConfig(9000, 9000, publish_mode=ingress, published_range=(1, 65535)),
         PortConfig(7000, 7000, publish_mode=ingress),
         PortConfig(7001, 7001, publish_mode=ingress),
     )
