@@ -5,6 +5,7 @@
     run_command      finds the cluster, runs the command and reports errors
     following        stops a streaming command when its output pipe is closed
     lesson           runs a lesson on a temporary cluster
+    lab              lists, checks or opens the lab's scripts
     share            starts the server for --share
     handover         passes the command to the cluster's warm process, if there is one
     warm, warm_fork  the warm process, and its fork that runs the command

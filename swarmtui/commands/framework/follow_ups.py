@@ -42,6 +42,23 @@ class OpenReplay(FollowUp):
 
 
 @attrs.frozen
+class ListLab(FollowUp):
+    """List the lab's scenes or challenges."""
+
+    challenges: bool
+
+
+@attrs.frozen
+class OpenLab(FollowUp):
+    """Open the scene, challenge or file that `word` names. With `check`, only print its verdict."""
+
+    word: str | None
+    without: str | None
+    nodes: str | None = None
+    check: bool = False
+
+
+@attrs.frozen
 class OpenLesson(FollowUp):
     """Play the lesson that `word` names, or the demo tour."""
 

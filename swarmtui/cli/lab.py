@@ -1,0 +1,72 @@
+"""Lists the lab's scenes, checks a script, or opens it on the screen."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.docker_text import counted
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.follow_ups import ListLab, OpenLab
+from swarmtui.commands.framework.output import Column, Document, Line, Listing, Row
+from swarmtui.interpreter.exit_codes import DONE, FAILED
+from swarmtui.lab.challenges import CHALLENGES
+from swarmtui.lab.rules import RULES
+from swarmtui.lab.run import Run
+from swarmtui.lab.script import Script, find_script
+
+if TYPE_CHECKING:
+    from swarmtui.console.share.presenter import Share
+
+
+def run_lab(context: Context, order: ListLab | OpenLab, share: Share | None) -> int:
+    """Return the exit code. Raises CommandFailed."""
+    if isinstance(order, ListLab):
+        context.out.show(_listing(order))
+        return DONE
+    script = Script() if order.word is None else find_script(order.word, context.place.start)
+    for key, value in (("without", order.without), ("nodes", order.nodes)):
+        if value is not None:
+            script = script.with_setting(key, value)
+    run = Run(script)
+    run.play_all()
+    if order.check:
+        context.out.show(_verdict(run))
+        return FAILED if run.violations else DONE
+    if not context.place.has_screen:
+        raise CommandFailed("the lab needs a terminal; without one, use: swarmtui lab check SCENE")
+    from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
+    from swarmtui.lab.screen.app import LabApp
+
+    if run.page_starts:  # a scene opens at its start, and a saved run where it was saved
+        run.go_to(0)
+    app = LabApp(run)
+    app.share = share
+    hang_up_with_the_terminal()
+    app.run()
+    for path in app.saved:
+        context.out.show(Line(f"saved {path}"))
+    return app.return_code or DONE
+
+
+def _listing(order: ListLab) -> Listing:
+    if order.challenges:
+        rows = [
+            Row({"name": name, "rule": one.rule, "goal": one.goal, "par": one.par}) for name, one in CHALLENGES.items()
+        ]
+    else:
+        rows = [Row({"name": rule.scene, "rule": name, "summary": rule.summary}) for name, rule in RULES.items()]
+    return Listing(tuple(Column(field.upper(), field) for field in rows[0].values), rows, quiet="name")
+
+
+def _verdict(run: Run) -> Document:
+    script = run.script
+    violations = [{"name": one.name, "move": run.move_of(one), "detail": one.detail} for one in run.violations]
+    value = {"name": script.name, "without": script.without, "moves": run.position, "violations": violations}
+    rules = f"without {script.without}" if script.without else "with all rules"
+    lines = [f"{script.name}: {counted(run.position, 'move')} {rules}"]
+    lines += ["VIOLATION at move {move}: {name}\n  {detail}".format_map(one) for one in violations] or ["no violation"]
+    if run.challenge:
+        value |= {"challenge": script.challenge, "solved_in": run.solved_in, "par": run.challenge.par}
+        lines.append(f"{script.challenge}: {run.challenge.grade(run.solved_in)}")
+    return Document(value, "\n".join(lines))
