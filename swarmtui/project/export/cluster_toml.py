@@ -13,6 +13,7 @@ from swarmtui.parsing.tables import WrittenFloat
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.keys import SERVICE_KEYS
+from swarmtui.project.compose.networks import NETWORK_KEYS
 
 
 def tables_of(file: ClusterFile) -> dict[str, Any]:
@@ -27,6 +28,8 @@ def tables_of(file: ClusterFile) -> dict[str, Any]:
         for name in file.services
     }
     for name, spec in file.services.items():
+        if not spec.task_template.is_container:
+            services[name] = {key: item for key, item in services[name].items() if key not in NETWORK_KEYS}
         if any(one.service not in services[name].get("depends_on", ()) for one in spec.depends_on):  # implied ones
             services[name] = {key: item for key, item in services[name].items() if key.lower() != "depends_on"}
             services[name]["depends_on"] = {
