@@ -36,7 +36,8 @@ FOLLOWING = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watc
 
 def run_here(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
     """`run` with the standard streams of this process."""
-    terminal = shell_terminal(parsed.format, quiet=parsed.arguments.flag("quiet"), environment=os.environ)
+    environment = {**os.environ, "TERM": "dumb"} if parsed.is_plain else os.environ
+    terminal = shell_terminal(parsed.format, quiet=parsed.arguments.flag("quiet"), environment=environment)
     try:
         return run(parsed, terminal, when_done=when_done)
     except KeyboardInterrupt:
@@ -70,6 +71,15 @@ def run(
     context = Context(out=terminal, place=place, machine=machine, read_input=_standard_input)
     context.confirm = _ask_person if place.is_terminal else None
     try:
+        if parsed.project:
+            from swarmtui.commands.deploy.project_selection import NoProjectCluster, select_project
+
+            try:
+                arguments = select_project(context, command, arguments, parsed.project)
+            except Exception as error:
+                code = _fail(error, terminal)
+                is_already_down = command.name == ("down",) and isinstance(error, NoProjectCluster)
+                return DONE if is_already_down else code
         code = _obey(command, context, arguments, when_done)
         if code == DONE and context.follow_up is not None:
             code = _follow_up(command, context, arguments, terminal)

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from swarmtui.commands.index import COMMON, GROUPS, INDEX, Entry, Word, common_of
 from swarmtui.interpreter.completion_names import Answer, names_of
+from swarmtui.interpreter.global_options import GLOBAL_OPTIONS
 
 BREAKS = "=:"  # where bash divides a word: it puts an answer behind the last of them
 FILE = Answer("", "file")  # any may stand here
@@ -53,7 +54,7 @@ def answers(words: Sequence[str], names: Names) -> list[Answer]:
 def _every(before: list[str], begun: str, names: Names) -> Iterator[Answer]:
     cluster = ""
     while before and before[0].startswith("-"):  # what stands before the command
-        option = _option_of(before.pop(0), COMMON)
+        option = _option_of(before.pop(0), GLOBAL_OPTIONS)
         if option is not None and not option.is_flag:
             if not before:
                 yield from _values(option, begun, names, "")

@@ -17,7 +17,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import click
 
 from swarmtui.commands.index import INDEX, Entry, Word, common_of
+from swarmtui.interpreter.compose_alternatives import COMMANDS as COMPOSE_COMMANDS
+from swarmtui.interpreter.compose_alternatives import alternative
 from swarmtui.interpreter.formats import Format, InvalidFormat, parse_format
+from swarmtui.interpreter.global_options import BY_FLAG, PROJECT_OPTIONS, split_global_options
 from swarmtui.interpreter.help_text import PROGRAM, command_help, group_help, usage
 from swarmtui.parsing.suggestions import did_you_mean
 from swarmtui.version import __version__
@@ -46,6 +49,8 @@ class Parsed(NamedTuple):
     cluster: str | None = None
     format: Format = Format()
     help: str | None = None
+    project: Mapping[str, Any] = {}  # the project options before the command
+    is_plain: bool = False  # no colours and no cursor movement
 
     @property
     def command(self) -> Command | None:
@@ -77,32 +82,31 @@ def split_line(line: str) -> list[str]:
 
 def parse(words: Sequence[str]) -> Parsed:
     """The order that these words are. Raises UsageProblem."""
-    words = list(words)
-    cluster, form, help_asked = None, None, False
-    while words and words[0].startswith("-"):
-        word = words.pop(0)
-        option, equals, value = word.partition("=")
-        if word in ("-h", "--help"):
-            help_asked = True
-        elif word in ("-V", "--version"):
-            return Parsed(help=f"{PROGRAM} {__version__}")
-        elif option in ("--cluster", "--format"):
-            if not equals and not words:
-                raise UsageProblem(f"{option} needs a value")
-            value = value if equals else words.pop(0)
-            cluster, form = (value, form) if option == "--cluster" else (cluster, value)
-        else:
-            near = _nearest(option, ("--cluster", "--format", "--help", "--version"))
-            raise UsageProblem(f"no such option: {option}{near}")
+    try:
+        options, words = split_global_options(list(words))
+    except ValueError as error:
+        raise UsageProblem(str(error)) from None
+    if "version" in options:
+        return Parsed(help=f"{PROGRAM} {__version__}")
+    if words and words[0].startswith("-"):
+        flag = words[0].partition("=")[0]
+        if reason := alternative("", flag):
+            raise UsageProblem(_unsupported(flag, reason))
+        raise UsageProblem(f"no such option: {flag}{_nearest(flag, [one for one in BY_FLAG if one.startswith('--')])}")
+    cluster, form, help_asked = options.get("cluster"), options.get("format"), "help" in options
+    project = {one.name: options[one.name] for one in PROJECT_OPTIONS if one.name in options}
     if words[:1] == ["help"]:
         help_asked, words = True, words[1:]
     command, rest = _find(words)
     if command is None:
         shows_help = help_asked or bool(words)
-        return Parsed(cluster=cluster, format=_format(form, ()), help=group_help(tuple(words)) if shows_help else None)
+        text = group_help(tuple(words)) if shows_help else None
+        return Parsed(cluster=cluster, format=_format(form, ()), help=text, project=project)
     if help_asked:
         return Parsed(command.name, help=command_help(command))
-    return _parsed(command, rest, cluster, form)
+    parsed = _parsed(command, rest, cluster, form)
+    is_plain = options.get("ansi") == "never" or options.get("progress") == "plain"
+    return parsed._replace(project=project, is_plain=is_plain or bool(parsed.values.get("no_color")))
 
 
 def _find(words: list[str]) -> tuple[Entry | None, list[str]]:
@@ -121,6 +125,8 @@ def _find(words: list[str]) -> tuple[Entry | None, list[str]]:
             return None, []
         choices = words_after(prefix)
         if word not in choices:
+            if not prefix and word in COMPOSE_COMMANDS:
+                raise UsageProblem(_unsupported(word, COMPOSE_COMMANDS[word]))
             what = " ".join(prefix)
             kind = f"unknown {what} command" if prefix else "unknown command"
             raise UsageProblem(f"{kind} {word!r}{_nearest_command(prefix, word, choices)}", prefix)
@@ -223,15 +229,26 @@ def _divided(command: Entry, words: list[str]) -> tuple[list[str], tuple[str, ..
     position = 0
     while position < len(words) and places:
         word = words[position]
-        option = options.get(word)
-        position += 2 if option is not None and not option.is_flag else 1
+        position += 2 if _takes_next_word(word, options) else 1
         places -= not word.startswith("-")
     after = words[position:]
     return words[:position], tuple(after[1:] if after[:1] == ["--"] else after)
 
 
+def _takes_next_word(word: str, options: Mapping[str, Word]) -> bool:
+    """True for `--user` and `-Tu`, false for `-uroot`."""
+    is_short = word.startswith("-") and not word.startswith("--")
+    flags = [f"-{letter}" for letter in word[1:]] if is_short else [word]
+    with_value = [flag in options and not options[flag].is_flag for flag in flags]
+    return any(with_value) and not any(with_value[:-1])
+
+
+def _unsupported(word: str, reason: str) -> str:
+    return f"Docker's {word} is not supported: {reason}"
+
+
 def _no_such_option(command: Entry, error: click.NoSuchOption) -> str:
-    reason = command.foreign.get(error.option_name)
+    reason = command.foreign.get(error.option_name) or alternative(command.words, error.option_name)
     if reason is None:
         text = _lower(error.format_message())
         values = [word.metavar for word in command.parameters if not word.flags]
@@ -241,7 +258,7 @@ def _no_such_option(command: Entry, error: click.NoSuchOption) -> str:
                 f"{' '.join(values)}"
             )
         return text
-    return f"Docker's {error.option_name} is not supported: {reason}"
+    return _unsupported(error.option_name, reason)
 
 
 def _format(text: str | None, help_words: Sequence[str]) -> Format:

@@ -67,9 +67,9 @@ def test_lines_become_orders(line, name, values):
     [
         ("statsu", "unknown command 'statsu'; did you mean 'stats'? See 'swarmtui --help'"),
         ("stat", "unknown command 'stat'; did you mean 'stats'?"),
-        ("top", "unknown command 'top'. See 'swarmtui --help'"),  # and not: did you mean 'stop'?
+        ("ill", "unknown command 'ill'. See 'swarmtui --help'"),  # and not: did you mean 'kill'?
         ("kil n1", "unknown command 'kil'; did you mean 'kill'?"),
-        ("scale web=3", "unknown command 'scale'; did you mean 'service scale'?"),
+        ("rollback web", "unknown command 'rollback'; did you mean 'service rollback'?"),
         ("xyzzy", "unknown command 'xyzzy'. See 'swarmtui --help'"),
         ("service crate", "unknown service command 'crate'; did you mean 'create'?"),
         ("plugin ls", "unknown command 'plugin'"),
@@ -80,11 +80,9 @@ def test_lines_become_orders(line, name, values):
             "no such option '-5'; put -- before a value that starts with a dash: swarmtui kv put -- KEY VALUE. See",
         ),
         ("kill", "missing argument 'TARGET'"),
-        ("up --wait 3s", "'--wait-timeout'"),
-        ("exec -T web true", "omit it"),
-        ("logs --no-log-prefix", "--raw"),
+        ("logs --index 2 web", "web.2"),
         ("up --managers x", "'x' is not a whole number"),
-        ("up --wait-timeout 5", "invalid duration '5'"),
+        ("up --wait-timeout 5x", "invalid duration '5x'"),
         ("up --managers", "requires an argument"),
         ("--cluster '' down", "--cluster needs a value"),
         ("down --cluster ''", "--cluster needs a value"),

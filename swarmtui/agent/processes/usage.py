@@ -46,6 +46,12 @@ def usage_of(pids: Iterable[int]) -> Mapping[int, Usage]:
     return {pid: _sum(_tree(table[pid], table)) for pid in pids if pid in table}
 
 
+def pids_of_task(pid: int) -> list[int]:
+    """All processes of the task whose first process this is."""
+    table = scan()
+    return sorted(process.pid for process in _tree(table[pid], table)) if pid and pid in table else []
+
+
 def _tree(first: Process, table: Table) -> list[Process]:
     """With those that have lost their parent: they are still of the task's own session."""
     session = [process for process in table.values() if process.session == first.pid]

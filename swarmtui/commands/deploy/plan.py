@@ -111,6 +111,20 @@ def plan_up(context: Context, options: UpOptions) -> UpPlan:
     return _apart_from_original(context, plan)
 
 
+def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Path]:
+    """The selected project and its directory, for the commands that cannot do without a file."""
+    plan = plan_up(context, options)
+    if plan.file is None or plan.path is None:
+        raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
+    return plan.file, plan.path.parent
+
+
+def _selects_own_cluster(context: Context, options: UpOptions) -> bool:
+    """Whether the selected cluster is the one beside the first file of -f."""
+    paths = named_files(options.file, context.place.start)
+    return bool(paths) and context.place.selector == str(paths[0].parent / CLUSTER_DIRECTORY)
+
+
 def _refuse_foreign_name(base: Path) -> None:
     """Files, messages and environments name the directory, and all of them are UTF-8."""
     readable = os.fsencode(base).decode(errors="replace")
@@ -169,7 +183,7 @@ def _plan(context: Context, options: UpOptions) -> UpPlan:
         project_name=options.project_name,
         awaited=options.exit_code_from,
     )
-    if context.place.selector is not None:
+    if context.place.selector is not None and not _selects_own_cluster(context, options):
         if options.file:
             raise WrongUsage("--cluster selects an existing cluster and cannot be combined with -f")
         try:

@@ -12,6 +12,8 @@ from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Document, Line, Note
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.objects.states import MountType
+from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.export.cluster_toml import as_toml, tables_of
 
 STANDARD_OUTPUT = 1
@@ -25,11 +27,23 @@ async def show_config(context: Context, arguments: Arguments) -> None:
     _refuse_own_output(plan.paths[0])
     for note in (plan.introduction, *plan.file.notes):
         context.out.show(Note(note))
-    if arguments.flag("services"):
-        for name in plan.file.services:
+    if (names := _listed(plan.file, arguments)) is not None:
+        for name in names:
             context.out.show(Line(name))
     elif not arguments.flag("quiet"):
         context.out.show(Document(tables_of(plan.file), text=as_toml(plan.file).rstrip("\n"), escapable=True))
+
+
+def _listed(file: ClusterFile, arguments: Arguments) -> list[str] | None:
+    containers = [one.task_template.container_spec for one in file.services.values() if one.task_template.is_container]
+    volumes = {mount.source for one in containers for mount in one.mounts if mount.type is MountType.VOLUME}
+    lists = {
+        "services": list(file.services),
+        "images": sorted({one.image for one in containers}),
+        "profiles": sorted(file.service_profiles),
+        "volumes": sorted(volumes - {""}),
+    }
+    return next((names for option, names in lists.items() if arguments.flag(option)), None)
 
 
 def _refuse_own_output(path: Path) -> None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from itertools import chain
 from pathlib import Path
@@ -36,18 +36,23 @@ ERROR_OUTPUT = 2  # its progress is no output of ours
 
 
 async def with_images(
-    context: Context, file: ClusterFile, directory: Path, again: bool, said: type[Line | Note] = Line
+    context: Context,
+    file: ClusterFile,
+    directory: Path,
+    again: bool,
+    said: type[Line | Note] = Line,
+    flags: Sequence[str] = (),
 ) -> ClusterFile:
     """The file with its images made: those that are missing, or (`again`) all. `directory` is the project's. Raises CommandFailed."""
     services = dict(file.services)
-    used = {_image_of(spec) for spec in services.values()}
+    used = {image_of(spec) for spec in services.values()}
     used |= {
-        _tagged(file.builds[base].image)
+        tagged(file.builds[base].image)
         for name in services.keys() & file.builds.keys()
         for base in file.builds[name].bases
         if base in file.builds
     }
-    own = {_tagged(build.image) for name, build in file.builds.items() if name in services}
+    own = {tagged(build.image) for name, build in file.builds.items() if name in services}
     after = {name: list(names) for name, names in names_of(services.values()).items()}
     for name, one in file.builds.items():
         after.setdefault(name, []).extend(one.bases)
@@ -55,7 +60,7 @@ async def with_images(
     builds = {
         name: build
         for name in chain.from_iterable(order)
-        if (build := file.builds.get(name)) and (name in services or _tagged(build.image) in used - own)
+        if (build := file.builds.get(name)) and (name in services or tagged(build.image) in used - own)
     }
     images = {
         name: "" if again else await image_id(context.place.environment, build.image) for name, build in builds.items()
@@ -65,19 +70,19 @@ async def with_images(
         image = images[name]
         if not image:
             context.out.show(said(f"building {name}"))
-            await make_image(context, name, build, directory)
+            await make_image(context, name, build, directory, flags)
             image = await image_id(context.place.environment, build.image)
         for user, spec in file.services.items():  # a worker often names the image that the web service builds
-            if _image_of(spec) == _tagged(build.image):
+            if image_of(spec) == tagged(build.image):
                 services[user] = _with_label(spec, image)
     return attrs.evolve(file, services=services)
 
 
-def _image_of(spec: ServiceSpec) -> str:
-    return _tagged(spec.task_template.container_spec.image) if spec.task_template.is_container else ""
+def image_of(spec: ServiceSpec) -> str:
+    return tagged(spec.task_template.container_spec.image) if spec.task_template.is_container else ""
 
 
-def _tagged(image: str) -> str:
+def tagged(image: str) -> str:
     return image if ":" in posixpath.basename(image) else f"{image}:latest"
 
 
@@ -95,7 +100,7 @@ def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> 
         )
 
 
-async def make_image(context: Context, name: str, build: Build, directory: Path) -> None:
+async def make_image(context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()) -> None:
     shell = {**STABLE_IMAGE_ID, **build.variables, **context.place.environment}
     stdin: IO[bytes] | bytes = b""
     flags = await _flag_words(context, name, build, directory, shell)
@@ -117,7 +122,7 @@ async def make_image(context: Context, name: str, build: Build, directory: Path)
                 stdin = stack.enter_context((scratch / "context.tar").open("rb"))
         except (OSError, ValueError) as error:
             raise CommandFailed(f"cannot build {name}: {error}; fix this or edit .dockerignore") from None
-        command = (*docker_of(shell), "build", *build.options, *flags, *source)
+        command = (*docker_of(shell), "build", *build.options, *flags, *flags, *source)
         done = await run_docker(shell, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
     if done.returncode:
         raise CommandFailed(f"cannot build {name}: {command[0]} build exited with code {done.returncode}")

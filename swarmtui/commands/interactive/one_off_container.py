@@ -47,6 +47,7 @@ class Request:
     command: Sequence[str]
     variables: Mapping[str, str]
     is_terminal: bool
+    publishes_ports: bool
 
 
 @contextlib.asynccontextmanager
@@ -59,7 +60,9 @@ async def one_off_container(
     if project.manifest is None and any(is_own_volume(mount) for mount in task.spec.container_spec.mounts):
         raise CannotRun(NO_VOLUMES_YET)
     labels = {CLUSTER: around.manifest.id or task.id, TASK: task.id}
-    ports = () if request.command else tuple(one for one in service.endpoint_spec.ports if _can_publish(one))
+    ports = (
+        () if not request.publishes_ports else tuple(one for one in service.endpoint_spec.ports if _can_publish(one))
+    )
     try:
         with scratch_directory(project.base, "run") as private:
             async with engine_at(find_engine(shell)) as engine:

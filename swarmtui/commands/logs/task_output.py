@@ -21,6 +21,7 @@ from swarmtui.commands.framework.errors import CommandFailed, TryLater, exit_cod
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.logs.merging import Live, Past, Show
 from swarmtui.commands.logs.sources import Source, as_sources, sources_of
+from swarmtui.commands.options.compose import NO_COLOR
 from swarmtui.commands.query.listing_options import NO_RESOLVE
 from swarmtui.commands.query.targets import EVERY_KIND, Kind
 from swarmtui.commands.query.time_span import SINCE, UNTIL, Span, asked_span
@@ -56,15 +57,14 @@ LOG_OPTIONS = (
         reader=parse_tail,
     ),
     flag("-t --timestamps", "Show timestamps"),
-    flag("--raw", "Do not prefix lines with the task name"),
+    flag("--raw --no-log-prefix", "Do not prefix lines with the task name", name="raw"),
+    NO_COLOR,
     flag("--no-trunc", "Include the full task ID in the prefix"),
     flag("--no-task-ids", "Never include task IDs in the prefix"),
     NO_RESOLVE,
 )
 LOG_FOREIGN = {
     "--details": "there are no log driver details; use --no-trunc for task IDs, or --format json for all fields",
-    "--no-color": "set NO_COLOR=1",
-    "--no-log-prefix": "use --raw to omit the prefix",
 }
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping, Sequence
 
 import trio
@@ -26,15 +25,13 @@ CANNOT_RUN = 125  # as `docker run`
 ASKED_AT_ONCE = 32
 
 
-async def run_container(
-    context: Context, service: ServiceSpec, command: Sequence[str], variables: Mapping[str, str], project: Project
-) -> int:
+async def run_container(context: Context, service: ServiceSpec, request: Request, project: Project) -> int:
     """Its exit code. The docker command brings it together with our streams and signals."""
 
     def tell(text: str, trouble: str = "") -> None:
         context.out.show(Note(text))
 
-    shell, request = context.place.environment, Request(command, variables, os.isatty(0) and os.isatty(1))
+    shell = context.place.environment
     grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
     try:
         async with one_off_container(service, request, project, shell, tell) as (engine, id):

@@ -11,6 +11,7 @@ from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.errors import WrongUsage
 
 WAIT_TIMEOUT_S = 30.0
+FOREGROUND_OPTIONS = ("exit_code_from", "abort_on_container_exit", "abort_on_container_failure", "foreground")
 
 
 @attrs.frozen(kw_only=True)
@@ -33,21 +34,35 @@ class UpOptions:
 
     # How to apply the project
     build: bool = False
+    no_build: bool = False
+    pull: str = ""
+    quiet_build: bool = False
+    quiet_pull: bool = False
+    force_recreate: bool = False
+    remove_orphans: bool = False
+    scale: tuple[tuple[str, int], ...] = ()
     reset: tuple[str, ...] = ()
     wait_timeout: float = WAIT_TIMEOUT_S
 
     # What to do afterwards
     detach: bool = False
+    wait: bool = False
     watch: bool = False
     foreground: bool = False
     exit_code_from: str = ""
+    abort_on_container_exit: bool = False
+    abort_on_container_failure: bool = False
+    no_log_prefix: bool = False
+    timestamps: bool = False
 
     for_run: bool = False  # not a flag: `run` is starting a service's dependencies
 
     def __attrs_post_init__(self) -> None:
-        if self.detach and self.in_foreground:
-            other = "--exit-code-from" if self.exit_code_from else "--foreground"
-            raise WrongUsage(f"--detach cannot be combined with {other}")
+        if self.build and self.no_build:
+            raise WrongUsage("--build cannot be combined with --no-build")
+        if (self.detach or self.wait) and self.in_foreground:
+            other = next(name for name in FOREGROUND_OPTIONS if getattr(self, name)).replace("_", "-")
+            raise WrongUsage(f"{'--detach' if self.detach else '--wait'} cannot be combined with --{other}")
         if self.watch and self.in_foreground:
             raise WrongUsage("--watch cannot be combined with --foreground; see the output with: swarmtui logs -f")
 
@@ -57,7 +72,7 @@ class UpOptions:
 
     @property
     def in_foreground(self) -> bool:
-        return self.foreground or bool(self.exit_code_from)
+        return any(getattr(self, name) for name in FOREGROUND_OPTIONS)
 
     @property
     def project_words(self) -> tuple[str, ...]:

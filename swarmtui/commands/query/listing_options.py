@@ -24,12 +24,15 @@ NO_RESOLVE = flag("--no-resolve", "Show node IDs instead of names")
 CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state")
 
 
+def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) -> list[Task]:
+    names = {task.id: shown_name(task, {} if arguments.flag("no_resolve") else tables.node_names) for task in tasks}
+    return filtered(tasks, arguments.values.get("filter") or (), task_filters(names, tables.node_names))
+
+
 def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: Iterable[Task]) -> None:
     """Docker's table of these tasks, by the options FILTER, NO_TRUNC and NO_RESOLVE where the command has them."""
     resolve = not arguments.flag("no_resolve")
-    tasks = list(tasks)
-    names = {task.id: shown_name(task, tables.node_names if resolve else {}) for task in tasks}
-    wanted = filtered(tasks, arguments.values.get("filter") or (), task_filters(names, tables.node_names))
+    wanted = filter_tasks(arguments, tables, list(tasks))
     now, by_service = context.wall(), tables.tasks_by_service()
     crashing = {
         service.id: loop.text(now)

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from swarmtui.commands.framework.command import (
+    Arguments,
     Completes,
     Context,
     positional,
@@ -15,6 +18,22 @@ from swarmtui.objects.states import TaskState
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 
 TARGET = positional("target", "A task, or a service to use its first running task", completes=Completes.TASK)
+
+
+def replica_name(word: str, arguments: Arguments) -> str:
+    """`web.2` for `--index 2 web`."""
+    return word if arguments.get("index") is None else f"{word}.{arguments.get('index')}"
+
+
+async def running_tasks(context: Context, words: Sequence[str]) -> list[Task]:
+    """The running tasks that these services or tasks name; without words, all of them."""
+    view = await fetch_view(context, "node", "service", "task")
+    tasks = [] if words else [task for service in view.services for task in current_tasks(view, service)]
+    for word in words:
+        target = resolve(word, view, (Kind.TASK, Kind.SERVICE))
+        assert not isinstance(target, NodeTarget)
+        tasks += current_tasks(view, target.service) if isinstance(target, ServiceTarget) else [target.task]
+    return sorted(filter(_runs, tasks), key=lambda task: (task.service_name, task.slot))
 
 
 async def enter_task(context: Context, word: str, attach: bool) -> tuple[Task, str, TaskSurroundings]:

@@ -42,7 +42,7 @@ def effect_of(command: Command, view: View, arguments: Arguments) -> Effect:
             effect(view, alone(word))
             found.append(word)
     with suppress(CommandFailed):  # each is there, and together they are refused, as a node on both sides of a cut
-        return effect(view, alone(*found))
+        return effect(view, alone(*found)) if found else Effect()
     return Effect()
 
 
@@ -64,7 +64,7 @@ def restart_effect(view: View, arguments: Arguments) -> Effect:
 
 def stop_effect(view: View, arguments: Arguments) -> Effect:
     """As `switch_effect`, but that a service stays stopped, whatever its mode."""
-    targets = [resolve(word, view) for word in arguments.texts("targets")]
+    targets = [resolve(word, view) for word in arguments.texts("targets") or [one.id for one in view.services]]
     stopped = ending_services(
         view, [target.service for target in targets if isinstance(target, ServiceTarget)], "until it is started again"
     )

@@ -10,6 +10,8 @@ import trio
 
 from swarmtui.client.status import ClusterStatus
 from swarmtui.commands.deploy.apply_file import apply_file, differing_nodes, differing_settings
+from swarmtui.commands.deploy.orphans import remove_orphans
+from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.output import Failure, Line, Note
@@ -17,13 +19,15 @@ from swarmtui.commands.query.quorum_advice import only_way, way_back
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.free_ports import apply_with_free_port
+from swarmtui.commands.up.recreate import mark_for_recreation, recreate
 from swarmtui.commands.waiting.cluster import OFF, HealthWait, once_it_answers, status_now, summary, why_off
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.commands.waiting.stop_start import release_held, start_lost, start_or_say
+from swarmtui.commands.waiting.stop_start import release_held, start_if_all_stopped, start_lost, start_or_say
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.specs import with_tasks_anew
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.loader import is_yaml
 from swarmtui.wire.codec import prepare
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 
@@ -88,11 +92,24 @@ async def _apply(context: Context, deployment: Deployment, file: ClusterFile, mi
     settings = differing_settings(file, deployment.manifest)
     for line in settings:
         context.out.show(Failure(line))
+    if options.remove_orphans and plan.paths:
+        await remove_orphans(context, file)
+    existing = (options.names or file.services) if options.force_recreate else file.services
+    marked = (
+        await mark_for_recreation(context, existing, force=options.force_recreate) if deployment.was_running else []
+    )
     if plan.is_packaged:
         refused = await apply_with_free_port(context, file.services, options.reset)
     else:
         refused = await apply_file(context, file, options.reset, rerun=not plan.is_restore)
+    for name, replicas in options.scale:  # also overrides a count that was set by hand
+        from swarmtui.commands.options.service import scaled_spec
+
+        await change_spec(context, name, partial(scaled_spec, replicas=replicas))
+    await recreate(context, marked)
     await _restart_for(context, deployment.changed_programs)
+    if deployment.was_running and plan.path is not None and is_yaml(plan.path.name):
+        await start_if_all_stopped(context, file.services)
     await start_or_say(context, file.services, by_name=bool(options.names) and not options.for_run)
     return len(settings) + refused
 
@@ -139,8 +156,6 @@ async def _restart_for(context: Context, programs: Mapping[str, str]) -> None:
     """Those of `bring_shell`, but for what is being replaced anyway."""
     if not programs:
         return
-    from swarmtui.commands.deploy.spec_change import change_spec
-
     tables = await fetch(context, "service", "task", consistent=True)
     by_service = tables.tasks_by_service()
     for service in tables.services:

@@ -37,7 +37,7 @@ async def bring_up(context: Context, options: UpOptions) -> None:
     deployment = create_deployment(context, options, plan)
     if options.in_foreground:
         await _up_in_foreground(context, deployment)
-    elif context.place.has_screen and not options.detach and not options.watch:
+    elif context.place.has_screen and not (options.detach or options.wait or options.watch):
         await _up_with_console(context, deployment)
     else:
         await _up_detached(context, deployment)

@@ -16,6 +16,7 @@ from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, exit_c
 from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output
 from swarmtui.commands.logs.task_output import show_logs
 from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.waiting.task_exits import Endings
 
@@ -62,7 +63,7 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
     over, code = trio.Event(), 0
     seen = attrs.evolve(context, out=_WhileSeen(context.out, over.set))
     watched = attrs.evolve(seen, out=_TillItStops(seen.out, over))
-    endings = Endings(context.wall(), deployment.options.exit_code_from)
+    endings = Endings(context.wall(), deployment.options)
 
     async def show_all() -> None:
         await _unless(over, start, watched)
@@ -73,7 +74,7 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
             nursery.start_soon(watch_endings, inner)
             endings.cannot_start = not await _unless(over, partial(_goes_well, bring_up), inner)
             while True:
-                await _goes_well(_follow_output, inner)
+                await _goes_well(partial(_follow_output, deployment.options), inner)
                 await trio.sleep(AGAIN_S)
 
     async def watch_endings(inner: Context) -> None:
@@ -135,5 +136,6 @@ async def _goes_well(act: Step, context: Context) -> bool:
         return False
 
 
-async def _follow_output(context: Context) -> None:
-    await show_logs(context, Arguments({"follow": True, "tail": "all"}), ())
+async def _follow_output(options: UpOptions, context: Context) -> None:
+    values = {"follow": True, "tail": "all", "raw": options.no_log_prefix, "timestamps": options.timestamps}
+    await show_logs(context, Arguments(values), ())

@@ -28,7 +28,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
-    plan = plan_up(context, options)
+    plan = _scaled(plan_up(context, options), options)
     existing = context.machine.manifest(plan.directory) if plan.is_there else None
     file = with_timing(plan.file, options.timing, existing)
     running = is_running(context, plan)
@@ -44,10 +44,10 @@ async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
             context.out.show(Note(note))
         if not running:
             file = await _with_existing_data(context, plan, file, None if plan.copied else existing)
-        if file.builds:
-            from swarmtui.commands.images.build import with_images  # most projects build nothing
+        if file.builds or options.pull:
+            from swarmtui.commands.images.provide import provide_images  # most projects build nothing
 
-            file = await with_images(context, file, plan.env_file.parent, options.build)
+            file = await provide_images(context, file, plan.env_file.parent, options)
         if not running and (line := hosts_line(file.services)):
             context.out.show(Note(line))
     plan = attrs.evolve(plan, file=file)
@@ -70,6 +70,18 @@ async def _with_existing_data(
 
         await check_existing_data(context, file, existing)
     return file
+
+
+def _scaled(plan: UpPlan, options: UpOptions) -> UpPlan:
+    """--scale counts as part of the file, so the next `up` without it restores the file's count, as in Compose."""
+    for name, replicas in options.scale:
+        from swarmtui.commands.options.service import scaled_spec
+
+        if plan.file is None or name not in plan.services:
+            raise CommandFailed(f"--scale: no such service: {name}; {nearest(name, plan.services)}")
+        services = {**plan.services, name: scaled_spec(plan.services[name], replicas)}
+        plan = attrs.evolve(plan, file=attrs.evolve(plan.file, services=services))
+    return plan
 
 
 def is_running(context: Context, plan: UpPlan) -> bool:

@@ -10,13 +10,17 @@ from swarmtui.commands.framework.command import (
     Needs,
     Risk,
     flag,
+    option,
 )
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.commands.options.compose import REMOVE_ORPHANS, TIMEOUT
+from swarmtui.datadir.layout import DIRECTORY_NAME
 
 
 async def run_down(context: Context, arguments: Arguments) -> None:
     from swarmtui.client.discovery import CopiedCluster
+    from swarmtui.client.errors import NoCluster
 
     machine, volumes = context.machine, arguments.flag("volumes")
     try:
@@ -30,29 +34,70 @@ async def run_down(context: Context, arguments: Arguments) -> None:
         machine.remove(copy.directory)
         context.out.show(Line(f"deleted the copy {copy.directory}; the cluster in {copy.original.parent} is unchanged"))
         return
+    except NoCluster as error:
+        if not _is_unstarted_compose_project(context):
+            raise
+        context.out.show(Note(str(error)))
+        return
     manifest = machine.manifest(directory)
     name = manifest.name
     if volumes:
+        from swarmtui.commands.deploy.down_options import refuse_other_project
         from swarmtui.commands.deploy.volumes import agree_to_delete, container_volumes, delete_container_volumes
 
+        refuse_other_project(context, arguments, directory, manifest)
         await agree_to_delete(context, arguments, directory, await container_volumes(directory, manifest.id))
     if await machine.wake_host(directory):
+        if arguments.flag("remove_orphans") or arguments.get("timeout") is not None:
+            from swarmtui.commands.deploy.down_options import before_shutdown
+
+            await before_shutdown(context, arguments, directory)
         await shut_down(context, directory, name)
     elif await machine.end_leftovers(directory):
         context.out.show(Line(f"{name} is down; its host had already exited"))
     else:
         context.out.show(Note(f"{name} is not running"))
+    if arguments.flag("rmi"):
+        from swarmtui.commands.deploy.down_options import remove_images
+
+        await remove_images(context, arguments, directory)
     if volumes:
         await delete_container_volumes(context, directory, manifest)
         machine.remove(directory)
         context.out.show(Line(f"deleted {name}'s data: {directory}"))
 
 
+def _is_unstarted_compose_project(context: Context) -> bool:
+    """Scripts written for Compose often begin with `down`, and expect it to succeed."""
+    from swarmtui.commands.deploy.cluster_files import nearest_file
+    from swarmtui.project.loader import is_yaml
+
+    path = None if context.place.selector else nearest_file(context.place.start)
+    return path is not None and is_yaml(path.name) and not path.with_name(DIRECTORY_NAME).exists()
+
+
+def _parse_rmi(text: str) -> str:
+    if text not in ("local", "all"):
+        raise ValueError(f"expected local or all, not {text!r}")
+    return text
+
+
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("down",),
         summary="Stop the cluster and keep its data",
-        parameters=(flag("-v --volumes", "Also delete the cluster's data and volumes"), YES),
+        parameters=(
+            flag("-v --volumes", "Also delete the cluster's data and volumes"),
+            REMOVE_ORPHANS,
+            option(
+                "--rmi",
+                "Remove the services' images: all, or local for those built without a name",
+                metavar="TYPE",
+                reader=_parse_rmi,
+            ),
+            TIMEOUT,
+            YES,
+        ),
         run=run_down,
         risk=Risk.DESTROYS,
         undo="up",

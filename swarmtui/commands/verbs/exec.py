@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import trio
@@ -11,16 +10,16 @@ import trio
 from swarmtui.commands.framework.command import (
     Arguments,
     Command,
-    Completes,
     Context,
     Parameter,
     Risk,
     flag,
-    option,
 )
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
-from swarmtui.commands.query.running_task import TARGET, enter_task
-from swarmtui.commands.verbs.run import OWN_TERMINAL, VARIABLES, with_variables
+from swarmtui.commands.options.compose import REPLICA
+from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal
+from swarmtui.commands.query.running_task import TARGET, enter_task, replica_name
+from swarmtui.commands.verbs.run import VARIABLES, with_variables
 from swarmtui.objects.quantities import SECOND_NS
 
 if TYPE_CHECKING:
@@ -35,19 +34,20 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     command = arguments.texts("command")
     if not command:
         raise CommandFailed(f"missing command, for example: swarmtui exec {arguments.text('target')} -- env")
-    task, node, found = await enter_task(context, arguments.text("target"), attach=False)
+    task, node, found = await enter_task(context, replica_name(arguments.text("target"), arguments), attach=False)
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     if found.container:
-        argv = _inside(context, found, with_variables(arguments, context), arguments.text("workdir"), command)
+        argv = _inside(context, found, arguments)
         code = await context.machine.run_program(argv, context.place.environment, grace_s)
         if code:
             raise FailedWith("", code)
         return
+    check_process_options(arguments, task.service_name)
     environment = dict(os.fsdecode(variable).split("=", 1) for variable in found.environment)
     environment |= {name: value for name in ("TERM",) if (value := context.place.environment.get(name))}
     environment |= with_variables(arguments, context)
     directory = os.path.join(os.fsdecode(found.directory), arguments.text("workdir"))
-    if user := task.spec.container_spec.user:
+    if user := arguments.text("user") or task.spec.container_spec.user:
         command = context.machine.as_user(user, command)
     outcome: int | FailedWith = FailedWith(f"{task.name_on(node)} exited, so the command was stopped", KILLED)
 
@@ -69,20 +69,22 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
         raise outcome if isinstance(outcome, FailedWith) else FailedWith("", outcome)
 
 
-def _inside(
-    context: Context, found: TaskSurroundings, variables: Mapping[str, str], directory: str, command: Sequence[str]
-) -> tuple[str, ...]:
+def _inside(context: Context, found: TaskSurroundings, arguments: Arguments) -> tuple[str, ...]:
     """The docker command brings terminal and program together, whatever the engine is."""
     from swarmtui.commands.machine.docker_command import docker_at
 
-    words = [*docker_at(found.engine, context.place.environment), "exec", "--interactive"]
-    if os.isatty(0) and os.isatty(1):
+    words = [*docker_at(found.engine, context.place.environment), "exec"]
+    words.append("--detach" if arguments.flag("detach") else "--interactive")
+    if wants_terminal(arguments):
         words.append("--tty")
-    for name, value in variables.items():
+    if arguments.flag("privileged"):
+        words.append("--privileged")
+    for name, value in with_variables(arguments, context).items():
         words += ["--env", f"{name}={value}"]
-    if directory:
-        words += ["--workdir", directory]
-    return (*words, found.container, *command)
+    for name in ("workdir", "user"):
+        if value := arguments.text(name):
+            words += [f"--{name}", value]
+    return (*words, found.container, *arguments.texts("command"))
 
 
 COMMANDS: tuple[Command, ...] = (
@@ -93,16 +95,14 @@ COMMANDS: tuple[Command, ...] = (
         "exit code is passed on. It is stopped if the task exits.",
         parameters=(
             VARIABLES,
-            option(
-                "-w --workdir", "Working directory, relative to the task's", metavar="DIR", completes=Completes.FILE
-            ),
-            flag("-i --interactive", "Ignored; standard input is always connected"),
-            flag("-t --tty", "Ignored; the command always uses this terminal"),
+            *COMMAND_OPTIONS,
+            flag("-d --detach", "Run in the background of the container"),
+            flag("--privileged", "Give the command all capabilities in the container"),
+            REPLICA,
             TARGET,
-            Parameter(name="command", rest=True, bare=True, metavar="Command to run", help="What to run"),
+            Parameter(name="command", rest=True, bare=True, metavar="COMMAND [ARG...]", help="Command to run"),
         ),
         run=run_exec,
-        foreign={"-T": OWN_TERMINAL},
         risk=Risk.CHANGE,
         in_console=False,
         examples=("exec web env", "exec web.2 -- python manage.py shell"),

@@ -7,7 +7,9 @@ service is no fault but a desired state (`stopped`). Every order is idempotent: 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import partial
 
+import attrs
 import trio
 
 from swarmtui.commands.deploy.spec_change import change_spec
@@ -17,6 +19,7 @@ from swarmtui.commands.framework.command import (
     Command,
     Completes,
     Context,
+    Parameter,
     Risk,
     flag,
     option,
@@ -26,6 +29,7 @@ from swarmtui.commands.framework.effects import Effect, View, cutting, splitting
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongUsage, exit_code_of
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
+from swarmtui.commands.options.compose import TIMEOUT
 from swarmtui.commands.query.quorum_advice import only_way
 from swarmtui.commands.query.target_effects import restart_effect, stop_effect, switch_effect
 from swarmtui.commands.query.targets import (
@@ -39,7 +43,9 @@ from swarmtui.commands.query.targets import (
     resolve_node,
 )
 from swarmtui.commands.query.views import fetch_view
+from swarmtui.commands.waiting.all_services import for_all_services
 from swarmtui.commands.waiting.stop_start import start_ended, start_service, stop_service
+from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import with_tasks_anew
@@ -66,6 +72,12 @@ def _positive(text: str) -> float:
 
 FOR = option("--for", "Undo automatically after this duration", metavar="DURATION", name="for_s", reader=_positive)
 TARGETS = positional("targets", repeated=True, completes=Completes.TARGET, metavar="TARGET")
+_ANY_TARGETS = attrs.evolve(TARGETS, required=False)
+_FOR_ALL: Mapping[str, tuple[Parameter, ...]] = {
+    "stop": (TIMEOUT, _ANY_TARGETS),
+    "start": (flag("--wait", "Ignored; start always waits"), _ANY_TARGETS),
+    "restart": (_ANY_TARGETS,),
+}
 
 
 # ------------------------------------------------------------------------------------------------------ power and signals
@@ -75,20 +87,22 @@ async def _switch(context: Context, arguments: Arguments, action: str) -> None:
     """Does `action` to every target and goes on after one that failed."""
     words = arguments.texts("targets")
     known = {node.name: node.id for node in context.cluster.manifest.nodes}
-    view = await _view_if_any(context) if all(word in known for word in words) else await _view(context)
+    view = await _view_if_any(context) if words and all(word in known for word in words) else await _view(context)
 
     async def act(word: str) -> None:
         target = NodeTarget(known[word], word) if view is None else resolve(word, view)
+        if (timeout_s := arguments.get("timeout")) is not None and not isinstance(target, ServiceTarget):
+            raise WrongUsage(f"--timeout applies only to services; {target.name} is a {target.kind}")
         if isinstance(target, NodeTarget) and action in _BEGIN:
             await _begin(context, target.name, action)
         elif isinstance(target, NodeTarget):
             await context.cluster.host.power(target.name, action, for_s=arguments.get("for_s"))
         else:
             _refuse_limit(arguments, target)
-            await _signal(context, view, target, action)
+            await with_stop_timeout(context, timeout_s, partial(_signal, context, view, target, action), target.id)
         context.out.show(Line(target.name))
 
-    await for_each(context, words, act)
+    await (for_each(context, words, act) if words else for_all_services(context, action, act))
 
 
 async def _view(context: Context) -> View:
@@ -323,8 +337,9 @@ def _power_command(action: str, summary: str, risk: Risk, undo: str, *, takes_fo
         name=(action,),
         summary=summary,
         detail="TARGET is a node, a task (web.2), a service, an ID prefix, or one of leader, follower and worker. "
-        "If a node and a service have the same name, use node/NAME or service/NAME.",
-        parameters=(*((FOR,) if takes_for else ()), *((YES,) if effect else ()), TARGETS),
+        "If a node and a service have the same name, use node/NAME or service/NAME."
+        + (" Default: all services." if action in _FOR_ALL else ""),
+        parameters=(*((FOR,) if takes_for else ()), *((YES,) if effect else ()), *_FOR_ALL.get(action, (TARGETS,))),
         run=_switcher(action),
         risk=risk,
         undo=undo,

@@ -7,10 +7,18 @@ from collections.abc import Collection
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
 from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.effects import View
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.filters import any_of
-from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
+from swarmtui.commands.query.listing_options import (
+    CONSISTENT,
+    FILTER,
+    NO_RESOLVE,
+    NO_TRUNC,
+    QUIET,
+    filter_tasks,
+    show_tasks,
+)
 from swarmtui.commands.query.service_health import trouble_of
 from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, resolve
 from swarmtui.commands.query.views import Tables, show_tables
@@ -24,9 +32,10 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
         return await show_tables(context, arguments, "service", "task", "node")
 
     filters = arguments.values.get("filter") or ()
-    if word := arguments.text("target"):
+    if words := arguments.texts("targets"):
         tables, status = await together(tables_now, context.cluster.status)
-        tasks = _meant(word, View(status, tables.nodes, tables.services, tables.tasks))
+        view = View(status, tables.nodes, tables.services, tables.tasks)
+        tasks = list({task.id: task for word in words for task in _meant(word, view)}.values())
     else:
         tables = await tables_now()
         tasks = list(tables.tasks)
@@ -35,10 +44,14 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
         shown = [task for task in tasks if task.desired_state <= TaskState.RUNNING or not task.status.state.is_terminal]
         hidden = {task.service_id for task in tasks} - {task.service_id for task in shown}
         tasks = shown
+    if arguments.flag("services"):
+        for name in sorted({task.service_name for task in filter_tasks(arguments, tables, tasks)}):
+            context.out.show(Line(name))
+        return
     show_tasks(context, arguments, tables, tasks)
     if not arguments.flag("quiet"):
         _say_why_not_there(context, tables, hidden)
-        if not word:
+        if not words:
             say_stopped(context, tables.services)
 
 
@@ -80,7 +93,8 @@ COMMANDS: tuple[Command, ...] = (
             NO_TRUNC,
             NO_RESOLVE,
             CONSISTENT,
-            positional("target", required=False, completes=Completes.TARGET),
+            flag("--services", "Only show the names of the tasks' services"),
+            positional("targets", required=False, repeated=True, metavar="TARGET", completes=Completes.TARGET),
         ),
         run=run_ps,
         brief=True,

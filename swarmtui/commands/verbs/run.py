@@ -26,6 +26,8 @@ from swarmtui.commands.framework.command import (
 )
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_code_of
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.options.compose import IMAGE_OPTIONS
+from swarmtui.commands.options.one_off import COMMAND_OPTIONS, OVERRIDES, wants_terminal, with_overrides
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.objects.addresses import addresses_of
@@ -39,12 +41,6 @@ if TYPE_CHECKING:
 VARIABLES = option(
     "-e --env", "Set an environment variable; KEY alone copies it from your shell", metavar="KEY=VALUE", repeated=True
 )
-OWN_TERMINAL = "omit it; the command always uses swarmtui's terminal and standard input"
-RUN_FOREIGN = {
-    **dict.fromkeys(("-T", "-i", "-t"), OWN_TERMINAL),
-    "--build": "missing images are built automatically; to rebuild: swarmtui up -d --build SERVICE",
-    "--service-ports": "omit it; the service's own command gets its ports if they are free",
-}
 
 
 async def run_run(context: Context, arguments: Arguments) -> None:
@@ -67,28 +63,35 @@ async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
     name, command = arguments.text("service"), arguments.texts("command")
     described = dict(plan.file.services) if plan.file is not None else {}
     if plan.file is not None and name in described and described[name].task_template.is_container:
-        from swarmtui.commands.images.build import with_images
+        from swarmtui.commands.images.provide import provide_images
 
         alone = attrs.evolve(plan.file, services={name: described[name]})
-        described |= (await with_images(context, alone, plan.env_file.parent, again=False, said=Note)).services
+        options = UpOptions.from_arguments(arguments)
+        described |= (await provide_images(context, alone, plan.env_file.parent, options, Note)).services
     there = await _running(context, plan.directory)
-    service = _service(name, described, there)
+    service = with_overrides(_service(name, described, there), arguments, context.place.start)
     file = str(plan.path.relative_to(plan.base)) if plan.path is not None else ""
     manifest = context.machine.manifest(plan.directory) if plan.is_there else None
     files = local_files(context, service, plan.file.sources if plan.file is not None else ())
     project = Project(plan.base, file, manifest, addresses_of({**described, **there}.values()), files)
     if service.task_template.is_container:
+        from swarmtui.commands.interactive.one_off_container import Request
         from swarmtui.commands.machine.container_commands import run_container
 
-        if code := await run_container(context, service, command, with_variables(arguments, context), project):
+        is_own_command = not command and arguments.get("entrypoint") is None
+        publishes = is_own_command or arguments.flag("service_ports")
+        request = Request(command, with_variables(arguments, context), wants_terminal(arguments), publishes)
+        if code := await run_container(context, service, request, project):
             raise FailedWith("", code)
         return
+    command = (*arguments.texts("entrypoint"), *command)
     with context.machine.one_off(service, command, project, context.place.environment) as program:
         for text in program.notes:
             context.out.show(Note(text))
         environment = {**program.env, **with_variables(arguments, context)}
         grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
-        code = await context.machine.run_program(program.argv, environment, grace_s, directory=program.cwd)
+        directory = str(Path(program.cwd, arguments.text("workdir")))
+        code = await context.machine.run_program(program.argv, environment, grace_s, directory=directory)
     if code:
         raise FailedWith("", code)
 
@@ -159,6 +162,10 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(
             *FILE_OPTIONS,
             VARIABLES,
+            *COMMAND_OPTIONS,
+            *OVERRIDES,
+            flag("--build", "Rebuild the image first"),
+            *IMAGE_OPTIONS,
             flag("--no-deps", "Do not start the service's dependencies"),
             flag("--rm", "Ignored; accepted for Docker compatibility"),
             positional("service", completes=Completes.SERVICE),
@@ -172,7 +179,6 @@ COMMANDS: tuple[Command, ...] = (
             ),
         ),
         run=run_run,
-        foreign=RUN_FOREIGN,
         risk=Risk.CHANGE,
         needs=Needs.NOTHING,
         in_console=False,

@@ -13,10 +13,10 @@ from swarmtui.commands.framework.command import (
     option,
     positional,
 )
+from swarmtui.commands.options.compose import IMAGE_OPTIONS, NO_COLOR, REMOVE_ORPHANS, parse_seconds
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import WAIT_TIMEOUT_S, UpOptions
 from swarmtui.objects.notations import parse_count
-from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.project.timing_profiles import PROFILES
 
 
@@ -26,24 +26,17 @@ def _parse_timing(text: str) -> str:
     return text
 
 
+def _parse_scale(text: str) -> tuple[str, int]:
+    from swarmtui.commands.verbs.service import parse_scale  # slow to import, and rarely needed
+
+    return parse_scale(text)
+
+
 async def run_up(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.up.bring_up import bring_up  # reads cluster files: nothing that `status` should wait for
 
     await bring_up(context, UpOptions.from_arguments(arguments))
 
-
-UP_FOREIGN = {
-    "--abort-on-container-exit": "name the service to wait for: --exit-code-from SERVICE",
-    "--abort-on-container-failure": "name the service to wait for: --exit-code-from SERVICE",
-    "--attach": "follow the output of selected services with: swarmtui logs -f SERVICE",
-    "--force-recreate": "restart services with: swarmtui restart SERVICE",
-    "--no-color": "set NO_COLOR=1",
-    "--remove-orphans": "remove a service that is no longer in the file with: swarmtui service rm SERVICE",
-    "--renew-anon-volumes": "a service gets new anonymous volumes after: swarmtui service rm SERVICE",
-    "--scale": "set the number of replicas with: swarmtui service scale SERVICE=N",
-    "--wait": "-d waits until everything is healthy; '--wait-timeout' sets the limit",
-}
-"""Hints for the options of `docker compose up` that are not supported."""
 
 COMMANDS: tuple[Command, ...] = (
     Command(
@@ -85,8 +78,20 @@ COMMANDS: tuple[Command, ...] = (
                 completes=Completes.FILE,
             ),
             flag("--build", "Rebuild images and restart the services whose image changed"),
+            flag("--no-build", "Do not build missing images"),
+            *IMAGE_OPTIONS,
+            flag("--force-recreate", "Replace tasks and containers even if nothing changed"),
+            REMOVE_ORPHANS,
+            option(
+                "--scale",
+                "Override the file's number of replicas",
+                metavar="SERVICE=N",
+                repeated=True,
+                reader=_parse_scale,
+            ),
             flag("-d --detach", "Return once the cluster is healthy instead of opening the console"),
-            flag("--watch", "Keep running and restart services when their files change; see watch"),
+            flag("--wait", "Same as --detach"),
+            flag("-w --watch", "Keep running and restart services when their files change; see watch"),
             flag(
                 "--foreground",
                 "Run in the foreground and show all output; Ctrl-C or closing the terminal stops the cluster",
@@ -97,16 +102,20 @@ COMMANDS: tuple[Command, ...] = (
                 metavar="SERVICE",
                 completes=Completes.SERVICE,
             ),
+            flag("--abort-on-container-exit", "Run in the foreground until a task exits, and return its exit code"),
+            flag("--abort-on-container-failure", "Run in the foreground until a task fails, and return its exit code"),
+            flag("--no-log-prefix", "In the foreground, do not prefix lines with the task name"),
+            flag("--timestamps", "In the foreground, show timestamps"),
+            NO_COLOR,
             option(
                 "--wait-timeout",
                 "Fail after this long without progress",
                 metavar="DURATION",
                 default=f"{WAIT_TIMEOUT_S:g}s",
-                reader=parse_duration_s,
+                reader=parse_seconds,
             ),
         ),
         run=run_up,
-        foreign=UP_FOREIGN,
         risk=Risk.CHANGE,
         undo="down",
         needs=Needs.NOTHING,

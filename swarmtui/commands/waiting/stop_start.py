@@ -78,6 +78,12 @@ async def start_or_say(context: Context, names: Collection[str], by_name: bool) 
             context.out.show(Line(f"started {service.name}"))
 
 
+async def start_if_all_stopped(context: Context, names: Collection[str]) -> None:
+    """Compose's `up` undoes a bare `stop`. A single service that was stopped, to be run by hand, stays stopped."""
+    if all(service.stopped for service in (await fetch(context, "service")).services if service.name in names):
+        await start_in_order(context, names)
+
+
 async def start_in_order(context: Context, names: Collection[str]) -> None:
     """Starts those that are stopped, each after what it depends on: else an earlier run of a job would count."""
     services = {

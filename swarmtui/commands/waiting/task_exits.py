@@ -8,6 +8,7 @@ import trio
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.listings import shown_name
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Task
@@ -19,10 +20,10 @@ _BY_ITSELF = (TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED)
 
 @attrs.define
 class Endings:
-    """`since`, in seconds since the epoch: what ended before is old. `service`: the name of the one that is waited for."""
+    """`since`, in seconds since the epoch: what ended before is old. `options` say which exit ends the command."""
 
     _since: float
-    _service: str = ""
+    _options: UpOptions
     cannot_start: bool = attrs.field(
         default=False, init=False
     )  # the service that is waited for, if it does not run by now
@@ -47,16 +48,26 @@ class Endings:
             if task.id not in self._told:
                 self._told.add(task.id)
                 context.out.show(Line(_end(task, tables)))
-        own = [task for task in ended if task.service_name == self._service]
+        own = [task for task in ended if self._is_awaited(task)]
         if own:
             status = min(own, key=lambda task: task.status.timestamp).status
             return (
                 (1 if status.exit_code is None else status.exit_code) if status.state is not TaskState.COMPLETE else 0
             )
-        if self._service and self.cannot_start and not self._runs(tables):
-            context.out.show(Note(f"{self._service} cannot start"))
+        service = self._options.exit_code_from
+        aborts = self._options.abort_on_container_exit or self._options.abort_on_container_failure
+        if self.cannot_start and (not self._runs(tables) if service else aborts):
+            context.out.show(Note(f"{service or 'the project'} cannot start"))
             return 1
         return None
+
+    def _is_awaited(self, task: Task) -> bool:
+        options = self._options
+        if options.abort_on_container_failure and task.status.state is not TaskState.COMPLETE:
+            return True
+        return (
+            task.service_name == options.exit_code_from if options.exit_code_from else options.abort_on_container_exit
+        )
 
     def _has_ended(self, task: Task) -> bool:
         status = task.status
@@ -64,7 +75,8 @@ class Endings:
 
     def _runs(self, tables: Tables) -> bool:
         return any(
-            task.service_name == self._service and task.status.state is TaskState.RUNNING for task in tables.tasks
+            task.service_name == self._options.exit_code_from and task.status.state is TaskState.RUNNING
+            for task in tables.tasks
         )
 
 

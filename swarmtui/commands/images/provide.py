@@ -1,0 +1,27 @@
+"""Pulls and builds a project's images as the options of `up` and `run` ask."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.images.build import with_images
+from swarmtui.commands.images.transfer import built_images, local_images, missing_images, pull_images, used_images
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.project.cluster_file import ClusterFile
+
+
+async def provide_images(
+    context: Context, file: ClusterFile, directory: Path, options: UpOptions, said: type[Line | Note] = Line
+) -> ClusterFile:
+    built = built_images(file)
+    if options.pull:
+        await pull_images(context, used_images(file) - built, options.pull, quiet=options.quiet_pull)
+    if options.no_build:
+        if missing := await missing_images(context, local_images(file)):
+            raise CommandFailed(f"no such image: {', '.join(sorted(missing))}; build it with: swarmtui build")
+        await pull_images(context, built - local_images(file), options.pull or "missing", quiet=options.quiet_pull)
+    flags = ("--quiet",) if options.quiet_build else ()
+    return await with_images(context, file, directory, options.build, said, flags)

@@ -1,0 +1,57 @@
+"""Pulls, pushes and removes a project's images with the docker command, which has the user's logins."""
+
+from __future__ import annotations
+
+import subprocess
+from collections.abc import Iterable
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.images.build import ERROR_OUTPUT, image_of, tagged
+from swarmtui.commands.machine.docker_command import docker_of, image_id, run_docker
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.build import default_image
+
+
+def used_images(file: ClusterFile) -> set[str]:
+    return {image_of(spec) for spec in file.services.values()} - {""}
+
+
+def built_images(file: ClusterFile) -> set[str]:
+    return {tagged(build.image) for build in file.builds.values()} & used_images(file)
+
+
+def local_images(file: ClusterFile) -> set[str]:
+    """The built images that the file gives no name, and that are therefore in no registry."""
+    return {tagged(default_image(file.name, name)) for name in file.builds} & built_images(file)
+
+
+async def missing_images(context: Context, images: Iterable[str]) -> set[str]:
+    return {image for image in images if not await image_id(context.place.environment, image)}
+
+
+async def for_images(
+    context: Context, verb: str, images: Iterable[str], *, quiet: bool, may_fail: bool = False
+) -> None:
+    """Runs `docker VERB` for each image, and continues after a failure."""
+    shell = context.place.environment
+
+    async def run(image: str) -> None:
+        command = (*docker_of(shell), verb, "--", image)
+        done = await run_docker(shell, command, stdout=subprocess.DEVNULL if quiet else ERROR_OUTPUT)
+        if done.returncode:
+            text = f"{command[0]} {verb} {image} exited with code {done.returncode}"
+            if not may_fail:
+                raise CommandFailed(text)
+            context.out.show(Note(text))
+
+    await for_each(context, sorted(images), run)
+
+
+async def pull_images(context: Context, images: set[str], policy: str, *, quiet: bool, may_fail: bool = False) -> None:
+    wanted = images if policy == "always" else await missing_images(context, images)
+    if policy == "never" and wanted:
+        raise CommandFailed(f"no such image: {', '.join(sorted(wanted))}; get it with: swarmtui pull")
+    await for_images(context, "pull", wanted, quiet=quiet, may_fail=may_fail)

@@ -1,0 +1,16 @@
+"""Compose's names for `service scale` and `resume`."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.commands.framework.command import Command
+from swarmtui.commands.verbs import faults, service
+
+ALIASES = {"service scale": "scale", "resume": "unpause"}
+
+COMMANDS: tuple[Command, ...] = tuple(
+    attrs.evolve(one, name=(ALIASES[one.words],), summary=f"Alias for {one.words}", examples=(), in_console=False)
+    for one in (*service.COMMANDS, *faults.COMMANDS)
+    if one.words in ALIASES
+)

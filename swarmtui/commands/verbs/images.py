@@ -1,0 +1,117 @@
+"""`build`, `pull`, `push` and `images`: manage a project's images. They need no cluster."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.commands.deploy.plan import read_project
+from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Parameter, Risk, Run, flag, option
+from swarmtui.commands.framework.docker_text import human_bytes
+from swarmtui.commands.framework.output import Column, Listing, Note, Row
+from swarmtui.commands.images.build import image_of, with_images
+from swarmtui.commands.images.transfer import built_images, for_images, local_images, pull_images, used_images
+from swarmtui.commands.machine.docker_command import ask_docker
+from swarmtui.commands.options.compose import SERVICES, parse_pull_policy
+from swarmtui.commands.options.project import FILE_OPTIONS
+from swarmtui.commands.options.up import UpOptions
+
+COLUMNS = (Column("SERVICE", "Service"), Column("IMAGE", "Image"), Column("IMAGE ID", "ID"), Column("SIZE", "Size"))
+QUIET = flag("-q --quiet", "Hide the progress")
+INCLUDE_DEPS = flag("--include-deps", "Include the services' dependencies")
+
+
+def _selection(arguments: Arguments) -> UpOptions:
+    return attrs.evolve(UpOptions.from_arguments(arguments), no_deps=not arguments.flag(INCLUDE_DEPS.name))
+
+
+async def run_build(context: Context, arguments: Arguments) -> None:
+    file, directory = read_project(context, _selection(arguments))
+    if not built_images(file):
+        context.out.show(Note("no services to build"))
+    switches = {"no_cache": "--no-cache", "pull_base": "--pull", "quiet": "--quiet"}
+    flags = [word for name, word in switches.items() if arguments.flag(name)]
+    flags += [f"--build-arg={text}" for text in arguments.texts("build_arg")]
+    flags += [f"--ssh={text}" for text in arguments.texts("ssh")]
+    await with_images(context, file, directory, again=True, said=Note, flags=flags)
+    if arguments.flag("push"):
+        await run_push(context, arguments)
+
+
+async def run_pull(context: Context, arguments: Arguments) -> None:
+    file, _ = read_project(context, _selection(arguments))
+    policy, quiet, built = arguments.text("policy"), arguments.flag("quiet"), built_images(file)
+    if not arguments.flag("ignore_buildable"):
+        await pull_images(context, built - local_images(file), policy, quiet=quiet, may_fail=True)
+    may_fail = arguments.flag("ignore_pull_failures")
+    await pull_images(context, used_images(file) - built, policy, quiet=quiet, may_fail=may_fail)
+
+
+async def run_push(context: Context, arguments: Arguments) -> None:
+    file, _ = read_project(context, _selection(arguments))
+    images = built_images(file) - local_images(file)
+    if not images:
+        context.out.show(Note("nothing to push: no service has both build and image"))
+    may_fail = arguments.flag("ignore_push_failures")
+    await for_images(context, "push", images, quiet=arguments.flag("quiet"), may_fail=may_fail)
+
+
+async def run_images(context: Context, arguments: Arguments) -> None:
+    file, _ = read_project(context, _selection(arguments))
+    rows = []
+    for name, spec in file.services.items():
+        image = image_of(spec)
+        words = ("image", "inspect", "--format", "{{.Id}} {{.Size}}", image)
+        if image and (found := await ask_docker(context.place.environment, *words)):
+            id, size = found.removeprefix("sha256:").split()
+            values = {"Service": name, "Image": image, "ID": id, "Size": int(size)}
+            rows.append(Row(values, {"ID": id[:12], "Size": human_bytes(int(size), 1000)}))
+    context.out.show(Listing(COLUMNS, rows))
+
+
+def _command(name: str, summary: str, run: Run, *options: Parameter, risk: Risk = Risk.CHANGE) -> Command:
+    return Command(
+        name=(name,),
+        summary=summary,
+        parameters=(SERVICES, *FILE_OPTIONS, *options),
+        run=run,
+        risk=risk,
+        needs=Needs.NOTHING,
+        in_console=False,
+    )
+
+
+COMMANDS: tuple[Command, ...] = (
+    _command(
+        "build",
+        "Build the images of services",
+        run_build,
+        option("--build-arg", "Set a build-time variable", metavar="KEY=VALUE", repeated=True),
+        flag("--no-cache", "Do not use the build cache"),
+        flag("--pull", "Pull newer base images", name="pull_base"),
+        flag("--push", "Push the images afterwards"),
+        option("--ssh", "SSH agent or key for the build", metavar="ID[=PATH]", repeated=True),
+        attrs.evolve(INCLUDE_DEPS, flags=("--with-dependencies",)),
+        QUIET,
+    ),
+    _command(
+        "pull",
+        "Pull the images of services",
+        run_pull,
+        flag("--ignore-buildable", "Skip images that can be built"),
+        flag("--ignore-pull-failures", "Succeed even if an image cannot be pulled"),
+        option(
+            "--policy", "When to pull: always or missing", metavar="POLICY", default="always", reader=parse_pull_policy
+        ),
+        INCLUDE_DEPS,
+        QUIET,
+    ),
+    _command(
+        "push",
+        "Push the built images of services",
+        run_push,
+        flag("--ignore-push-failures", "Succeed even if an image cannot be pushed"),
+        INCLUDE_DEPS,
+        QUIET,
+    ),
+    _command("images", "List the images of services", run_images, flag("-q --quiet", "Only show IDs"), risk=Risk.READ),
+)

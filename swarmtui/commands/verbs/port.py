@@ -1,0 +1,36 @@
+"""`port`: prints the address at which a service's port is published."""
+
+from __future__ import annotations
+
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, option, positional
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line
+from swarmtui.commands.query.targets import find_service
+from swarmtui.commands.query.views import fetch
+from swarmtui.objects.notations import parse_count
+
+
+async def run_port(context: Context, arguments: Arguments) -> None:
+    service = find_service(arguments.text("service"), (await fetch(context, "service")).services)
+    number, protocol = arguments.get("port"), arguments.text("protocol")
+    for port in service.spec.endpoint_spec.ports:
+        if (port.target_port or port.published_port, port.protocol) == (number, protocol):
+            host = f"[{port.address}]" if ":" in port.address else port.address or "127.0.0.1"
+            context.out.show(Line(f"{host}:{port.published_port}", "Address"))
+            return
+    raise CommandFailed(f"{service.name} does not publish port {number}/{protocol}; see: swarmtui service ls")
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("port",),
+        summary="Print the published address of a service's port",
+        parameters=(
+            option("--protocol", "Protocol: tcp or udp", metavar="NAME", default="tcp"),
+            positional("service", completes=Completes.SERVICE),
+            positional("port", "The port that the service listens on", reader=parse_count),
+        ),
+        run=run_port,
+        examples=("port web 80",),
+    ),
+)

@@ -1,0 +1,52 @@
+"""`rm`: removes the project's stopped services, which the next `up` creates again."""
+
+from __future__ import annotations
+
+from swarmtui.commands.deploy.apply_file import ended_services, orphans_of
+from swarmtui.commands.deploy.stack_removal import remove_services
+from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.options.compose import SERVICES
+from swarmtui.commands.query.targets import find_service
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.stop_start import until_stopped
+
+
+async def run_rm(context: Context, arguments: Arguments) -> None:
+    tables = await fetch(context, "service", "task", "node", consistent=True)
+    named = [find_service(word, tables.services) for word in arguments.texts("names")]
+    services = named or orphans_of(tables.services, known=(), stack="")
+    if not arguments.flag("stop"):
+        exited = {
+            name for name, tasks in ended_services(tables).items() if all(one.status.state.is_terminal for one in tasks)
+        }
+        services = [service for service in services if service.stopped or service.name in exited]
+    if not services:
+        context.out.show(Note("no stopped services"))
+        return
+    names = ", ".join(service.name for service in services)
+    if not arguments.flag("force") and not (context.confirm and context.confirm(f"Remove {names}?")):
+        raise CommandFailed(f"nothing was removed; use --force to remove {names} without confirmation")
+    await remove_services(context, services)
+    for service in services:
+        await until_stopped(context, service, see="swarmtui ps")
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("rm",),
+        summary="Remove the project's stopped services",
+        detail="The next up creates them again, with new anonymous volumes. Named volumes are kept.",
+        parameters=(
+            flag("-f --force", "Do not ask for confirmation"),
+            flag("-s --stop", "Also stop and remove running services"),
+            flag("-v --volumes", "Ignored; a removed service's anonymous volumes are never reused"),
+            SERVICES,
+        ),
+        run=run_rm,
+        risk=Risk.DESTROYS,
+        in_console=False,
+        examples=("rm -f", "rm -sf db"),
+    ),
+)

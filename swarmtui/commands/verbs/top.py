@@ -1,0 +1,60 @@
+"""`top`: lists the processes of running tasks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from swarmtui.commands.framework.command import Arguments, Command, Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Column, Listing, Row
+from swarmtui.commands.machine.docker_command import docker_at, run_docker
+from swarmtui.commands.options.compose import SERVICES
+from swarmtui.commands.query.running_task import enter_task, running_tasks
+from swarmtui.wire.task_calls import TaskSurroundings
+
+COLUMNS = (
+    Column("TASK", "Task"),
+    Column("USER", "User"),
+    Column("PID", "PID"),
+    Column("COMMAND", "Command", shrinks=True),
+)
+Process = tuple[str, int, str]  # user, pid, command
+
+
+async def run_top(context: Context, arguments: Arguments) -> None:
+    rows = []
+    for task in await running_tasks(context, arguments.texts("names")):
+        _, node, found = await enter_task(context, task.id, attach=False)
+        for user, pid, command in await _in_container(context, found) if found.container else _below(task.status.pid):
+            rows.append(Row({"Task": task.name_on(node), "User": user, "PID": pid, "Command": command}))
+    context.out.show(Listing(COLUMNS, rows, quiet="PID"))
+
+
+async def _in_container(context: Context, found: TaskSurroundings) -> list[Process]:
+    """Docker and Podman both print the user and the pid first, and the command last."""
+    shell = context.place.environment
+    command = (*docker_at(found.engine, shell), "top", found.container)
+    done = await run_docker(shell, command, capture_stdout=True, capture_stderr=True)
+    if done.returncode:
+        raise CommandFailed(f"cannot list the processes: {done.stderr.decode(errors='replace').strip()}")
+    heading, *lines = done.stdout.decode(errors="replace").splitlines()
+    rows = (line.split(maxsplit=len(heading.split()) - 1) for line in lines)
+    return [(row[0], int(row[1]), row[-1].rstrip()) for row in rows]
+
+
+def _below(pid: int) -> Iterator[Process]:
+    import psutil
+
+    from swarmtui.agent.processes.usage import pids_of_task
+
+    for member in pids_of_task(pid):
+        try:
+            process = psutil.Process(member)
+            yield process.username(), member, " ".join(process.cmdline())
+        except psutil.Error:
+            continue  # it has just exited
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(name=("top",), summary="List the processes of running tasks", parameters=(SERVICES,), run=run_top),
+)

@@ -1,0 +1,43 @@
+"""Runs `stop`, `start` or `restart` for every service, in dependency order."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+
+import trio
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import SomeFailed, exit_code_of
+from swarmtui.commands.framework.output import Failure
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.services import wait_for_services
+from swarmtui.objects.dependencies import in_order, names_of
+
+
+async def for_all_services(context: Context, action: str, act: Callable[[str], Awaitable[None]]) -> None:
+    """Calls `act` with each service's ID. Services that `up` left out stay stopped, and no scheduled job runs early."""
+    services = {
+        one.name: one
+        for one in (await fetch(context, "service")).services
+        if not one.left_out and (action == "stop" or one.stopped or not one.schedule)
+    }
+    exit_codes = []
+
+    async def attempt(name: str) -> None:
+        try:
+            await act(services[name].id)
+        except Exception as error:
+            if (code := exit_code_of(error)) is None:
+                raise
+            exit_codes.append(code)
+            context.out.show(Failure(str(error) or f"cannot {action} {name}"))
+
+    groups = list(in_order(services, names_of(one.spec for one in services.values())))
+    for group in reversed(groups) if action == "stop" else groups:
+        async with trio.open_nursery() as nursery:
+            for name in group:
+                nursery.start_soon(attempt, name)
+    if exit_codes:
+        raise SomeFailed(max(exit_codes))
+    if action == "restart" and (restarted := [one.id for one in services.values() if not one.stopped]):
+        await wait_for_services(context, restarted)

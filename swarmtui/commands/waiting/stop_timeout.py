@@ -1,0 +1,50 @@
+"""Implements `--timeout` of `stop` and `down`: kills the tasks that take longer to stop."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+
+import trio
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.polling import Poller
+from swarmtui.objects.states import TaskState
+from swarmtui.wire.task_calls import SignalTask
+
+
+async def with_stop_timeout(
+    context: Context, timeout_s: float | None, stop: Callable[[], Awaitable[None]], service_id: str
+) -> None:
+    """Runs `stop`, which stops this service."""
+    if timeout_s is None:
+        await stop()
+        return
+    killing = trio.CancelScope()
+
+    async def stop_and_cancel() -> None:
+        await stop()
+        killing.cancel()
+
+    async def kill_later() -> None:
+        with killing:
+            await trio.sleep(timeout_s)
+            async for _ in Poller():
+                await _kill(context, service_id)
+
+    await together(stop_and_cancel, kill_later)
+
+
+async def _kill(context: Context, service_id: str) -> None:
+    """Only tasks that were told to stop: any other would count as failed and be restarted."""
+    try:
+        tables = await fetch(context, "task", "node", service_id=service_id)
+        for task in tables.tasks:
+            is_stopping = task.desired_state > TaskState.RUNNING and not task.status.state.is_terminal
+            if is_stopping and task.node_id in tables.node_names:
+                await context.cluster.ask(tables.node_names[task.node_id], SignalTask(task.id, "kill"))
+    except Exception as error:
+        if exit_code_of(error) is None:  # otherwise a node is gone, and the grace period still applies
+            raise

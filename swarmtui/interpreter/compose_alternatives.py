@@ -1,0 +1,78 @@
+"""The commands and options of `docker compose` that swarmtui refuses, each with what to do instead."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+COMMANDS: Mapping[str, str] = {
+    "bridge": "export a stack file with: swarmtui stack config",
+    "commit": "use docker commit",
+    "create": "prepare the images with swarmtui pull and swarmtui build; up creates the containers",
+    "export": "use docker export",
+    "publish": "use docker compose publish",
+    "volumes": "list the project's volumes with: swarmtui config --volumes",
+    "wait": "use: swarmtui up --exit-code-from SERVICE",
+}
+
+_ORPHANS = "use: swarmtui up -d --remove-orphans"
+_REPLICA = "name the replica, as in web.2"
+
+EVERY_COMMAND: Mapping[str, str] = {"--dry-run": "check the project with: swarmtui config"}
+OPTIONS: Mapping[str, Mapping[str, str]] = {
+    "": {
+        "--all-resources": "create unused networks and volumes with docker",
+        "--parallel": "order the services with depends_on",
+    },
+    "attach": {"--index": _REPLICA},
+    "build": {"--builder --check -m --memory --print --provenance --sbom": "use docker build"},
+    "config": {
+        "--environment --hash --lock-image-digests --models --networks --no-consistency --no-env-resolution "
+        "--no-interpolate --no-normalize --no-path-resolution --resolve-image-digests --variables": "use docker compose config",
+        "-o --output": "redirect the output with > FILE",
+    },
+    "cp": {"--all": "use docker cp for the containers of run"},
+    "events": {"--json": "use --format json"},
+    "kill": {"--remove-orphans": _ORPHANS, "-s --signal": "use: swarmtui exec SERVICE kill -SIGNAL PID"},
+    "logs": {"--index": _REPLICA},
+    "ls": {"-a --all": "omit it; stopped clusters are always listed", "--filter": "filter the output of --format json"},
+    "port": {"--index": "omit it; the replicas share the published port"},
+    "ps": {"--orphans": "omit it; all services are listed", "--status": "use --filter desired-state=running, or --all"},
+    "restart": {
+        "--no-deps": "omit it; only dependents with depends_on.restart are restarted too",
+        "-t --timeout": "use swarmtui stop --timeout, then swarmtui start",
+    },
+    "run": {
+        "--cap-add --cap-drop -l --label": "set it for the service in the project file",
+        "-d --detach": "start a service in the background with: swarmtui up -d SERVICE",
+        "--env-from-file": "use -e, or env_file in the project file",
+        "--name": "omit it; the container is removed when the command exits",
+        "-p --publish --use-aliases": "use --service-ports",
+        "-q --quiet": "omit it; only the command writes to standard output",
+        "--remove-orphans": _ORPHANS,
+    },
+    "scale": {"--no-deps": "omit it; no other service is started"},
+    "start": {"--wait-timeout": "use: swarmtui up --wait --wait-timeout SECONDS SERVICE"},
+    "stats": {"-a --all": "list exited tasks with: swarmtui ps --all"},
+    "up": {
+        "--always-recreate-deps": "use --force-recreate and name the dependencies too",
+        "--attach --attach-dependencies --no-attach": "follow selected services with: swarmtui logs -f SERVICE",
+        "--menu": "omit it; up opens the console",
+        "--no-recreate": "start services without updating them with: swarmtui start",
+        "--no-start": COMMANDS["create"],
+        "-V --renew-anon-volumes": "remove the service first with: swarmtui rm --stop --volumes SERVICE",
+        "-t --timeout": "set stop_grace_period in the project file",
+        "-y --yes": "omit it; up asks nothing when its input is not a terminal",
+    },
+    "version": {"-f": "use --format"},
+    "watch": {
+        "--no-up": "omit it; only up --watch starts the project",
+        "--prune": "use docker image prune",
+        "--quiet": "redirect the build output with 2> FILE",
+    },
+}
+"""By command; "" is for the options before the command."""
+
+
+def alternative(command: str, flag: str) -> str | None:
+    options = {**EVERY_COMMAND, **OPTIONS.get(command, {})}
+    return next((text for flags, text in options.items() if flag in flags.split()), None)

@@ -1,0 +1,54 @@
+"""Reads the options that stand before the command, as in `swarmtui -f compose.yaml -p shop up`."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from swarmtui.commands.index import COMMON, Word
+
+PROJECT_OPTIONS = (
+    Word(
+        "file", "Project file; repeat to merge files", ("-f", "--file"), metavar="FILE", repeated=True, completes="file"
+    ),
+    Word("project_name", "Project name", ("-p", "--project-name"), metavar="NAME", completes="cluster"),
+    Word("project_directory", "Project directory", ("--project-directory",), metavar="DIR", completes="file"),
+    Word("profile", "Enable a profile", ("--profile",), metavar="NAME", repeated=True),
+    Word(
+        "env_file", "Read this file instead of .env", ("--env-file",), metavar="FILE", repeated=True, completes="file"
+    ),
+)
+GLOBAL_OPTIONS = (
+    *PROJECT_OPTIONS,
+    Word("ansi", "Use colours: auto or never", ("--ansi",), metavar="WHEN"),
+    Word("progress", "Progress output: auto or plain", ("--progress",), metavar="TYPE"),
+    Word("compatibility", "Ignored; deploy settings always apply", ("--compatibility",), is_flag=True),
+    *COMMON,
+    Word("version", "Show the version", ("-V", "--version"), is_flag=True),
+)
+BY_FLAG = {flag: option for option in GLOBAL_OPTIONS for flag in option.flags}
+CHOICES = {"ansi": ("auto", "never"), "progress": ("auto", "plain")}
+
+
+def split_global_options(words: list[str]) -> tuple[dict[str, Any], list[str]]:
+    """Returns their values by name, and the words from the command or the first unknown option on. Raises ValueError."""
+    values: dict[str, Any] = {}
+    rest = list(words)
+    while rest:
+        word = rest[0]
+        flag = word.partition("=")[0] if word.startswith("--") else word[:2]
+        option = BY_FLAG.get(flag)
+        if option is None or (option.is_flag and word != flag):
+            break
+        del rest[0]
+        if option.is_flag:
+            values[option.name] = True
+            continue
+        value = rest.pop(0) if word == flag and rest else word.removeprefix(flag).removeprefix("=")
+        is_missing = not value and word == flag and not rest
+        # An empty value usually comes from an unset variable, and must not select another cluster.
+        if is_missing or (not value and option in PROJECT_OPTIONS):
+            raise ValueError(f"{flag} needs a value")
+        if option.name in CHOICES and value not in CHOICES[option.name]:
+            raise ValueError(f"{flag} {value} is not supported: use {' or '.join(CHOICES[option.name])}")
+        values[option.name] = (*values.get(option.name, ()), value) if option.repeated else value
+    return values, rest

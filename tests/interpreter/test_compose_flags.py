@@ -1,0 +1,87 @@
+"""Every command and option in the help of the real Docker Compose is accepted, or refused with an alternative."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from swarmtui.commands.index import INDEX, common_of
+from swarmtui.interpreter.compose_alternatives import COMMANDS, OPTIONS
+from swarmtui.interpreter.global_options import BY_FLAG
+from swarmtui.interpreter.grammar import UsageProblem, parse, split_line
+
+MANUAL = Path(__file__).parents[2] / "docs/reference/compose-commands.md"
+OPTION = re.compile(r"^(?:  (-\w), | {6})(--[\w-]+)( \w+)?", re.MULTILINE)
+
+
+def compose_help(*words):
+    return subprocess.run(["docker-compose", *words, "--help"], capture_output=True, text=True, check=True).stdout
+
+
+def options_of(verb):
+    if not verb:
+        return BY_FLAG
+    entry = INDEX[(verb,)]
+    return {flag: one for one in (*entry.parameters, *common_of(entry)) for flag in one.flags}
+
+
+def assert_refused(*words):
+    with pytest.raises(UsageProblem, match=rf"^Docker's {words[-1]} is not supported: \w"):
+        parse(words)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("docker-compose"), reason="not installed: docker-compose")
+def test_everything_in_composes_help_is_accepted_or_refused_with_an_alternative():
+    verbs = re.findall(r"^  ([a-z]+)  ", compose_help(), re.MULTILINE)
+    assert {"up", "exec", "build"} < set(verbs)
+    for verb in ("", *verbs):
+        if verb and (verb,) not in INDEX:
+            assert_refused(verb)
+            continue
+        ours, theirs = options_of(verb), OPTION.findall(compose_help(*verb.split()))
+        assert theirs, verb
+        for short, long, value in theirs:
+            for flag in filter(None, (short, long)):
+                if flag in ours:
+                    assert long in ours[flag].flags, (verb, flag)
+                    assert ours[flag].is_flag == (not value), (verb, flag)
+                else:
+                    assert_refused(*verb.split(), flag)
+
+
+def test_the_manual_lists_everything_that_is_refused():
+    manual = MANUAL.read_text()
+    for verb in COMMANDS:
+        assert_refused(verb)
+        assert f"`{verb}`" in manual
+    for verb, options in OPTIONS.items():
+        start = f"| `{verb}` | `-" if verb else "| before the command |"
+        (row,) = (line for line in manual.splitlines() if line.startswith(start))
+        flags = " ".join(options).split()
+        assert re.findall(r"`(-[\w-]+)`", row) == flags
+        for flag in flags:
+            assert_refused(*verb.split(), flag)
+
+
+def test_options_before_the_command_are_kept_apart_from_its_own():
+    parsed = parse(split_line("-f a.yaml --file=b.yaml -pshop --ansi never logs -f web"))
+    assert parsed.project == {"file": ("a.yaml", "b.yaml"), "project_name": "shop"}
+    assert parsed.values["follow"]
+    assert parsed.is_plain
+
+
+@pytest.mark.parametrize("line", ["-p '' down -v", "-f '' down", "--project-directory= down", "-f"])
+def test_an_empty_value_selects_no_project(line):
+    with pytest.raises(UsageProblem, match="needs a value"):
+        parse(split_line(line))
+
+
+@pytest.mark.parametrize("options", ["-T -u root", "-Tu root", "-Turoot", "--no-TTY --user=root"])
+def test_short_options_can_be_combined_before_the_program(options):
+    values = parse(split_line(f"exec {options} web id -u")).values
+    assert (values["user"], values["target"], values["command"]) == ("root", "web", ("id", "-u"))
