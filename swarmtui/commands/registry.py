@@ -22,6 +22,11 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("run", "run"),
     ("exec", "exec"),
     ("attach", "attach"),
+    ("cp", "cp"),
+    ("rm", "rm"),
+    ("images", "build, pull, push, images"),
+    ("top", "top"),
+    ("port", "port"),
     ("stats", "stats"),
     ("watch", "watch"),
     ("events", "events"),
@@ -49,6 +54,8 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("lock", "lock"),
     ("lesson", "demo, lesson ls, lesson run, lesson show, lesson check"),
     ("completion", "completion"),
+    ("version", "version"),
+    ("aliases", "scale, unpause"),
     ("raft", "raft log, raft state, raft transfer, raft snapshot, raft snapshot save"),
 )
 """The modules with the commands of each, in the order in which help lists them."""

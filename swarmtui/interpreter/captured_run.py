@@ -44,7 +44,7 @@ async def run_order(
     if parsed.help is not None:
         return Answer(0, tuple(parsed.help.splitlines()))
     command = parsed.command
-    if command is None or not command.in_console:
+    if command is None or not command.in_console or parsed.project:
         return Answer(
             2, error=f"`{' '.join(words)}` is not available in the console: quit with q and run it in the shell"
         )

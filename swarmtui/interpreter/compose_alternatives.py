@@ -7,7 +7,7 @@ from collections.abc import Mapping
 COMMANDS: Mapping[str, str] = {
     "bridge": "export a stack file with: swarmtui stack config",
     "commit": "use docker commit",
-    "create": "prepare the images with swarmtui pull and swarmtui build; up creates the containers",
+    "create": "up creates the containers; to build their images first: swarmtui build",
     "export": "use docker export",
     "publish": "use docker compose publish",
     "volumes": "list the project's volumes with: swarmtui config --volumes",
@@ -39,7 +39,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
     "ps": {"--orphans": "omit it; all services are listed", "--status": "use --filter desired-state=running, or --all"},
     "restart": {
         "--no-deps": "omit it; only dependents with depends_on.restart are restarted too",
-        "-t --timeout": "use swarmtui stop --timeout, then swarmtui start",
+        "-t --timeout": "use stop --timeout, then start",
     },
     "run": {
         "--cap-add --cap-drop -l --label": "set it for the service in the project file",
@@ -51,7 +51,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "--remove-orphans": _ORPHANS,
     },
     "scale": {"--no-deps": "omit it; no other service is started"},
-    "start": {"--wait-timeout": "use: swarmtui up --wait --wait-timeout SECONDS SERVICE"},
+    "start": {"--wait-timeout": "use: swarmtui up --wait --wait-timeout 60 SERVICE"},
     "stats": {"-a --all": "list exited tasks with: swarmtui ps --all"},
     "up": {
         "--always-recreate-deps": "use --force-recreate and name the dependencies too",

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from swarmtui.commands.index import GROUPS, INDEX, Entry, Word, common_of
+from swarmtui.interpreter.global_options import GLOBAL_OPTIONS
 
 if TYPE_CHECKING:
     from swarmtui.commands.framework.command import Command, Parameter
@@ -17,8 +18,9 @@ PROGRAM = "swarmtui"
 HELP_WIDTH_MAX = 100  # columns
 
 SECTIONS: Mapping[str, tuple[str, ...]] = {
-    "Run a project": ("up", "down", "ls", "console", "config", "watch", "run", "exec", "attach"),
-    "Observe the cluster": ("status", "ps", "logs", "stats", "events", "explain", "record", "replay"),
+    "Run a project": ("up", "down", "ls", "console", "config", "watch", "run", "exec", "attach", "cp", "rm"),
+    "Manage images": ("build", "pull", "push", "images"),
+    "Observe the cluster": ("status", "ps", "top", "port", "logs", "stats", "events", "explain", "record", "replay"),
     "Manage services and nodes": (
         "service",
         "stack",
@@ -28,13 +30,14 @@ SECTIONS: Mapping[str, tuple[str, ...]] = {
         "start",
         "stop",
         "restart",
+        "scale",
         "drain",
         "activate",
     ),
     "Share state": ("kv", "lock"),
-    "Inject faults": ("kill", "pause", "resume", "partition", "cut", "link", "heal", "undo"),
+    "Inject faults": ("kill", "pause", "resume", "unpause", "partition", "cut", "link", "heal", "undo"),
     "Explore Raft": ("demo", "lesson", "raft", "pace", "timeout", "offer", "ask", "fill"),
-    "Set up your shell": ("completion",),
+    "Set up your shell": ("completion", "version"),
 }
 """The top-level commands by purpose, for `swarmtui --help` and the command reference."""
 
@@ -85,7 +88,7 @@ def command_help(command: Entry | Command) -> str:
 def _option_words(parameter: Word | Parameter) -> str:
     short = [name for name in parameter.flags if not name.startswith("--")]
     long = [name for name in parameter.flags if name.startswith("--")]
-    text = (f"{short[0]}, " if short else "    ") + (long[0] if long else "")
+    text = (f"{short[0]}, " if short else "    ") + ", ".join(long)
     return text.rstrip(", ") + ("" if parameter.is_flag else f" {parameter.metavar}")
 
 
@@ -113,6 +116,8 @@ def group_help(prefix: tuple[str, ...] = ()) -> str:
         for title, words in SECTIONS.items():
             with formatter.section(title):
                 formatter.write_dl([(word.ljust(column), _summary(word)) for word in words])
+        with formatter.section("Options before the command"):
+            formatter.write_dl([(_option_words(option), option.help) for option in GLOBAL_OPTIONS])
     formatter.write(f"\nRun '{' '.join((PROGRAM, *prefix))} COMMAND --help' for more information on a command.\n")
     return formatter.getvalue().rstrip("\n")
 

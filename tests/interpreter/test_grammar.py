@@ -26,7 +26,7 @@ from swarmtui.interpreter.help_text import command_help, group_help
         ("ls -q", "ls", {"quiet": True}),
         ("console --watch", "console", {"watch": True}),
         ("status", "status", {}),
-        ("ps -a web.2", "ps", {"all": True, "target": "web.2"}),
+        ("ps -a web.2", "ps", {"all": True, "targets": ("web.2",)}),
         ("logs -f web ticker", "logs", {"follow": True, "targets": ("web", "ticker")}),
         ("logs -n 5 --since 1m web", "logs", {"tail": 5}),
         ("events --no-follow --filter kind=election", "events", {"no_follow": True, "filter": (("kind", "election"),)}),
@@ -67,7 +67,7 @@ def test_lines_become_orders(line, name, values):
     [
         ("statsu", "unknown command 'statsu'; did you mean 'stats'? See 'swarmtui --help'"),
         ("stat", "unknown command 'stat'; did you mean 'stats'?"),
-        ("ill", "unknown command 'ill'. See 'swarmtui --help'"),  # and not: did you mean 'kill'?
+        ("put", "did you mean 'kv put'?"),  # and not: did you mean 'cut'?
         ("kil n1", "unknown command 'kil'; did you mean 'kill'?"),
         ("rollback web", "unknown command 'rollback'; did you mean 'service rollback'?"),
         ("xyzzy", "unknown command 'xyzzy'. See 'swarmtui --help'"),
@@ -131,7 +131,7 @@ def test_lines_become_orders(line, name, values):
             "'rollback' must be pause or continue: a rollback cannot be rolled back",
         ),
         ("service logs --details web", "Docker's --details is not supported: there are no log driver details"),
-        ("service update --network-add x web", "a project's containers share one network"),
+        ("service update --network-add x web", "a container's networks are set in the project's file"),
         ("service update --nonsense web", "no such option '--nonsense'"),
         ("--claster x status", "no such option: --claster; did you mean '--cluster'?"),
         ("--cluster", "--cluster needs a value"),

@@ -54,6 +54,7 @@ class UpOptions:
     abort_on_container_failure: bool = False
     no_log_prefix: bool = False
     timestamps: bool = False
+    no_color: bool = False  # applied by the terminal
 
     for_run: bool = False  # not a flag: `run` is starting a service's dependencies
 

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.client.discovery import list_clusters
 from swarmtui.commands.deploy.network_check import check_declared_networks
 from swarmtui.commands.deploy.plan import UpPlan, plan_up
 from swarmtui.commands.deploy.timing import with_timing
@@ -62,7 +61,7 @@ async def _with_existing_data(
 ) -> ClusterFile:
     """Compose's volumes go to one cluster only: never to a copy, a restored backup or a second checkout."""
     if existing is None and plan.backup is None and file.compose_project:
-        others = (context.machine.manifest(one.directory) for one in list_clusters())
+        others = (context.machine.manifest(one.directory) for one in context.machine.clusters())
         is_taken = any(one.uses_compose_volumes and one.compose_project == file.compose_project for one in others)
         file = attrs.evolve(file, uses_compose_volumes=not is_taken)
     if any(service.task_template.is_container for service in file.services.values()):

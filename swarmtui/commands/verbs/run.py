@@ -160,7 +160,8 @@ COMMANDS: tuple[Command, ...] = (
             "cluster started for them stops when the command exits."
         ),
         parameters=(
-            *FILE_OPTIONS,
+            # After `run`, Compose's -p means --publish.
+            *(attrs.evolve(one, flags=tuple(word for word in one.flags if word != "-p")) for one in FILE_OPTIONS),
             VARIABLES,
             *COMMAND_OPTIONS,
             *OVERRIDES,
