@@ -61,6 +61,8 @@ services:
     assert run(f"run --rm -T -u 7 -w /bin -e A=2 --entrypoint sh app {report}") == "built 2 7 /bin"
     assert run("run --rm --no-deps --entrypoint '' -v ./app:/mnt:ro app ls /mnt") == "Dockerfile"
 
+    run("exec -d app touch /detached")
+    wait_for("the detached command", lambda: "detached" in run("exec app ls /"))
     run("cp dev.yaml app:/copied")
     run("stop")
     assert run("ps --services") == ""
@@ -105,6 +107,8 @@ def test_a_makefile_with_processes(cluster):
     assert run("exec -T --index 2 -w sub web ls") == run("run -T -w sub --entrypoint ls a") == "copied"
     assert "only to containers" in run("exec -d web true", 2)
 
+    run("scale a=2")
+    assert len(run("ps -q a").split()) == 2
     run("stop b")
     assert "--force" in run("rm", 1)
     assert run("rm -f") == "removed b"

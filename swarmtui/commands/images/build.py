@@ -103,7 +103,7 @@ def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> 
 async def make_image(context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()) -> None:
     shell = {**STABLE_IMAGE_ID, **build.variables, **context.place.environment}
     stdin: IO[bytes] | bytes = b""
-    flags = await _flag_words(context, name, build, directory, shell)
+    file_flags = await _flag_words(context, name, build, directory, shell)
     with ExitStack() as stack:
         try:
             scratch = Path(stack.enter_context(scratch_directory(directory, "build")))
@@ -122,7 +122,7 @@ async def make_image(context: Context, name: str, build: Build, directory: Path,
                 stdin = stack.enter_context((scratch / "context.tar").open("rb"))
         except (OSError, ValueError) as error:
             raise CommandFailed(f"cannot build {name}: {error}; fix this or edit .dockerignore") from None
-        command = (*docker_of(shell), "build", *build.options, *flags, *flags, *source)
+        command = (*docker_of(shell), "build", *build.options, *file_flags, *flags, *source)
         done = await run_docker(shell, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
     if done.returncode:
         raise CommandFailed(f"cannot build {name}: {command[0]} build exited with code {done.returncode}")
