@@ -19,6 +19,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from importlib.util import cache_from_source
 from pathlib import Path
 
 from swarmtui.sim.scenarios import ATTESTED_FROM
@@ -28,6 +29,7 @@ HERE = Path(__file__).parent
 ROOT = HERE.parent.parent
 COPIED = ("swarmtui", "tests", "docs", "pyproject.toml", "cluster.toml", "themes", "README.md", "LICENSE")
 TEST_TIMEOUT_S = 180
+BASELINE_TIMEOUT_S = 1800
 SIMULATION = {"SWARMTUI_SIM_SEED": str(ATTESTED_FROM), "SWARMTUI_SIM_SEEDS": "2000", "SWARMTUI_SIM_SECONDS": "150"}
 """The same runs every time, of the newest kind: those before know no older directory that is put back."""
 
@@ -48,6 +50,7 @@ def plant(mutation: Mutation, root: Path) -> None:
     if text.count(mutation.old) != 1:
         raise SystemExit(f"{mutation.name}: its text occurs {text.count(mutation.old)} times in {mutation.file}")
     path.write_text(text.replace(mutation.old, mutation.new))
+    Path(cache_from_source(str(path))).unlink(missing_ok=True)  # the last bug's may have the same size and second
 
 
 @contextmanager
@@ -64,33 +67,32 @@ def copied() -> Iterator[Path]:
         yield copy
 
 
-def red_test(mutation: Mutation) -> str | None:
+def red_test(mutation: Mutation, copy: Path) -> str | None:
     """The first test that turns red with this bug, with its reason; None if all stay green."""
-    with copied() as copy:
-        plant(mutation, copy)
+    plant(mutation, copy)
+    try:
         return first_failure(copy, mutation.tests)
+    finally:
+        shutil.copy2(ROOT / mutation.file, copy / mutation.file)
 
 
-def red_without_a_bug(mutations: list[Mutation]) -> str | None:
+def red_without_a_bug(mutations: list[Mutation], copy: Path) -> str | None:
     """The first of all their tests that is red anyway; None if all are green."""
-    with copied() as copy:
-        for test in dict.fromkeys(test for mutation in mutations for test in mutation.tests):
-            red = first_failure(copy, (test,))
-            if red:
-                return red
-    return None
+    tests = {test for mutation in mutations for test in mutation.tests}
+    outermost = [test for test in sorted(tests) if not any(test.startswith((f"{one}/", f"{one}::")) for one in tests)]
+    return first_failure(copy, tuple(outermost), BASELINE_TIMEOUT_S)
 
 
-def first_failure(root: Path, tests: tuple[str, ...]) -> str | None:
+def first_failure(root: Path, tests: tuple[str, ...], timeout_s: float = TEST_TIMEOUT_S) -> str | None:
     """Run these tests there, up to the first failure."""
-    environment = os.environ | SIMULATION | {"PYTHONPATH": str(root), "PYTHONDONTWRITEBYTECODE": "1", "COLUMNS": "400"}
+    environment = os.environ | SIMULATION | {"PYTHONPATH": str(root), "COLUMNS": "400"}
     command = [sys.executable, "-m", "pytest", "-x", "-q", "--tb=short", "-m", "", "-p", "no:cacheprovider", *tests]
     try:
         done = subprocess.run(
-            command, cwd=root, env=environment, capture_output=True, text=True, timeout=TEST_TIMEOUT_S, check=False
+            command, cwd=root, env=environment, capture_output=True, text=True, timeout=timeout_s, check=False
         )
     except subprocess.TimeoutExpired:
-        return f"(the tests ran for more than {TEST_TIMEOUT_S} s)"
+        return f"(the tests ran for more than {timeout_s} s)"
     if done.returncode == 0:
         return None
     failed = re.search(r"^(?:FAILED|ERROR) (\S+)(.*)$", done.stdout, re.MULTILINE)
@@ -117,14 +119,19 @@ def main() -> int:
         for mutation in mutations:
             print(f"{mutation.name}: {mutation.rule}")
         return 0
-    red = red_without_a_bug(mutations)
+    with copied() as copy:
+        return run(mutations, copy)
+
+
+def run(mutations: list[Mutation], copy: Path) -> int:
+    red = red_without_a_bug(mutations, copy)
     if red:
         raise SystemExit(f"red without any bug, so nothing can be shown: {red}")
     print(f"all tests of {len(mutations)} mutations are green without a bug", flush=True)
     unnoticed = []
     for mutation in mutations:
         began = time.perf_counter()
-        red = red_test(mutation)
+        red = red_test(mutation, copy)
         seconds = time.perf_counter() - began
         print(f"{'NOTICED' if red else 'UNNOTICED'} {mutation.name} ({mutation.rule}) in {seconds:.1f} s", flush=True)
         print(f"    {red or 'no test turned red: ' + ' '.join(mutation.tests)}", flush=True)
