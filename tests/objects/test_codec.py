@@ -19,6 +19,7 @@ from swarmtui.objects.records import AnyRecord, KeyValue, Service, Task, UpdateS
 from swarmtui.objects.specs import GlobalMode, ServiceMode, ServiceSpec, TaskSpec
 from swarmtui.objects.states import UpdateState
 from swarmtui.objects.transactions import Bundle
+from tests.objects.strategies import stored
 
 st.register_type_strategy(str, st.text(st.characters(exclude_categories=("Cs",)), max_size=8))
 st.register_type_strategy(int, st.integers(-(2**63), 2**63 - 1))
@@ -32,7 +33,7 @@ UNIONS = {AnyRecord, Operation, ServiceMode, DispatchMessage}
     "cls", [AnyRecord, Operation, ServiceMode, DispatchMessage, Transaction, Result, NodeBirth], ids=codec._name
 )
 def test_what_is_written_comes_back(cls: type) -> None:
-    @given(st.from_type(cls))
+    @given(stored(cls))
     def check(value: object) -> None:
         assert codec.decode(codec.encode(value), cls) == value
         assert codec.decode_json(codec.encode_json(value), cls) == value
@@ -149,7 +150,7 @@ def test_a_transaction_of_one_put_is_read_the_same_however_it_was_written(transa
     assert codec.decode(short, Transaction) == codec.decode(long, Transaction) == transaction
 
 
-@given(st.tuples(st.from_type(Put) | st.just(Remove("kv", "a"))), st.tuples(*requests))
+@given(st.tuples(stored(Put) | st.just(Remove("kv", "a"))), st.tuples(*requests))
 def test_a_request_is_the_transaction_with_its_numbers(
     operations: tuple[Operation], numbers: tuple[int, int, int, int]
 ) -> None:
@@ -213,7 +214,7 @@ def test_any_bytes_are_an_object_or_refused(rubbish: bytes) -> None:
             continue
 
 
-@given(st.from_type(Transaction), st.data())
+@given(stored(Transaction), st.data())
 def test_a_damaged_object_is_an_object_or_refused(transaction: Transaction, data: st.DataObject) -> None:
     damaged = bytearray(codec.encode(transaction))
     damaged[data.draw(st.integers(0, len(damaged) - 1))] ^= data.draw(st.integers(1, 255))

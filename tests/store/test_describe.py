@@ -15,6 +15,7 @@ from swarmtui.objects.specs import GlobalMode, NodeSpec, ReplicatedMode, Service
 from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store.describe import describe, describe_encoded, describe_entry
+from tests.objects.strategies import stored
 
 if TYPE_CHECKING:
     from .conftest import Log
@@ -75,7 +76,7 @@ def test_long_transactions_and_entries_are_summed_up() -> None:
     assert describe(Transaction(())) == "nothing"
 
 
-@given(st.from_type(Transaction))
+@given(stored(Transaction))
 def test_any_transaction_has_one_printable_line(transaction: Transaction) -> None:
     line = describe(transaction)
     assert line.isprintable()

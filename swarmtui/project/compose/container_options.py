@@ -43,7 +43,7 @@ def with_container_options(
     table.table("blkio_config", keys_below(ENGINE_KEYS, "blkio_config."))  # refuses unknown keys
     options = read_rows(table, ENGINE_KEYS)
     if _SECURITY in options:
-        options |= table.read("security_opt", lambda _: _security_fields(options[_SECURITY], read), {})
+        options |= table.read("security_opt", lambda _: _security_fields(options[_SECURITY], read), dict[str, Any]())
     labels: dict[str, str] = table.read("label_file", lambda value: _labels(texts(value), read, environment), {})
     policy = table.read("pull_policy", _pull_policy, "")
     return attrs.evolve(

@@ -6,7 +6,6 @@ import json
 
 import pytest
 from hypothesis import given
-from hypothesis import strategies as st
 
 from swarmtui.commands.query import inspect_json as engine
 from swarmtui.commands.query.inspect_json import NEVER, engine_time, to_engine
@@ -37,6 +36,7 @@ from swarmtui.objects.specs import (
     TaskSpec,
 )
 from swarmtui.objects.states import NodeState, TaskState, UpdateState
+from tests.objects.strategies import stored
 
 
 @pytest.mark.parametrize(("ttl_s", "shown"), [(1.5, 1_500_000_000), (1e300, 9_208_512_000_000_000_000), (-1.0, 0)])
@@ -44,7 +44,7 @@ def test_a_duration_is_never_longer_than_the_engine_can_say(ttl_s: float, shown:
     assert to_engine(Lease(id="l", ttl_s=ttl_s))["Spec"]["TTL"] == shown
 
 
-@given(st.from_type(AnyRecord))
+@given(stored(AnyRecord))
 def test_every_object_is_shown_as_json_with_its_id_and_version(record: AnyRecord) -> None:
     shown = json.loads(json.dumps(to_engine(record)))
     assert (shown["ID"], shown["Version"]["Index"]) == (record.id, record.version)
