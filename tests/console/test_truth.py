@@ -45,6 +45,18 @@ def test_a_leader_that_is_cut_off_with_a_minority_leads_nobody(observed) -> None
     )
 
 
+def test_a_follower_that_is_heard_again_counts_before_the_host_reports_the_healed_link(observed) -> None:
+    cluster = observed.cluster
+    cut_off(observed, "n4", "n5")
+    for heard in (("n1id", "n2id", "n3id"), ("n1id", "n2id", "n4id")):
+        cluster.now += 0.1
+        cluster.say(MarkSeen("n1", attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=heard)))
+    assert observed.picture().node("n1").condition is NodeCondition.LEADER
+    cluster.now += 0.1
+    cluster.say_host()  # the link was cut again
+    assert observed.picture().node("n1").condition is NodeCondition.DOUBTED
+
+
 def test_a_leader_that_says_itself_that_it_hears_too_few_is_believed(observed) -> None:
     cluster = observed.cluster
     mark = attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=("n1id", "n2id"), holds_quorum=False)

@@ -7,6 +7,7 @@ an ended connection says nothing but silence, unless a dial was refused.
 from __future__ import annotations
 
 import enum
+from collections.abc import Mapping
 
 import attrs
 
@@ -48,6 +49,7 @@ class NodeKnowledge:
     heard_at: float | None = None
     mark: Mark | None = None
     mark_at: float = 0.0
+    regained_at: Mapping[str, float] = attrs.field(factory=dict)  # when, as leader, it heard a lost member again
     voters: tuple[tuple[str, str], ...] = ()
     voters_as_of: tuple[int, int] = (0, 0)  # term and last index of the log that named them
     leader_since: float | None = None
@@ -101,6 +103,8 @@ class NodeKnowledge:
             self.leader_since = None
         elif before is None or before.raft_role != "leader" or before.term != mark.term:
             self.leader_since = self.leader_since or mark.time
+        elif regained := set(mark.heard).difference(before.heard):
+            self.regained_at = {**self.regained_at, **dict.fromkeys(regained, now)}
         self.mark, self.mark_at, self.heard_at = mark, now, now
         if self.link is not LinkState.LINKED:
             self.link, self.link_since = LinkState.LINKED, now

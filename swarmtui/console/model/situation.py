@@ -99,13 +99,18 @@ class Situation:
         """The voters that this node can vouch for, less those that are known to be gone or parted from it by now, or that
         have told since that they follow another leader, or none."""
         told = node.mark.heard if node.mark is not None else ()
-        heard = {self.names.get(node_of(member), member) for member in told}
+        heard = {self.names.get(node_of(member), member): member for member in told}
         lost = {
             name
-            for name in heard
-            if name in self.gone or frozenset((name, node.name)) in self.cut_pairs or self._has_left(name, node)
+            for name, member in heard.items()
+            if name in self.gone or self._is_still_cut(name, member, node) or self._has_left(name, node)
         }
         return frozenset(name for name in self.voters if name == node.name or (name in heard and name not in lost))
+
+    def _is_still_cut(self, name: str, member: str, leader: NodeKnowledge) -> bool:
+        """The host is polled, so a leader may hear from a member again before the host reports the healed link."""
+        is_regained = leader.regained_at.get(member, 0.0) > leader.power_at
+        return frozenset((name, leader.name)) in self.cut_pairs and not is_regained
 
     def _has_left(self, name: str, leader: NodeKnowledge) -> bool:
         other = self.nodes.get(name)
