@@ -31,6 +31,12 @@ def test_only_reported_answers_get_arrows():
     assert arrows(events) == [("n5", "n4", "RequestVote"), ("n4", "n5", "vote granted")]
 
 
+def test_a_request_is_drawn_before_the_new_term_that_it_causes():
+    newer = Why("newer-term/candidate", seen=7, of="n5", mine=6)
+    events = [became("n4", Role.FOLLOWER, newer), said("n4", "vote granted", to="n5")]
+    assert [row.text for _, row in election_rows(events)] == ["RequestVote", "n4 moves to term 7", "vote granted"]
+
+
 def test_a_refusal_is_drawn_once_whichever_end_reports_it():
     voter, candidate = said("n4", "vote refused", BEHIND, to="n2"), said("n2", "vote refused", BEHIND, by="n4")
     for events in ([voter], [candidate], [voter, candidate]):
@@ -64,15 +70,19 @@ def test_d_opens_the_election_of_the_displayed_time(ui):
         await pilot.press("space")
         cluster.order("kill", "n3")
         await pilot.press("d", "]")
+        await pilot.pause()
         assert f"Election for term {first}," in screen_text(app)
         await pilot.press("d", "space", "d")
+        await pilot.pause()
         assert f"Election for term {cluster.leader.term}," in screen_text(app)
         await pilot.press("[")
+        await pilot.pause()
         assert "n3 becomes leader" in screen_text(app)
 
     ui(scene)
 
 
+@pytest.mark.slow
 def test_d_draws_an_election_from_an_old_recording():
     app = ReplayApp(RecordingReader(RECORDING), "vote granted", paint_interval_s=None, ascii_only=True)
 
@@ -80,6 +90,7 @@ def test_d_draws_an_election_from_an_old_recording():
         async with app.run_test(size=(100, 40)) as pilot:
             app.paint()
             await pilot.press("d")
+            await pilot.pause()
             return screen_text(app)
 
     text = asyncio.run(perform())

@@ -8,7 +8,9 @@ from typing import ClassVar
 
 import attrs
 from rich.text import Text
+from textual import on
 from textual.binding import Binding, BindingType
+from textual.events import Mount, Resize
 from textual.widgets import Static
 
 from swarmtui.console.modals.text import TextPage
@@ -45,7 +47,9 @@ class ElectionPage(TextPage):
         keys = ((-1, "\\["), (1, "]"))  # the frame reads them as markup
         self.more_keys = [f"{key} term {self._neighbours[step]}" for step, key in keys if step in self._neighbours]
 
-    def on_resize(self) -> None:
+    @on(Mount)
+    @on(Resize)
+    def _draw(self) -> None:
         width = max(WIDTH_MIN, min(WIDTH_MAX, self.app.size.width - FRAME))
         lines = election_lines(self._elections[self._term], width)
         self.query_one(Static).update(Text("\n").join(map(self._styled, lines)))

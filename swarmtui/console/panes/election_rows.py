@@ -43,19 +43,28 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
 def participants(events: Sequence[Event]) -> list[str]:
     """Return the nodes that took part in an election, and the voters that its winner names."""
     names = [name for _, row in election_rows(events) for name in (row.source, row.target) if name]
-    return list(in_order([*names, *(name for event in events for name in event.data.get("voters", ()))]))
+    return in_order([*names, *(name for event in events for name in event.data.get("voters", ()))])
 
 
 def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
     """Yield the rows of one election, each with the time of the event that it is drawn from."""
     # Both ends report a refusal. The candidate's report is drawn only if the voter's is missing.
     by_voters = Counter((one.node, one.data.get("to"), _step(one)) for one in events)
+    # A voter reports its new term just before its answer, but the request caused both and is drawn first.
+    answers = {(one.node, one.seq, one.data.get("to")) for one in events if _step(one) in ANSWERS}
+    in_new_term: set[tuple[str, int]] = set()
     for event in events:
+        sender = event.data.get("operands", {}).get("of", "")
         refusal = (event.data.get("by", ""), event.node, _step(event))
         if by_voters[refusal]:
             by_voters[refusal] -= 1
+        elif event.data.get("rule") == "newer-term" and (event.node, event.seq + 1, sender) in answers:
+            in_new_term.add((event.node, event.seq + 1))
         else:
-            yield from ((event.time, row) for row in _rows_of(event))
+            rows = _rows_of(event)
+            if (event.node, event.seq) in in_new_term:
+                rows.insert(1, Row(event.node, "", f"{event.node} moves to term {event.term}", ink="follower"))
+            yield from ((event.time, row) for row in rows)
 
 
 def _step(event: Event) -> str:

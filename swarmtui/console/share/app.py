@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING
 
 from textual import on
 from textual.app import App
-from textual.binding import Binding, BindingType
+from textual.binding import Binding
 from textual.events import Ready
 
 if TYPE_CHECKING:
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 class ShareableApp(App[int]):
     """Set `share` before running the application to show its screen to viewers."""
 
-    BINDINGS: ClassVar[list[BindingType]] = [Binding("ctrl+o", "toggle_share", show=False, priority=True)]
     share: Share | None = None
 
     @on(Ready)
@@ -24,6 +23,8 @@ class ShareableApp(App[int]):
         if self.share is not None:
             from swarmtui.console.share.presenter import ShareBar  # loads trio and h11
 
+            # Replaces a custom binding of this key, because the bar says that it hides the screen.
+            self._bindings.key_to_bindings["ctrl+o"] = [Binding("ctrl+o", "toggle_share", show=False, priority=True)]
             await self.screen_stack[0].mount(ShareBar(self.share))
 
     def action_toggle_share(self) -> None:
