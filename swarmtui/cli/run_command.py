@@ -19,7 +19,7 @@ from swarmtui.cli.following import while_read
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Place
 from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
-from swarmtui.commands.framework.follow_ups import MakeRecording, OpenConsole, OpenLesson, OpenReplay
+from swarmtui.commands.framework.follow_ups import ListLab, MakeRecording, OpenConsole, OpenLab, OpenLesson, OpenReplay
 from swarmtui.interpreter.execution import internal_error_text, run_connected
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
 from swarmtui.interpreter.grammar import Parsed
@@ -140,6 +140,10 @@ def _follow_up(command: Command, context: Context, arguments: Arguments, termina
                 return _record_or_replay(order, terminal, share)
             if isinstance(order, OpenLesson):
                 return _open_lesson(context, order, terminal, share)
+            if isinstance(order, ListLab | OpenLab):
+                from swarmtui.cli.lab import run_lab
+
+                return run_lab(context, order, share)
             if isinstance(order, OpenConsole):
                 return _open_console(order, command, context, share)
     except CommandFailed as error:

@@ -53,6 +53,7 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("kv", "kv get, kv put, kv cas, kv delete, kv ls, kv watch"),
     ("lock", "lock"),
     ("lesson", "demo, lesson ls, lesson run, lesson show, lesson check"),
+    ("lab", "lab, lab ls, lab check"),
     ("completion", "completion"),
     ("version", "version"),
     ("aliases", "scale, unpause"),
@@ -97,6 +98,7 @@ GROUPS: Mapping[str, str] = {
     "config": "Manage configs",
     "kv": "Use the replicated key-value store",
     "lesson": "Take guided lessons on Raft and scheduling",
+    "lab": "Work with scenes",
     "raft": "Inspect and operate Raft",
 }
 """The commands that have subcommands, each with its summary."""

@@ -36,7 +36,7 @@ SECTIONS: Mapping[str, tuple[str, ...]] = {
     ),
     "Share state": ("kv", "lock"),
     "Inject faults": ("kill", "pause", "resume", "unpause", "partition", "cut", "link", "heal", "undo"),
-    "Explore Raft": ("demo", "lesson", "raft", "pace", "timeout", "offer", "ask", "fill"),
+    "Explore Raft": ("demo", "lab", "lesson", "raft", "pace", "timeout", "offer", "ask", "fill"),
     "Set up your shell": ("completion", "version"),
 }
 """The top-level commands by purpose, for `swarmtui --help` and the command reference."""

@@ -15,6 +15,7 @@ from swarmtui.lab.narration import Event, Kind
 from swarmtui.lab.script import InvalidScript, Script, Step
 
 MOVES_MAX = 10_000
+MARKS_MAX = 100  # each keeps a copy of the cluster
 CHECKPOINT_MOVES = 25  # stepping back replays fewer moves than this
 
 
@@ -100,6 +101,8 @@ class Run:
         if self.position >= MOVES_MAX:
             raise InvalidMove(f"a run is limited to {MOVES_MAX} moves")
         if move == "mark":
+            if sum(step.move == move for step in self.steps[: self.position]) >= MARKS_MAX:
+                raise InvalidMove(f"a script is limited to {MARKS_MAX} marks")
             sentence = self.played[-1].sentence if self.played else ""
         else:
             sentence = self._rewind() if move == "rewind" else perform(self.cluster, move)

@@ -67,7 +67,7 @@ def _cell(node: Node, entry: Entry, wide: bool) -> Span:
         text += " no-op" if entry.kind is EntryKind.NOOP else " config"
     if not node.disk.holds(entry.index, entry.term):
         text += "*"
-    commit = node.core.log.commit if node.core else node.disk.hard_state.commit
+    commit = node.core.log.commit if node.core else node.machine.index  # what it had applied before it crashed
     return f" {text} " if wide else text.center(4), term_ink(entry.term, fill=entry.index <= commit, cell=True)
 
 

@@ -1,0 +1,23 @@
+"""Regenerate the manual's picture of the lab: `python -m tests.docs.lab_picture`."""
+
+import asyncio
+
+from swarmtui.lab.run import Run
+from swarmtui.lab.screen.app import LabApp
+from swarmtui.lab.script import find_script
+from tests.docs.pictures import CELL_PIXELS, ROOT, as_png
+
+
+async def draw() -> bytes:
+    run = Run(find_script("figure-8", ROOT).with_setting("without", "commit-own-term"))
+    while not run.violations:
+        run.go_to(run.position + 1)
+    app = LabApp(run)
+    async with app.run_test(size=(150, 38)) as pilot:
+        app.theme = "dark"
+        await pilot.press("5")
+        return as_png(app.export_screenshot(), CELL_PIXELS)
+
+
+if __name__ == "__main__":
+    (ROOT / "docs/images/lab.png").write_bytes(asyncio.run(draw()))
