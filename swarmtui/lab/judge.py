@@ -55,6 +55,8 @@ class Judge:
 
     def record(self, error: InvariantViolation, node: Node) -> None:
         violation = self._describe(error, node)
+        if violation.harm is Harm.ENTRY_LOST and Harm.WRITE_LOST in self.violations:
+            return  # a lost write is already a lost entry
         if violation.harm is not Harm.OTHER or not self.violations:  # otherwise it follows from an earlier one
             self.violations.setdefault(violation.harm, violation)
 

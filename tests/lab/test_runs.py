@@ -61,6 +61,14 @@ def test_every_caption_and_sentence_of_a_scene_fits_80x24(rule):
         assert run.played[-1].sentence in screen
 
 
+@pytest.mark.parametrize("without", RULES)
+def test_every_scene_can_be_played_without_any_rule(without):
+    for rule in RULES.values():
+        run = scene(rule.scene, without)
+        run.play_all()
+        assert run.violations or run.position == len(run.steps)
+
+
 def test_the_next_page_returns_to_the_scene_after_other_moves():
     run, undisturbed = scene("power-cut"), scene("power-cut")
     run.next_page()
