@@ -11,6 +11,7 @@ import pytest
 from tests.cluster.conftest import ended
 from tests.compose.runner import Project
 from tests.container_engine import OwnEngine, own_engine, why_none
+from tests.container_registry import own_registry
 
 pytestmark = [pytest.mark.slow, pytest.mark.cluster, pytest.mark.skipif(bool(why_none()), reason=why_none())]
 
@@ -96,7 +97,18 @@ def test_an_image_is_mounted_if_the_engine_can(project: Project, engine: OwnEngi
         assert "type: image needs an engine with API version 1.48" in done.stderr
 
 
+def test_pull_policy_decides_whether_a_present_image_is_pulled(project: Project, engine: OwnEngine) -> None:
+    with own_registry() as image:
+        engine.docker("tag", "box:1", image)
+        local = engine.docker("images", "--quiet", image).stdout
+        for policy, is_pulled in (("daily", False), ("always", True)):
+            write(project, web={"image": image, "pull_policy": policy, "platform": "linux/amd64", "scale": 0})
+            project.run("up", "-d")
+            assert (engine.docker("images", "--quiet", image).stdout != local) == is_pulled
+
+
 def test_build_keys_reach_the_builder(project: Project, engine: OwnEngine) -> None:
+    engine.docker("tag", "box:1", "built")
     build = {
         "dockerfile_inline": "FROM box:1\nRUN ulimit -n > /seen; cat /etc/hosts >> /seen\n",
         "ulimits": {"nofile": 77},
@@ -106,6 +118,6 @@ def test_build_keys_reach_the_builder(project: Project, engine: OwnEngine) -> No
         "no_cache": True,
         "provenance": False,
     }
-    write(project, web={"image": "built", "build": build})
+    write(project, web={"image": "built", "pull_policy": "build", "build": build})
     assert {"77", "192.0.2.1"} <= set(project.run("run", "web", "cat", "/seen").stdout.split())
     assert engine.docker("inspect", "--format", "{{.Config.Labels.team}}", "second").stdout == b"a\n"

@@ -42,8 +42,10 @@ async def with_images(
     again: bool,
     said: type[Line | Note] = Line,
     flags: Sequence[str] = (),
+    always: Sequence[str] = (),
 ) -> ClusterFile:
-    """The file with its images made: those that are missing, or (`again`) all. `directory` is the project's. Raises CommandFailed."""
+    """The file with its images made: those that are missing, those of the services `always`, or (`again`) all.
+    `directory` is the project's. Raises CommandFailed."""
     services = dict(file.services)
     used = {image_of(spec) for spec in services.values()}
     used |= {
@@ -63,7 +65,8 @@ async def with_images(
         if (build := file.builds.get(name)) and (name in services or tagged(build.image) in used - own)
     }
     images = {
-        name: "" if again else await image_id(context.place.environment, build.image) for name, build in builds.items()
+        name: "" if again or name in always else await image_id(context.place.environment, build.image)
+        for name, build in builds.items()
     }
     _refuse_without_dockerfile({name: build for name, build in builds.items() if not images[name]}, directory)
     for name, build in builds.items():

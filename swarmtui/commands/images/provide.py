@@ -8,6 +8,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build import with_images
+from swarmtui.commands.images.pull_policy import due_images
 from swarmtui.commands.images.transfer import built_images, local_images, missing_images, pull_images, used_images
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.project.cluster_file import ClusterFile
@@ -18,10 +19,16 @@ async def provide_images(
 ) -> ClusterFile:
     built = built_images(file)
     if options.pull:
-        await pull_images(context, used_images(file) - built, options.pull, quiet=options.quiet_pull)
+        await pull_images(context, file, used_images(file) - built, options.pull, quiet=options.quiet_pull)
+    elif due := await due_images(context, file) - local_images(file):
+        await pull_images(context, file, due - built, "always", quiet=options.quiet_pull)
+        await pull_images(context, file, due & built, "always", quiet=options.quiet_pull, may_fail=True)
     if options.no_build:
         if missing := await missing_images(context, local_images(file)):
             raise CommandFailed(f"no such image: {', '.join(sorted(missing))}; build it with: swarmtui build")
-        await pull_images(context, built - local_images(file), options.pull or "missing", quiet=options.quiet_pull)
+        await pull_images(
+            context, file, built - local_images(file), options.pull or "missing", quiet=options.quiet_pull
+        )
     flags = ("--quiet",) if options.quiet_build else ()
-    return await with_images(context, file, directory, options.build, said, flags)
+    always = [name for name, spec in file.services.items() if spec.task_template.container_spec.pull_policy == "build"]
+    return await with_images(context, file, directory, options.build, said, flags, () if options.no_build else always)

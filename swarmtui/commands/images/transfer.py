@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -33,13 +33,20 @@ async def missing_images(context: Context, images: Iterable[str]) -> set[str]:
 
 
 async def for_images(
-    context: Context, verb: str, images: Iterable[str], *, quiet: bool, may_fail: bool = False
+    context: Context,
+    verb: str,
+    images: Iterable[str],
+    *,
+    quiet: bool,
+    may_fail: bool = False,
+    platforms: Mapping[str, str] = {},
 ) -> None:
     """Runs `docker VERB` for each image, and continues after a failure."""
     shell = context.place.environment
 
     async def run(image: str) -> None:
-        command = (*docker_of(shell), verb, "--", image)
+        flags = ["--platform", platforms[image]] if platforms.get(image) else []
+        command = (*docker_of(shell), verb, *flags, "--", image)
         done = await run_docker(shell, command, stdout=subprocess.DEVNULL if quiet else ERROR_OUTPUT)
         if done.returncode:
             text = f"{command[0]} {verb} {image} exited with code {done.returncode}"
@@ -50,8 +57,11 @@ async def for_images(
     await for_each(context, sorted(images), run)
 
 
-async def pull_images(context: Context, images: set[str], policy: str, *, quiet: bool, may_fail: bool = False) -> None:
+async def pull_images(
+    context: Context, file: ClusterFile, images: set[str], policy: str, *, quiet: bool, may_fail: bool = False
+) -> None:
     wanted = images if policy == "always" else await missing_images(context, images)
     if policy == "never" and wanted:
         raise CommandFailed(f"no such image: {', '.join(sorted(wanted))}; get it with: swarmtui pull")
-    await for_images(context, "pull", wanted, quiet=quiet, may_fail=may_fail)
+    platforms = {image_of(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
+    await for_images(context, "pull", wanted, quiet=quiet, may_fail=may_fail, platforms=platforms)

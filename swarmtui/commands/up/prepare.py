@@ -43,7 +43,8 @@ async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
             context.out.show(Note(note))
         if not running:
             file = await _with_existing_data(context, plan, file, None if plan.copied else existing)
-        if file.builds or options.pull:
+        has_policy = any(spec.task_template.container_spec.pull_policy for spec in file.services.values())
+        if file.builds or options.pull or has_policy:
             from swarmtui.commands.images.provide import provide_images  # most projects build nothing
 
             file = await provide_images(context, file, plan.env_file.parent, options)

@@ -9,6 +9,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Context, Nee
 from swarmtui.commands.framework.docker_text import human_bytes
 from swarmtui.commands.framework.output import Column, Listing, Note, Row
 from swarmtui.commands.images.build import image_of, with_images
+from swarmtui.commands.images.pull_policy import never_pulled
 from swarmtui.commands.images.transfer import built_images, for_images, local_images, pull_images, used_images
 from swarmtui.commands.machine.docker_command import ask_docker
 from swarmtui.commands.options.compose import SERVICES, parse_pull_policy
@@ -41,9 +42,13 @@ async def run_pull(context: Context, arguments: Arguments) -> None:
     file, _ = read_project(context, _selection(arguments))
     policy, quiet, built = arguments.text("policy"), arguments.flag("quiet"), built_images(file)
     if not arguments.flag("ignore_buildable"):
-        await pull_images(context, built - local_images(file), policy, quiet=quiet, may_fail=True)
+        await pull_images(
+            context, file, built - local_images(file) - never_pulled(file), policy, quiet=quiet, may_fail=True
+        )
     may_fail = arguments.flag("ignore_pull_failures")
-    await pull_images(context, used_images(file) - built, policy, quiet=quiet, may_fail=may_fail)
+    await pull_images(
+        context, file, used_images(file) - built - never_pulled(file), policy, quiet=quiet, may_fail=may_fail
+    )
 
 
 async def run_push(context: Context, arguments: Arguments) -> None:

@@ -1,0 +1,47 @@
+"""Decides which images a service's `pull_policy` asks to pull again. The nodes pull those that are missing."""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, datetime
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.images.build import image_of
+from swarmtui.commands.machine.docker_command import ask_docker
+from swarmtui.project.cluster_file import ClusterFile
+
+_UNITS_S = {"w": 7 * 86_400, "d": 86_400, "h": 3600, "m": 60, "s": 1}
+_INTERVALS = {"always": "0s", "refresh": "0s", "daily": "1d", "weekly": "1w"}
+
+
+def interval_s(policy: str) -> int | None:
+    """The age at which an image is pulled again, or None if it never is."""
+    parts = re.findall(r"(\d+)([wdhms])", _INTERVALS.get(policy, policy))
+    return sum(int(count) * _UNITS_S[unit] for count, unit in parts) if parts else None
+
+
+def never_pulled(file: ClusterFile) -> set[str]:
+    return {image for image, policy in _policies(file) if policy in ("never", "build")}
+
+
+async def due_images(context: Context, file: ClusterFile) -> set[str]:
+    due = set()
+    for image, policy in _policies(file):
+        limit_s = interval_s(policy)
+        if limit_s == 0 or (limit_s and await _is_older(context, image, limit_s)):
+            due.add(image)
+    return due
+
+
+def _policies(file: ClusterFile) -> set[tuple[str, str]]:
+    return {(image_of(spec), spec.task_template.container_spec.pull_policy) for spec in file.services.values()}
+
+
+async def _is_older(context: Context, image: str, limit_s: int) -> bool:
+    """As in Compose, the age counts from when the engine last tagged it. An unknown age counts as old."""
+    words = ("image", "inspect", "--format", "{{json .Metadata.LastTagTime}}", "--", image)
+    try:
+        tagged = datetime.fromisoformat((await ask_docker(context.place.environment, *words)).strip('"\n'))
+    except ValueError:
+        return True
+    return (datetime.now(UTC) - tagged).total_seconds() >= limit_s
