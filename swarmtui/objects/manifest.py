@@ -98,9 +98,7 @@ class Manifest:
     base_directory: str = ".."  # where tasks start, relative to `.swarmtui/`
     home: str = ""  # where `.swarmtui/` lay when it was last started: tells a copy from one that was moved
     former_homes: tuple[str, ...] = ()  # where it was before it was moved
-    compose_project: str = (
-        ""  # Docker Compose's name for the project; "" without a Compose file, or if 0.5.0 created it
-    )
+    compose_project: str = ""  # Compose's name for it; "" without a Compose file, or if 0.5.0 created it
     uses_compose_volumes: bool = False  # see `engine.compose_volumes`
     format: int = MANIFEST_FORMAT
 

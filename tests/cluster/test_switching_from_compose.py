@@ -87,6 +87,10 @@ def test_own_volumes_win_and_are_named_after_the_cluster_is_deleted(project: Rea
     docker_compose(project, "-p own create")
     docker_compose(project, "-p own down")
     project.run("up", "-d")
+    project.environment["COMPOSE_PROJECT_NAME"] = "test"
+    for words in ("down --volumes", "-f compose.yaml down --volumes", "-p test down --volumes"):
+        assert "test" in project.run(*words.split(), expect=None).stderr
+    del project.environment["COMPOSE_PROJECT_NAME"]
     assert rows(project) == ["ours"]
     project.run("down")
     shutil.rmtree(project.data)

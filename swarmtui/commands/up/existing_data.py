@@ -8,7 +8,6 @@ from contextlib import aclosing, suppress
 
 import trio
 
-from swarmtui.client.discovery import list_clusters
 from swarmtui.commands.deploy.declared_volumes import CHECK_LIMIT_S
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -36,7 +35,7 @@ async def check_existing_data(context: Context, file: ClusterFile, existing: Man
         async with aclosing(Engine(find_engine(context.place.environment))) as engine:
             notes = await _compose_notes(engine, manifest, mounts, is_new=existing is None)
             if existing is None:
-                notes += await _orphan_notes(engine, manifest)
+                notes += await _orphan_notes(context, engine, manifest)
                 notes += await _anonymous_notes(engine, manifest)
             for note in (*notes, *await _name_notes(engine, manifest, specs)):
                 context.out.show(Note(note))
@@ -67,9 +66,9 @@ async def _compose_notes(engine: Engine, manifest: Manifest, mounts: Sequence[Mo
     return [f"using volumes created by Docker Compose: {', '.join(found.values())}"] if found else []
 
 
-async def _orphan_notes(engine: Engine, manifest: Manifest) -> list[str]:
+async def _orphan_notes(context: Context, engine: Engine, manifest: Manifest) -> list[str]:
     """They are only named: a project that was moved looks the same as one that was deleted."""
-    known = {cluster.id[:8] for cluster in list_clusters()}
+    known = {cluster.id[:8] for cluster in context.machine.clusters()}
     pattern = re.compile(rf"{re.escape(manifest.name)}-([a-z0-9]{{8}})_.+")
     orphans = [
         name for name in await engine.volumes({}) if (match := pattern.fullmatch(name)) and match[1] not in known
