@@ -249,7 +249,12 @@ def test_other_names_lead_to_a_container_and_our_path_is_nothing_to_it(project: 
 def test_watch_copies_files_into_a_container_and_builds_it_anew(project: RealCluster, engine: OwnEngine) -> None:
     source, dockerfile = project.directory / "src", project.directory / "Dockerfile"
     rules = [
-        {"path": "src", "action": "sync+exec", "target": "/app", "exec": {"command": "touch /app/told"}},
+        {
+            "path": "src",
+            "action": "sync+exec",
+            "target": "/app",
+            "exec": {"command": "touch told", "working_dir": "/app"},
+        },
         {"path": "Dockerfile", "action": "rebuild"},
     ]
     compose(project, {"web": box(image="watched", build=".", develop={"watch": rules})})

@@ -61,7 +61,7 @@ def swarm_service(name: str, service: Written, how: Translation) -> Written:
     table = Table(service.plain(), key, SERVICE_KEYS, how.problems, NOT_HERE, MEANINGLESS)
     service = _with_environment(service, table, how, said)
     service = _with_deploy(service, table, name in how.awaited, said)
-    mounts = [_mount(item, how) for item in items_of(service.get("volumes"))]
+    mounts = list({_target(item): _mount(item, how) for item in items_of(service.get("volumes"))}.values())
     mounts += [_tmpfs(item) for item in items_of(service.get("tmpfs"))]
     ports = [port for item in items_of(service.get("ports")) if (port := _port(item, how.published, said)) is not None]
     service = service.without("tmpfs").with_keys(volumes=service.with_value(mounts), ports=service.with_value(ports))
@@ -120,6 +120,12 @@ def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[st
         said.append("Docker has no schedules: the job is exported with 0 replicas; scale it to 1 to run it once")
         deploy = deploy.with_keys(mode="replicated", replicas=0)
     return service.without("scale", "restart", *_RESOURCES).with_keys(deploy=deploy)
+
+
+def _target(mount: Written) -> str:
+    """Compose keeps the last mount for a target; Docker Swarm would reject the service."""
+    target = mount.plain().get("target") if mount.table() else str(mount.value).split(":")[:2][-1]
+    return str(target).rstrip("/")
 
 
 def _mount(item: Written, how: Translation) -> Written:

@@ -11,7 +11,10 @@ from swarmtui.commands.query.inspect_json import task_spec_to_engine
 from swarmtui.engine.proxies import with_proxies
 from swarmtui.objects.codec import decode, encode
 from swarmtui.objects.specs import Dependency, ServiceSpec
+from swarmtui.project.compose.service import Surroundings
 from swarmtui.project.export.cluster_toml import as_toml
+from swarmtui.project.export.stack_file import swarm_file
+from swarmtui.project.loader import FileText
 from tests.objects.project_files import env, project, refusal
 
 FILES = {"profile.json": '{ "defaultAction": "SCMP_ACT_ALLOW" }', "raw.env": '# note\nA="$B" # c\n'}
@@ -74,6 +77,9 @@ def test_merged_files_keep_all_hosts_and_the_last_mount() -> None:
         "HostConfig.ExtraHosts": ["a:192.0.2.1", "b:192.0.2.2"],
     }
     assert [mount.source for mount in spec.mounts] == ["two"]
+    files = [FileText("1.yaml", first), FileText("2.yaml", second)]
+    exported = swarm_file(files, Surroundings({}), name="shop", directory="/shop").tables["services"]["web"]
+    assert (exported["extra_hosts"], exported["volumes"]) == (["a:192.0.2.1", "b:192.0.2.2"], ["two:/data/"])
 
 
 def test_sharing_a_namespace_implies_a_dependency() -> None:
