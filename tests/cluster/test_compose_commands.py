@@ -33,7 +33,7 @@ def runner(cluster: RealCluster, options: str = ""):
     return run
 
 
-def test_a_makefile_with_containers(cluster, engine):
+def test_a_makefile_builds_and_runs_containers(cluster, engine):
     here, port = cluster.directory, free_port()
     (here / "app").mkdir()
     (here / "app/Dockerfile").write_text(f'FROM {IMAGE}\nARG WORD\nENV WORD=$WORD\nENTRYPOINT ["sleep"]\nCMD ["999"]\n')
@@ -61,6 +61,19 @@ services:
     assert run(f"run --rm -T -u 7 -w /bin -e A=2 --entrypoint sh app {report}") == "built 2 7 /bin"
     assert run("run --rm --no-deps --entrypoint '' -v ./app:/mnt:ro app ls /mnt") == "Dockerfile"
 
+    run("down -v --rmi local")
+    assert engine.names() == []
+    assert run("images --format {{.Service}}") == "db"
+
+
+def test_a_makefile_restarts_and_recreates_containers(cluster, engine):
+    here, run = cluster.directory, runner(cluster, "-f dev.yaml")
+    common = "command: sleep 999, stop_signal: SIGKILL, deploy: {update_config: {monitor: 0s}}"
+    (here / "dev.yaml").write_text(
+        f"services: {{db: {{image: 'db:1', {common}}}, app: {{image: '{IMAGE}', depends_on: [db], {common}}}}}"
+    )
+    engine.docker("tag", IMAGE, "db:1")
+    run("up -d")
     run("exec -d app touch /detached")
     wait_for("the detached command", lambda: "detached" in run("exec app ls /"))
     run("cp dev.yaml app:/copied")
@@ -76,9 +89,6 @@ services:
     engine.docker("build", "-t", "db:1", "-", stdin=f"FROM {IMAGE}\nENV WORD=newer".encode())  # as after a pull
     assert "recreated db" in run("up -d")
     assert "WORD=newer" in run("exec db env")
-    run("down -v --rmi local")
-    assert engine.names() == []
-    assert run("images --format {{.Service}}") == "db"
 
 
 def test_images_are_pulled_and_only_named_builds_are_pushed(cluster, engine):

@@ -108,7 +108,7 @@ async def _apply(context: Context, deployment: Deployment, file: ClusterFile, mi
         await change_spec(context, name, partial(scaled_spec, replicas=replicas))
     await recreate(context, marked)
     await _restart_for(context, deployment.changed_programs)
-    if deployment.was_running and plan.path is not None and is_yaml(plan.path.name):
+    if deployment.was_running and not options.names and plan.path is not None and is_yaml(plan.path.name):
         await start_if_all_stopped(context, file.services)
     await start_or_say(context, file.services, by_name=bool(options.names) and not options.for_run)
     return len(settings) + refused

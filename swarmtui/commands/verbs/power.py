@@ -1,0 +1,220 @@
+"""`kill`, `stop`, `start`, `restart`, `pause` and `resume` for nodes, services and tasks.
+
+The host switches a node, and a task's node signals it. Stopping a service changes its desired state and is not a fault.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import partial
+
+import attrs
+import trio
+
+from swarmtui.commands.deploy.spec_change import change_spec
+from swarmtui.commands.framework.command import (
+    YES,
+    Arguments,
+    Command,
+    Completes,
+    Context,
+    Parameter,
+    Risk,
+    flag,
+    positional,
+)
+from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongUsage, exit_code_of
+from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.output import Line
+from swarmtui.commands.options.compose import TIMEOUT
+from swarmtui.commands.query.quorum_advice import only_way
+from swarmtui.commands.query.target_effects import restart_effect, stop_effect, switch_effect
+from swarmtui.commands.query.targets import (
+    NodeTarget,
+    ServiceTarget,
+    Target,
+    TaskTarget,
+    current_tasks,
+    node_names,
+    resolve,
+)
+from swarmtui.commands.query.views import fetch_view
+from swarmtui.commands.verbs.faults import FOR
+from swarmtui.commands.waiting.all_services import for_all_services
+from swarmtui.commands.waiting.stop_start import start_ended, start_service, stop_service
+from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import with_tasks_anew
+from swarmtui.objects.states import TaskState
+from swarmtui.wire.host_calls import Power
+from swarmtui.wire.task_calls import SignalTask
+
+BEGIN_WAIT_S = 5.0  # for a node that was started to answer or to end
+BEGIN_POLL_S = 0.05
+VIEW_PATIENCE_S = 1.0  # for what else may be meant by the name of a node
+_BEGIN = ("start", "restart")
+
+TARGETS = positional("targets", repeated=True, completes=Completes.TARGET, metavar="TARGET")
+_ANY_TARGETS = attrs.evolve(TARGETS, required=False)
+_FOR_ALL: Mapping[str, tuple[Parameter, ...]] = {
+    "stop": (TIMEOUT, _ANY_TARGETS),
+    "start": (flag("--wait", "Ignored; start always waits"), _ANY_TARGETS),
+    "restart": (_ANY_TARGETS,),
+}
+
+
+async def _switch(context: Context, arguments: Arguments, action: str) -> None:
+    """Does `action` to every target and goes on after one that failed."""
+    words = arguments.texts("targets")
+    known = {node.name: node.id for node in context.cluster.manifest.nodes}
+    view = await _view_if_any(context) if words and all(word in known for word in words) else await _view(context)
+
+    async def act(word: str) -> None:
+        target = NodeTarget(known[word], word) if view is None else resolve(word, view)
+        if (timeout_s := arguments.get("timeout")) is not None and not isinstance(target, ServiceTarget):
+            raise WrongUsage(f"--timeout applies only to services; {target.name} is a {target.kind}")
+        if isinstance(target, NodeTarget) and action in _BEGIN:
+            await _begin(context, target.name, action)
+        elif isinstance(target, NodeTarget):
+            await context.cluster.host.power(target.name, action, for_s=arguments.get("for_s"))
+        else:
+            _refuse_limit(arguments, target)
+            await with_stop_timeout(context, timeout_s, partial(_signal, context, view, target, action), target.id)
+        context.out.show(Line(target.name))
+
+    await (for_each(context, words, act) if words else for_all_services(context, action, act))
+
+
+async def _view(context: Context) -> View:
+    return await fetch_view(context, "node", "service", "task")
+
+
+async def _view_if_any(context: Context) -> View | None:
+    """For names of nodes, which a service may have as well. A node can be switched whatever else answers: None."""
+    with trio.move_on_after(VIEW_PATIENCE_S):
+        try:
+            return await _view(context)
+        except Exception as error:
+            if exit_code_of(error) is None:
+                raise
+    return None
+
+
+async def _begin(context: Context, name: str, action: str) -> None:
+    """Starts a node. One that is refused says how to put another in its place, which takes a quorum."""
+    try:
+        await context.cluster.host.power(name, action)
+        await _see_it_begin(context, name)
+    except Exception as error:
+        code = exit_code_of(error)
+        if code is None or not (way := await only_way(context.cluster)):
+            raise
+        raise FailedWith(f"{str(error).partition('; ')[0]}; {way}", code) from None
+
+
+async def _see_it_begin(context: Context, name: str) -> None:
+    """A node that cannot use its directory ends in its first moments: whoever started it is told so, and what to do. One
+    that has a long log to read is not waited for to its end."""
+    with trio.move_on_after(BEGIN_WAIT_S):
+        while await context.cluster.report(name, BEGIN_POLL_S) is None:
+            report = await context.cluster.host.report()
+            node = next((node for node in report.nodes if node.name == name), None)
+            if node is None or node.power in (Power.REFUSED, Power.EXITED):
+                raise CommandFailed(f"{name} is {node.power.value}: {node.text}" if node else f"{name} is gone")
+            await trio.sleep(BEGIN_POLL_S)
+
+
+def _refuse_limit(arguments: Arguments, target: Target) -> None:
+    if arguments.get("for_s") is not None:
+        raise WrongUsage(f"--for applies only to nodes; {target.name} is a {target.kind}")
+
+
+async def _signal(context: Context, view: View | None, target: TaskTarget | ServiceTarget, action: str) -> None:
+    if view is None:  # unreachable by construction: only nodes are found without a view
+        raise CommandFailed(f"no such node: {target.name}")
+    if isinstance(target, ServiceTarget):
+        if action == "restart" and not target.service.stopped:
+            await change_spec(context, target.service.id, with_tasks_anew)
+            return
+        if action == "stop":
+            await stop_service(context, target.service)
+            return
+        if action in _BEGIN and not current_tasks(view, target.service):
+            await start_service(context, target.service)
+            return
+        if action == "start" and await start_ended(context, target.service):
+            return
+        tasks = [task for task in current_tasks(view, target.service) if _has_process(task)]
+    else:
+        tasks = [target.task]
+    names = node_names(view)
+    if action == "start":
+        _check_started(target, tasks)
+        return
+    if not tasks and action in ("pause", "kill", "stop"):
+        raise CommandFailed(f"{target.name} has no running task")
+    for task in tasks:
+        await _signal_task(context, task, names, "stop" if action == "restart" else action)
+
+
+def _has_process(task: Task) -> bool:
+    """It runs, be it healthy yet or not."""
+    return TaskState.STARTING <= task.status.state <= TaskState.RUNNING
+
+
+def _check_started(target: TaskTarget | ServiceTarget, tasks: Sequence[Task]) -> None:
+    """Tasks are never started by hand: the managers do, wherever one is missing."""
+    if any(map(_has_process, tasks)):
+        return
+    service = target.service.name if isinstance(target, ServiceTarget) else target.task.service_name
+    if isinstance(target, TaskTarget) and target.task.status.state.is_terminal:
+        raise CommandFailed(f"{target.name} is not running; start exited replicas with: swarmtui start {service}")
+    raise CommandFailed(
+        f"{target.name} is not running; to see why the managers have not started it: swarmtui service ps {service}"
+    )
+
+
+async def _signal_task(context: Context, task: Task, names: Mapping[str, str], action: str) -> None:
+    if task.status.state.is_terminal and action in ("kill", "stop"):
+        return
+    node = names.get(task.node_id)
+    if node is None or task.status.state.is_terminal:
+        raise CommandFailed(f"{task.name_on(node or '')} is not running")
+    answer = await context.cluster.ask(node, SignalTask(task.id, action))
+    if answer.refused:
+        raise CommandFailed(answer.refused)
+
+
+def _switcher(action: str) -> Callable[[Context, Arguments], Awaitable[None]]:
+    async def run(context: Context, arguments: Arguments) -> None:
+        await _switch(context, arguments, action)
+
+    return run
+
+
+def _power_command(action: str, summary: str, risk: Risk, undo: str, *, takes_for: bool = False) -> Command:
+    effect = {"restart": restart_effect, "stop": stop_effect, "start": None, "resume": None}.get(action, switch_effect)
+    return Command(
+        name=(action,),
+        summary=summary,
+        detail="TARGET is a node, a task (web.2), a service, an ID prefix, or one of leader, follower and worker. "
+        "If a node and a service have the same name, use node/NAME or service/NAME."
+        + (" Default: all services." if action in _FOR_ALL else ""),
+        parameters=(*((FOR,) if takes_for else ()), *((YES,) if effect else ()), *_FOR_ALL.get(action, (TARGETS,))),
+        run=_switcher(action),
+        risk=risk,
+        undo=undo,
+        effect=effect,
+        examples=(f"{action} leader", f"{action} n3 web.2") if action in ("kill", "pause") else (),
+    )
+
+
+COMMANDS: tuple[Command, ...] = (
+    _power_command("kill", "Kill nodes or tasks to simulate a crash (SIGKILL)", Risk.FAULT, "start", takes_for=True),
+    _power_command("stop", "Stop nodes, services or tasks gracefully", Risk.FAULT, "start", takes_for=True),
+    _power_command("start", "Start killed or stopped nodes and services", Risk.CHANGE, "stop"),
+    _power_command("restart", "Restart nodes, services or tasks", Risk.FAULT, ""),
+    _power_command("pause", "Pause nodes or tasks (SIGSTOP)", Risk.FAULT, "resume", takes_for=True),
+    _power_command("resume", "Resume paused nodes or tasks", Risk.CHANGE, "pause"),
+)
