@@ -73,7 +73,7 @@ def _connected(
     if peer in services and not services[peer].task_template.is_container:
         warnings.append(f"network_mode is ignored because {peer} is a process; connect to it by name, not at localhost")
         mode, peer, attachments = "", "", _attachments(table, declared)
-    links, external_links = (table.read(key, _texts, ()) for key in ("links", "external_links"))
+    links, external_links = (table.read(key, _texts, tuple[str, ...]()) for key in ("links", "external_links"))
     if mode and (links or external_links):
         warnings.append(f"links only set the start order with network_mode {mode}; their names do not resolve")
 

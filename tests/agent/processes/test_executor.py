@@ -129,7 +129,7 @@ async def test_a_node_without_descriptors_rejects_a_task_in_a_sentence(tmp_path:
         raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
 
     async with executor(tmp_path) as runner:
-        monkeypatch.setattr("swarmtui.agent.task.ports.socket.socket", refuse)
+        monkeypatch.setattr("swarmtui.platforms.ports.socket.socket", refuse)
         with pytest.raises(TaskRejected, match=r"^cannot prepare the task: Too many open files$"):
             await runner.prepare(shell("true"), {})
 
