@@ -58,7 +58,7 @@ def _authority(host: str, port: int) -> str:
 
 
 def _network_address(family: socket.AddressFamily) -> str:
-    """Return the first address of this machine that other machines could reach."""
+    """Return the first address of this machine that other machines could reach, or else the loopback address."""
     running = {name for name, status in psutil.net_if_stats().items() if status.isup}
     addresses = (
         ipaddress.ip_address(entry.address)
@@ -66,4 +66,5 @@ def _network_address(family: socket.AddressFamily) -> str:
         for entry in entries
         if name in running and entry.family == family
     )
-    return next((str(one) for one in addresses if not one.is_loopback and not one.is_link_local), "localhost")
+    loopback = "::1" if family == socket.AF_INET6 else "127.0.0.1"
+    return next((str(one) for one in addresses if not one.is_loopback and not one.is_link_local), loopback)

@@ -1,0 +1,99 @@
+"""`--share` from the command line to Chromium. Screenshots are left in each test's temporary directory."""
+
+from __future__ import annotations
+
+import re
+import shutil
+
+import pytest
+
+from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.console.real_terminal import RealTerminal, on_terminal
+from tests.console.share.viewer import changes_until, request
+from tests.console.test_election_diagram import RECORDING
+
+pytestmark = [pytest.mark.slow, pytest.mark.cluster]
+
+MARKUP = "<script>alert(1)</script><img src=x>"
+DEVICES = {
+    "desktop": {"viewport": {"width": 1440, "height": 900}},
+    "phone": {"viewport": {"width": 390, "height": 844}, "device_scale_factor": 3, "is_mobile": True},
+}
+ROW_ENDS = "[...document.querySelectorAll('#screen div')].map(row => row.lastChild.getBoundingClientRect().right)"
+
+
+@pytest.fixture
+def browser():
+    api = pytest.importorskip("playwright.sync_api", reason="not installed: playwright")
+    chromium = shutil.which("chromium") or pytest.skip("not installed: chromium")
+    with api.sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=chromium, args=["--disable-gpu", "--disable-quic"])
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    real = RealCluster(tmp_path)
+    yield real
+    ended(real)
+
+
+def shared_url(terminal: RealTerminal) -> str:
+    terminal.type("", "SHARED 0", "ctrl+o hide")
+    return re.search(r"SHARED 0  (\S+)", terminal.read())[1]
+
+
+def test_browsers_follow_the_console(cluster, browser, tmp_path):
+    (cluster.directory / "Procfile").write_text(f"idle: echo '{MARKUP} 日本語'; sleep 1000\n")
+    cluster.run("up", "-d")
+
+    def wait_for_text(text):
+        def is_shown():
+            terminal.read()  # the console blocks if its terminal is not read
+            return text in page.inner_text("body")
+
+        wait_for(f"{text!r} in the browser", is_shown)
+
+    with on_terminal(cluster, "console --share", 120, 36, SHELL="/bin/sh") as terminal:
+        url, requested = shared_url(terminal), set()
+        for viewers, (name, device) in enumerate(DEVICES.items(), 1):
+            page = browser.new_page(**device)
+            page.on("request", lambda sent: requested.add(sent.url))
+            page.goto(url)
+            wait_for_text(MARKUP)
+            wait_for_text(f"SHARED {viewers}")
+            page.keyboard.press("q")
+            page.screenshot(path=tmp_path / f"{name}.png")
+            assert page.locator("#screen :not(div, span)").count() == 0
+            assert page.evaluate(ROW_ENDS) == pytest.approx([device["viewport"]["width"]] * 36, abs=4)
+        page.click("#viewport")
+        assert page.locator("#viewport").bounding_box()["width"] > 900
+        assert requested == {url, f"{url}/events"}
+
+        with request(f"{url}/events") as stream:
+            terminal.type("E", "exit returns to the console")
+            terminal.type("echo private$((6 * 7))\r", "private42")
+            terminal.type("exit\r", "SHARED 3")
+            terminal.type("d", "Election for term")
+            assert "private42" not in str(changes_until(stream, "becomes leader"))
+
+        terminal.type("\x0f", "HIDDEN")
+        wait_for_text("has hidden the screen")
+        assert page.inner_text("#screen") == ""
+        terminal.type("\x0f", "SHARED")
+        wait_for_text("Election for term")
+    page.get_by_text("has stopped sharing").wait_for()
+
+
+@pytest.mark.parametrize(
+    ("command", "text"), [("replay old.rec", "REPLAY"), ("lesson run 1", "n3"), ("lab", "SIMULATED")]
+)
+def test_other_screens_are_shared(cluster, command, text):
+    shutil.copy(RECORDING, cluster.directory / "old.rec")
+    with (
+        on_terminal(cluster, f"{command} --share-address localhost", 80, 24) as terminal,
+        request(f"{shared_url(terminal)}/events") as stream,
+    ):
+        terminal.type("", "SHARED 1", text)
+        assert changes_until(stream, text)[-1]["height"] == 24
+        terminal.type("\x0f", "HIDDEN")
+        assert changes_until(stream, "has hidden")[-1]["height"] == 0
