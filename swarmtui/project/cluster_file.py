@@ -134,10 +134,12 @@ def parse_project(
     for_all: Mapping[str, str] | None = None,
     is_stack: bool = False,
     name_override: str = "",
+    image_prefix: str = "",
 ) -> ClusterFile:
     """The cluster that these files describe, a later one over an earlier one. `name` is the cluster's where they give none;
     `managers` and `workers` (of the command line) stand above theirs. The services that are `named` are there with their profiles.
-    `for_all` are variables of every task. Raises InvalidClusterFile, which tells all that is wrong."""
+    `for_all` are variables of every task. `image_prefix` replaces `name` in the names of built images.
+    Raises InvalidClusterFile, which tells all that is wrong."""
     problems = Problems()
     reader = ProjectReader(environment, read_file, problems)
     surroundings = Surroundings(environment, read_file, for_all or {})
@@ -148,7 +150,7 @@ def parse_project(
             root = root.with_keys(cluster=(root.get("cluster") or root.with_value({})).with_keys(name=name_override))
         own_name = root.place_of("cluster.name").value
         services = project_services(
-            root, own_name if isinstance(own_name, str) else name, profiles, named, reader, is_stack
+            root, own_name if isinstance(own_name, str) else image_prefix or name, profiles, named, reader, is_stack
         )
         root = with_source_paths(root).without("volumes").with_keys(services=services.table)
         if not services.names and not is_cluster_file(root.source.name):

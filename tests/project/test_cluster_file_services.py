@@ -229,7 +229,7 @@ def test_the_default_image_shows_a_change_and_nothing_else():
             "deploy.replicas: a global service runs one task",
         ),
         (
-            "command = 'x'\ndeploy = { restart_policy = { condition = 'always' } }",
+            "command = 'x'\ndeploy = { restart_policy = { condition = 'sometimes' } }",
             "must be one of none, on-failure, any",
         ),
         ("command = 'x'\ndeploy = { placement = { constraints = 'a' } }", "must be a list such as"),

@@ -192,6 +192,7 @@ def read_project_files(
             texts.files,
             environment={**environment, **({} if choice.is_stack else naming.variables)},
             name_override=naming.override,
+            image_prefix="" if choice.is_stack else naming.compose_project,
             name=name,
             managers=managers,
             workers=workers,

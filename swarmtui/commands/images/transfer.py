@@ -25,7 +25,8 @@ def built_images(file: ClusterFile) -> set[str]:
 
 def local_images(file: ClusterFile) -> set[str]:
     """The built images that the file gives no name, and that are therefore in no registry."""
-    return {tagged(default_image(file.name, name)) for name in file.builds} & built_images(file)
+    projects = (file.name, file.compose_project or file.name)
+    return {tagged(default_image(project, name)) for project in projects for name in file.builds} & built_images(file)
 
 
 async def missing_images(context: Context, images: Iterable[str]) -> set[str]:

@@ -8,7 +8,7 @@ from typing import Any
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import REPLICAS_MAX, Placement, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
-from swarmtui.parsing.tables import Table, as_integer, as_text, nearest, shown
+from swarmtui.parsing.tables import Table, as_choice, as_integer, as_text, nearest, shown
 from swarmtui.project.compose.keys import UPDATE_KEYS
 
 ATTEMPTS_MAX = 2**31 - 1
@@ -31,11 +31,16 @@ def read_restart_policy(service: Table, deploy: Table) -> RestartPolicy:
         return plain
     table = deploy.table("restart_policy", ("condition", "delay", "max_attempts", "window"))
     return RestartPolicy(
-        condition=table.choice("condition", RestartCondition, RestartCondition.ANY),
+        condition=table.read("condition", read_condition, RestartCondition.ANY),
         delay_ns=table.read("delay", parse_duration_ns, None),
         max_attempts=table.integer("max_attempts", 0, high=ATTEMPTS_MAX),
         window_ns=table.read("window", parse_duration_ns, 0),
     )
+
+
+def read_condition(value: Any) -> RestartCondition:
+    """Compose also accepts the values of `restart` here."""
+    return _RESTARTS.get(str(value)) or as_choice(value, RestartCondition)
 
 
 def read_restart(value: Any) -> RestartPolicy:

@@ -6,6 +6,7 @@ import ipaddress
 import os
 import re
 from collections.abc import Collection
+from contextlib import suppress
 from typing import Any
 
 import attrs
@@ -14,7 +15,7 @@ from swarmtui.objects.templates import as_template
 from swarmtui.parsing.located import Written, written
 from swarmtui.parsing.merging import as_table, merged
 from swarmtui.parsing.tables import Problems, Table, as_scalar_text
-from swarmtui.project.compose.deploy import read_restart
+from swarmtui.project.compose.deploy import read_condition, read_restart
 from swarmtui.project.compose.keys import MEANINGLESS, NOT_HERE, SERVICE_KEYS
 from swarmtui.project.compose.ports import with_published_port
 from swarmtui.project.compose.service import Surroundings, read_env_files
@@ -113,6 +114,10 @@ def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[st
         short["restart_policy"] = {"condition": policy.condition.value, "max_attempts": policy.max_attempts or None}
     deploy = merged(written(short, service.source, service.line), deploy)
     restart = deploy.get("restart_policy") or deploy.with_value({})
+    if condition := restart.get("condition"):
+        with suppress(ValueError):  # reported when the result is checked against Docker's schema
+            restart = restart.with_keys(condition=read_condition(condition.plain()).value)
+            deploy = deploy.with_keys(restart_policy=restart)
     has_schedule = service.get("schedule") or (service.get(OWN_KEY) or service).get("schedule")
     if (is_awaited or has_schedule) and (restart.get("condition") or restart.with_value("any")).value == "any":
         deploy = deploy.with_keys(restart_policy=restart.with_keys(condition="on-failure"))

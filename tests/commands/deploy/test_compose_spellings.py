@@ -1,0 +1,34 @@
+"""Names and values that Compose spells differently from Docker Swarm."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
+from swarmtui.commands.deploy.plan import name_of
+from swarmtui.objects.manifest import Manifest
+from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.export.stack_file import swarm_file
+from swarmtui.project.loader import FileText
+from tests.objects.project_files import project
+
+RELEASED = Manifest(id="1", name="My-app-v2", profile="fast", created_at=0, nodes=())
+
+
+@pytest.mark.parametrize(("existing", "image"), [(None, "my_appv2-web"), (RELEASED, "my-app-v2-web")])
+def test_only_a_new_cluster_names_images_as_compose_does(tmp_path: Path, existing: Manifest | None, image: str) -> None:
+    path = tmp_path / "My_app.v2" / "compose.yaml"
+    path.parent.mkdir()
+    path.write_text("services: {web: {build: .}}")
+    file = read_project_files([path], Choice(), path.parent, {}, name_of(path.parent), existing=existing)
+    assert (file.name, file.builds["web"].image) == ("My-app-v2", image)
+
+
+@pytest.mark.parametrize(("written", "meant"), [("unless-stopped", "any"), ("always", "any"), ("no", "none")])
+def test_a_restart_condition_may_be_a_value_of_restart(written: str, meant: str) -> None:
+    text = f"services:\n  web:\n    image: box\n    deploy:\n      restart_policy: {{condition: {written}}}"
+    assert project(text).services["web"].task_template.restart_policy.condition.value == meant
+    exported = swarm_file([FileText("compose.yaml", text)], Surroundings({}), name="shop", directory="/", profiles=())
+    assert exported.tables["services"]["web"]["deploy"]["restart_policy"] == {"condition": meant}
