@@ -38,5 +38,6 @@ def test_a_looping_tour_plays_twice(cluster):
         terminal.type("q", "deleted the tour's cluster")
 
 
+@pytest.mark.slow
 def test_the_tour_needs_a_terminal(cluster):
     assert "needs a terminal" in cluster.run("demo", expect=1).stderr
