@@ -97,6 +97,8 @@ def test_images_are_pulled_and_only_named_builds_are_pushed(cluster, engine):
         (cluster.directory / "compose.yaml").write_text(f"services: {{db: {{image: '{image}'}}, app: {{build: .}}}}")
         run("pull -q")
         assert run("images --format {{.Service}}") == "db"
+        (cluster.directory / "named.yaml").write_text(f"services: {{app: {{image: '{image}', build: .}}}}")
+        assert f"docker push {image}" in run("-f named.yaml push", 1)  # the registry is read-only
     run("pull --policy missing")
     assert f"docker pull {image}" in run("pull db", 1)
     run("pull --ignore-pull-failures")

@@ -11,7 +11,8 @@ def listed(text: str) -> list[str]:
 
 
 def test_every_top_level_command_is_listed_once() -> None:
-    assert sorted(listed(group_help())) == sorted({name[0] for name in REGISTRY}), "update help_text.SECTIONS"
+    commands = group_help().partition("Options before the command")[0]
+    assert sorted(listed(commands)) == sorted({name[0] for name in REGISTRY}), "update help_text.SECTIONS"
 
 
 def test_commands_are_listed_under_their_purpose() -> None:
