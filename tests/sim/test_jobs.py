@@ -41,8 +41,8 @@ def test_runs_come_to_their_end_through_everything(seeds):
     ("place", "planted", "rule"),
     [
         ("objects.specs.ReplicatedJobMode.at_once", 9, "no more at once than allowed"),
-        ("manager.timetable.FREQUENT_CORRECTION_S", 1e9, "completed, not"),
-        ("manager.timetable.next_time", lambda schedule, zone, after: after, "a time gives one run"),
+        ("manager.orchestrator.timetable.FREQUENT_CORRECTION_S", 1e9, "completed, not"),
+        ("manager.orchestrator.timetable.next_time", lambda schedule, zone, after: after, "a time gives one run"),
     ],
 )
 def test_a_planted_fault_is_noticed(monkeypatch, place, planted, rule):

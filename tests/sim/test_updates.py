@@ -39,6 +39,7 @@ def test_verdicts_are_true():
 @pytest.mark.parametrize(
     "seeds", [pytest.param(range(1, 18), marks=pytest.mark.slow), pytest.param(range(18, 70), marks=pytest.mark.soak)]
 )
+@pytest.mark.timeout(600)
 def test_verdicts_of_every_kind_are_true(seeds):
     counts = run(seeds)
     assert counts["leaderships"] > len(seeds)
@@ -51,11 +52,11 @@ def test_verdicts_of_every_kind_are_true(seeds):
     ("place", "planted", "rule"),
     [
         ("slots.Slots._monitor_s", 0.5, "completed means"),
-        ("updater._failure", lambda *_: None, "completed means|a verdict|no old task"),
+        ("update_and_rollback._failure", lambda *_: None, "completed means|a verdict|no old task"),
         ("update_outcomes.ended_by_itself", lambda task: task.status.state.is_terminal, "fails no good update"),
     ],
 )
 def test_a_planted_fault_is_noticed(monkeypatch, place, planted, rule):
-    monkeypatch.setattr(f"swarmtui.manager.{place}", planted)
+    monkeypatch.setattr(f"swarmtui.manager.orchestrator.{place}", planted)
     with pytest.raises(SimulationFailure, match=rule):
         run(range(40))
