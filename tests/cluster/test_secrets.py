@@ -229,6 +229,7 @@ def test_more_than_fits_into_a_message_reaches_a_worker(cluster: RealCluster) ->
 @pytest.mark.soak
 @pytest.mark.skipif(bool(why_none()), reason=why_none())
 def test_a_container_reads_them_as_its_own_user(cluster: RealCluster) -> None:
+    (cluster.directory / "password.txt").touch(0o600)  # a private source stays private
     (cluster.directory / "password.txt").write_text(FIRST)
     (cluster.directory / "compose.yaml").write_text(f"""
 services:
