@@ -88,5 +88,7 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
     app.run()
     code = app.return_code or finish()
     if code == 0:
-        sys.stdout.write(f"{manifest.name} keeps running; swarmtui console reconnects, swarmtui down stops it\n")
+        sys.stdout.write(
+            f"{manifest.name} keeps running; reconnect with: swarmtui console; stop it with: swarmtui down\n"
+        )
     return code

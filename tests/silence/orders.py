@@ -60,6 +60,8 @@ class Names:
                 return ["delay=1ms"]
             case _, ("value" | "name") as name:
                 return [name]
+            case _, "count":
+                return ["1"]
             case _, "version" | "port":
                 return ["0"]
         raise AssertionError(f"no words for {parameter.name} of {command.words}: give it some here")

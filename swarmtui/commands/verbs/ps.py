@@ -32,7 +32,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
         return await show_tables(context, arguments, "service", "task", "node")
 
     filters = arguments.values.get("filter") or ()
-    if words := arguments.texts("targets"):
+    if words := arguments.texts("target"):
         tables, status = await together(tables_now, context.cluster.status)
         view = View(status, tables.nodes, tables.services, tables.tasks)
         tasks = list({task.id: task for word in words for task in _meant(word, view)}.values())
@@ -94,7 +94,7 @@ COMMANDS: tuple[Command, ...] = (
             NO_RESOLVE,
             CONSISTENT,
             flag("--services", "Only show the names of the tasks' services"),
-            positional("targets", required=False, repeated=True, metavar="TARGET", completes=Completes.TARGET),
+            positional("target", required=False, repeated=True, metavar="TARGET", completes=Completes.TARGET),
         ),
         run=run_ps,
         brief=True,
