@@ -25,13 +25,14 @@ from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.stop_start import release_held, start_if_all_stopped, start_lost, start_or_say
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.specs import with_tasks_anew
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import NodeState, TaskState
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.loader import is_yaml
 from swarmtui.wire.codec import prepare
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 
 FIRST_POLL_S = 0.01  # a single manager leads as soon as it listens
+REGISTRATION_LIMIT_S = 3.0
 
 
 async def apply_and_wait(
@@ -54,6 +55,8 @@ async def apply_and_wait(
         await once_it_answers(context, missing, partial(_start_all, context))
         prepare(NodeReport, Records, Propose, Proposed)  # while the nodes start
         await once_it_answers(context, missing, partial(_wait_for_leader, context, missing))
+        if not deployment.was_running and len(deployment.manifest.nodes) > 1:
+            await once_it_answers(context, missing, partial(_wait_for_registrations, context))
         file = plan.file_to_apply
         counted = file.services if file is not None else None
         # Created before the file is applied, because a service can fail while others are still being written.
@@ -137,6 +140,15 @@ async def _wait_for_leader(context: Context, missing: list[str]) -> None:
             leader = "no leader" if quorum.known else "leader unknown"
             missing[:] = [f"{leader}, {quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"]
             await _give_up_on_lost(context, status, needed=quorum.needed)
+
+
+async def _wait_for_registrations(context: Context) -> None:
+    """Give the nodes a moment to register with the leader: the scheduler spreads tasks only over those that have."""
+    with trio.move_on_after(REGISTRATION_LIMIT_S):
+        async for _ in Poller(FIRST_POLL_S):
+            nodes = (await fetch(context, "node")).nodes
+            if nodes and all(node.status.state is not NodeState.UNKNOWN for node in nodes):
+                return
 
 
 async def _give_up_on_lost(context: Context, status: ClusterStatus, needed: int) -> None:

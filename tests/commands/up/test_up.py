@@ -26,6 +26,7 @@ from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.wire.host_calls import FaultReport, Power, PublishedPort
 from tests.commands.fake_answers import NOW, FakeNoQuorum
 from tests.commands.fake_machine import FakeMachine
+from tests.commands.fakes import FakeCluster
 
 FILE = """
 [cluster]
@@ -731,3 +732,25 @@ async def test_an_environment_that_was_activated_since_restarts_what_it_changes(
     order.environment = {"PATH": f"{tmp_path}/venv:{tmp_path}/system"}
     assert f"restarted web: its command now resolves to {tmp_path}/venv/app" in texts(await order("up -d"))
     assert not any("restarted" in text for text in texts(await order("up -d")))
+
+
+async def test_services_are_created_once_every_node_has_registered(order, empty, tmp_path, autojump_clock, monkeypatch):
+    """A node that registers a moment after the election would get no task."""
+    write(tmp_path)
+    registers_at = trio.current_time() + 0.5
+    records, transact, written_at = FakeCluster.records, FakeCluster.transact, []
+
+    async def with_a_late_node(self, *tables, **options):
+        answer = await records(self, *tables, **options)
+        if tables != ("node",) or trio.current_time() >= registers_at:
+            return answer
+        return attrs.evolve(answer, records=(attrs.evolve(answer.records[0], status=NodeStatus()), *answer.records[1:]))
+
+    async def timed(self, transaction):
+        written_at.append(trio.current_time())
+        return await transact(self, transaction)
+
+    monkeypatch.setattr(FakeCluster, "records", with_a_late_node)
+    monkeypatch.setattr(FakeCluster, "transact", timed)
+    await order("up -d")
+    assert registers_at <= written_at[0] < registers_at + 0.5
