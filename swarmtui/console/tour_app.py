@@ -7,6 +7,7 @@ from typing import Any
 from textual import events, on
 
 from swarmtui.console.lesson_app import LessonApp
+from swarmtui.console.share.app import HIDE_KEY
 from swarmtui.lessons.autoplay import Autoplay, Cue
 
 CUE_INTERVAL_S = 0.2
@@ -40,6 +41,7 @@ class TourApp(LessonApp):
             was_playing = self.autoplay.is_playing
             self.autoplay.take_over(self.now())
             self.panel.is_automatic = False
-            if was_playing and isinstance(event, events.Key) and event.key not in ("q", "ctrl+c"):
+            passed_on = ("q", "ctrl+c", HIDE_KEY) if self.share else ("q", "ctrl+c")
+            if was_playing and isinstance(event, events.Key) and event.key not in passed_on:
                 return  # "any key" must not kill a node
         await super().on_event(event)

@@ -1,11 +1,12 @@
 """The demo tour plays by itself, loops, and stops for any key."""
 
 import asyncio
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 from swarmtui.cli.lesson import check_command
 from swarmtui.commands.teaching.catalogue import load_tour
 from swarmtui.commands.teaching.player import Player
+from swarmtui.console.share.presenter import Share
 from swarmtui.console.tour_app import TourApp
 from tests.console.fake_cluster import FakeCluster
 
@@ -46,3 +47,26 @@ def test_the_tour_loops_until_a_key_takes_over():
             assert app.screen is not app.cluster
 
     asyncio.run(watch())
+
+
+def test_the_first_ctrl_o_hides_a_shared_tour():
+    cluster, tour = FakeCluster(), load_tour(check_command)
+    app = TourApp(
+        cluster.manifest,
+        cluster,
+        tour,
+        Player(AsyncMock()),
+        AsyncMock(),
+        now=lambda: cluster.now,
+        paint_interval_s=None,
+    )
+    app.share = Share("http://127.0.0.1:1/path", Mock(viewers=0), Mock())
+
+    async def hide():
+        async with app.run_test(size=(80, 24)) as pilot:
+            while not app.query("ShareBar"):
+                await pilot.pause()
+            await pilot.press("ctrl+o")
+
+    asyncio.run(hide())
+    assert app.share.is_hidden

@@ -12,6 +12,8 @@ from textual.events import Ready
 if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
 
+HIDE_KEY = "ctrl+o"
+
 
 class ShareableApp(App[int]):
     """Set `share` before running the application to show its screen to viewers."""
@@ -24,7 +26,7 @@ class ShareableApp(App[int]):
             from swarmtui.console.share.presenter import ShareBar  # loads trio and h11
 
             # Replaces a custom binding of this key, because the bar says that it hides the screen.
-            self._bindings.key_to_bindings["ctrl+o"] = [Binding("ctrl+o", "toggle_share", show=False, priority=True)]
+            self._bindings.key_to_bindings[HIDE_KEY] = [Binding(HIDE_KEY, "toggle_share", show=False, priority=True)]
             await self.screen_stack[0].mount(ShareBar(self.share))
 
     def action_toggle_share(self) -> None:
