@@ -290,7 +290,10 @@ class TaskRunner:
         if ended.lost:
             await self._end(TaskState.FAILED, error=ended.error)
         elif self._unwanted():
-            await self._end(TaskState.SHUTDOWN, exit_code=ended.code, error=ended.error if ended.reason else "")
+            failed_check = self.status.error if self.status.message == CHECK_FAILED else ""
+            await self._end(
+                TaskState.SHUTDOWN, exit_code=ended.code, error=ended.error if ended.reason else failed_check
+            )
         elif self._unhealthy:
             await self._end(TaskState.FAILED, exit_code=ended.code, error=f"{UNHEALTHY}{self._unhealthy}")
         elif ended.code == 0:

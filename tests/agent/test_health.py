@@ -165,6 +165,23 @@ async def test_a_task_that_no_other_would_replace_goes_on_and_says_that_it_is_un
         watched.runner.want(TaskState.SHUTDOWN)
 
 
+@pytest.mark.parametrize(("sick", "error"), [(SICK, "unhealthy: nothing listens"), ("", "")])
+async def test_a_stopped_task_keeps_its_health_check_error(
+    autojump_clock: trio.testing.MockClock, sick: str, error: str
+) -> None:
+    """After a rollback, `service ps` has to show which task failed."""
+    watched = Watched(interval_ns=1_000_000_000, retries=2)
+    never = attrs.evolve(watched.task.spec, restart_policy=RestartPolicy(RestartCondition.NONE))
+    watched.runner.task = attrs.evolve(watched.task, spec=never)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(watched.runner.run)
+        await trio.sleep(0.5)
+        watched.executor.sick = sick
+        await trio.sleep(10)
+        watched.runner.want(TaskState.SHUTDOWN)
+    assert (watched.state, watched.reports[-1].error) == (TaskState.SHUTDOWN, error)
+
+
 async def test_without_a_leader_an_unhealthy_task_goes_on(autojump_clock: trio.testing.MockClock) -> None:
     """Nobody could replace it."""
     watched = Watched(interval_ns=1_000_000_000, retries=2)
