@@ -12,6 +12,7 @@ from swarmtui.commands.framework.output import Column, Document, Line, Listing, 
 from swarmtui.commands.query.listings import natural
 from swarmtui.commands.query.targets import resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view
+from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.wire.node_calls import (
     LOG_RANGE_MAX,
@@ -27,6 +28,7 @@ from swarmtui.wire.node_calls import (
 
 if TYPE_CHECKING:
     from swarmtui.commands.framework.effects import View
+    from swarmtui.objects.specs import TaskSpec
 
 ENTRIES_DEFAULT = 20
 NEXT_LEADER_S = 1.0  # for whoever took over to say so
@@ -191,6 +193,10 @@ async def run_snapshot(context: Context, arguments: Arguments) -> None:
     context.out.show(Line(answer.text or node, "Text"))
 
 
+def _has_container_volume(spec: TaskSpec) -> bool:
+    return spec.is_container and any(mount.type is MountType.VOLUME for mount in spec.container_spec.mounts)
+
+
 async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     """Needs no view first: any manager gives the same, or says that there is no quorum. Without one, and only if asked, what
     the most advanced has."""
@@ -210,10 +216,13 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     }
     text = f"saved {context.cluster.manifest.name} at index {saved.head.index} to {path}, {saved.size_bytes} bytes"
     context.out.show(Document(value, text))
-    if not with_secrets and (await fetch(context, "secret")).values:
+    tables = await fetch(context, "secret", "service")
+    if not with_secrets and tables.values:
         context.out.show(Note("secret values cannot be restored from this file; to include them, add --with-secrets"))
     if any((volumes := context.cluster.directory / VOLUMES_DIRECTORY).glob("*")):
         context.out.show(Note(f"volumes are not included; copy {volumes} while their services are stopped"))
+    if names := sorted(one.name for one in tables.services if _has_container_volume(one.spec.task_template)):
+        context.out.show(Note(f"container volumes are not included; back up the data of {', '.join(names)} separately"))
     if stale:
         report = await context.cluster.report(saved.head.saved_by, LAST_INDEX_S)
         last = report.last if report is not None else 0

@@ -15,8 +15,9 @@ from swarmtui.commands.framework.output import Document, Note, Recorder
 from swarmtui.commands.logs.task_output import show_logs
 from swarmtui.objects.events import Event
 from swarmtui.objects.operations import Update
-from swarmtui.objects.records import Task, TaskStatus
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.records import Service, Task, TaskStatus
+from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec, TaskSpec
+from swarmtui.objects.states import MountType, Runtime, TaskState
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import Done, GetStatus, LogLine, PeerReport, TakeSnapshot
 from swarmtui.wire.task_calls import OutputLine
@@ -279,6 +280,14 @@ async def test_a_saved_state_says_its_index(order, saved):
     assert "at index 412 to " in document.text
     assert "stale" not in document.value
     assert saved == [{"file": "b.swarm", "node": "", "replace": False, "stale": False, "with_secrets": False}]
+
+
+async def test_a_backup_warns_that_it_lacks_container_volumes(order, cluster, saved):
+    for name, mounts in {"db": (Mount(MountType.VOLUME, "data", "/data"),), "web": ()}.items():
+        template = TaskSpec(ContainerSpec(image="box", mounts=mounts), runtime=Runtime.CONTAINER)
+        cluster.add_service(Service(id=name.ljust(25, "0"), spec=ServiceSpec(name=name, task_template=template)))
+    _, note = (await order("raft snapshot save b.swarm")).items
+    assert note == Note("container volumes are not included; back up the data of db separately")
 
 
 async def test_a_stale_state_says_what_it_is_not(order, saved):
