@@ -277,7 +277,9 @@ class HealthWait:
             for node in status.nodes
         )
         ready = sum(slot.mark is SlotMark.RUNNING for slot in slots)
-        self._context.out.show(Progress(name, slots, ready, len(slots), done=done, text=text, unit="nodes"))
+        self._context.out.show(
+            Progress(name, slots, ready, len(slots), done=done, text=text, unit="nodes", word="nodes ready")
+        )
 
     def _say_beside(self, others: Sequence[_Standing], report: HostReport) -> None:
         """What fails nothing: other services in trouble, jobs that wait for their time, and ports at which connections wait."""
