@@ -88,7 +88,7 @@ def test_every_compose_file_and_procfile_of_the_manual_is_valid() -> None:
     text = (ROOT / "docs/guides/compose-projects.md").read_text()
     files = [("compose.yaml", example) for example in re.findall(r"```yaml\n(.*?)```", text, flags=re.DOTALL)]
     files += [("Procfile", example) for example in re.findall(r"```\n(web: .*?)```", text, flags=re.DOTALL)]
-    assert len(files) == 4
+    assert len(files) == 5
     for name, example in files:
         file = parse_project([FileText(name, example)], environment={}, name="manual")
         assert "web" in file.services
