@@ -1,8 +1,8 @@
 """Identifies a process by pid, start time and boot, because the system reuses pids.
 
 A process is named by pid, boot and start, and nothing is believed of, or sent to, a process that does not agree in all
-three. The start is counted by what no clock moves: in ticks since the boot on Linux. macOS keeps the time of day at which a
-process began, and leaves it alone when the clock is set.
+three. The start is counted by what no clock moves: in ticks since the boot on Linux, and since the start of process 1
+on macOS.
 """
 
 from __future__ import annotations

@@ -16,7 +16,12 @@ def sync(descriptor: int) -> None:
     if sys.platform == "linux":
         os.fdatasync(descriptor)
     elif hasattr(fcntl, "F_FULLFSYNC"):  # on macOS, fsync leaves the data in the drive's cache
-        fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+        try:
+            fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+        except OSError as error:
+            if error.errno not in _UNSUPPORTED:
+                raise
+            os.fsync(descriptor)  # most SMB shares support only this
     else:
         os.fsync(descriptor)
 

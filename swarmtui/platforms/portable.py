@@ -68,7 +68,12 @@ def disk_bytes(process: Process) -> tuple[int, int]:
 
 
 def start_ticks(pid: int) -> int:
-    return 0
+    """Counts from the start of process 1. When the clock is set, psutil shifts all start times by the same amount, but only
+    in programs that were already running."""
+    try:
+        return round((psutil.Process(pid).create_time() - psutil.Process(1).create_time()) * TICKS)
+    except (psutil.Error, OSError):
+        return 0
 
 
 def boot_id() -> str:

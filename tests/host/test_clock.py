@@ -25,7 +25,6 @@ from swarmtui.datadir.process_identity import ProcessName, start_ticks
 from swarmtui.host.faults import FaultKind, FaultTable
 from swarmtui.host.leftovers import read_processes, write_processes
 from tests.host.helpers import Machine, alive, until
-from tests.tiers import linux_only
 
 HOUR_S = 3600.0
 
@@ -46,7 +45,6 @@ def clock_set(monkeypatch: pytest.MonkeyPatch) -> None:
 # ------------------------------------------------------------------------------------------------------------ processes
 
 
-@linux_only("start times in ticks")
 def test_a_process_is_found_whatever_the_clock_says(clock_set: None) -> None:
     own = attrs.evolve(own_name(), start_time=0.0)
     found = own.find()
@@ -67,7 +65,6 @@ def served(tmp_path: Path) -> Iterator[tuple[Layout, psutil.Popen]]:
         process.kill()
 
 
-@linux_only("start times in ticks")
 def test_files_of_a_version_that_went_by_the_clock_are_understood(
     served: tuple[Layout, psutil.Popen], clock_set: None
 ) -> None:

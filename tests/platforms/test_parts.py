@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import signal
 import socket
@@ -16,7 +17,7 @@ import pytest
 
 from swarmtui.agent.launcher import trees as launcher_trees
 from swarmtui.commands.machine import port_holders
-from swarmtui.platforms import portable, ports, procfs
+from swarmtui.platforms import files, portable, ports, procfs
 from swarmtui.platforms.process_table import Process, Table
 
 
@@ -88,3 +89,21 @@ def test_the_port_of_airplay_gets_a_hint(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(port_holders, "IS_MACOS", True)
     monkeypatch.setattr(port_holders, "listener_of", lambda port: SimpleNamespace(name=lambda: "ControlCenter"))
     assert "AirPlay Receiver" in port_holders.holder_of(5000)
+
+
+def test_fsync_is_used_only_where_a_full_sync_is_unsupported(monkeypatch: pytest.MonkeyPatch) -> None:
+    errors = [None, OSError(errno.EIO, "broken disk"), OSError(errno.ENOTSUP, "network share")]
+    monkeypatch.setattr(files, "sys", SimpleNamespace(platform="darwin"))
+    monkeypatch.setattr(files, "fcntl", SimpleNamespace(F_FULLFSYNC=51, fcntl=Mock(side_effect=errors)))
+    monkeypatch.setattr(files, "os", system := Mock())
+    files.sync(7)
+    with pytest.raises(OSError, match="broken disk"):
+        files.sync(7)
+    files.sync(8)
+    system.fsync.assert_called_once_with(8)
+
+
+def test_start_ticks_stay_the_same_when_the_clock_is_set(monkeypatch: pytest.MonkeyPatch) -> None:
+    before, create_time = portable.start_ticks(os.getpid()), psutil.Process.create_time
+    monkeypatch.setattr(psutil.Process, "create_time", lambda process: create_time(process) + 3600)
+    assert portable.start_ticks(os.getpid()) == before != 0
