@@ -93,7 +93,7 @@ def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> 
     """All of them at once, and before minutes go into the others."""
     missing = []
     for name, build in builds.items():
-        if build.dockerfile_inline or ":" in build.context:
+        if build.dockerfile_inline or build.is_remote:
             continue
         if not os.path.exists(BuildContext.of(build, directory).dockerfile):
             missing.append(f"{name} (no {Path(build.context, build.dockerfile or DOCKERFILES[0])})")
@@ -114,7 +114,7 @@ async def make_image(context: Context, name: str, build: Build, directory: Path,
                 build = _with_dockerfile(build, scratch / "inline" / DOCKERFILES[0])
             files = BuildContext.of(build, directory)
             if not _holds_a_cluster(files.top, directory):
-                named = ("--file", posixpath.join(build.context, build.dockerfile)) if build.dockerfile else ()
+                named = ("--file", build.file_argument) if build.dockerfile else ()
                 source = (*named, build.context)
             elif await _has_buildkit(shell):
                 shell[BUILDKIT_VARIABLE] = "1"  # before Docker 23 it is not the default

@@ -12,7 +12,7 @@ import attrs
 from swarmtui.parsing.located import Written
 from swarmtui.parsing.merging import as_table
 from swarmtui.parsing.tables import as_scalar_text, shown
-from swarmtui.project.compose.build_flags import BuildFlag, References, read_flags
+from swarmtui.project.compose.build_flags import BuildFlag, References, is_url, read_flags
 from swarmtui.project.loader import ProjectReader
 
 _KEYS = ("context", "dockerfile", "dockerfile_inline", "target", "args")
@@ -31,6 +31,12 @@ class Build:
     dockerfile_inline: str = ""
     flags: tuple[BuildFlag, ...] = ()
     bases: tuple[str, ...] = ()  # the services whose images are its additional contexts
+    is_remote: bool = False  # `context` is a URL
+
+    @property
+    def file_argument(self) -> str:
+        """The value of `--file`, or "". The builder resolves it within a remote context, but not within a local one."""
+        return self.dockerfile and posixpath.join("" if self.is_remote else self.context, self.dockerfile)
 
     @property
     def options(self) -> tuple[str, ...]:
@@ -77,7 +83,8 @@ def read_build(service: Written, key: str, image: str, reader: ProjectReader, ro
         elif item.value is not None:
             reader.refuse(item, f"{key}.{name}", f"must be a string, not {shown(item.plain())}")
     context = str(values.pop("context", "."))
-    if "://" not in context:
+    values["is_remote"] = is_url(context)
+    if not values["is_remote"]:
         context = posixpath.normpath(posixpath.join(written.source.directory, context))
     return Build(
         image, context, variables=references.variables, flags=tuple(flags), bases=tuple(references.services), **values

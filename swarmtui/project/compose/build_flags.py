@@ -15,6 +15,11 @@ from swarmtui.project.compose.engine_values import fields, hosts, items, list_of
 from swarmtui.project.loader import ProjectReader
 
 
+def is_url(context: str) -> bool:
+    """True for a context that the builder fetches, such as a Git repository."""
+    return "://" in context or context.startswith(("git@", "github.com/"))
+
+
 def _if_true(word: str) -> Callable[[Any], list[str]]:
     return lambda value: [word] if as_flag(value) else []
 
@@ -132,7 +137,7 @@ def _contexts(item: Written, references: References) -> Iterator[BuildFlag]:
             references.services.append(service)
             tag = image.value if image else references.default_image(service)
             yield BuildFlag("--build-context", f"{name}=docker-image://{tag}")
-        elif "://" in place or place.startswith("git@"):
+        elif is_url(place):
             yield BuildFlag("--build-context", f"{name}={place}")
         else:
             yield BuildFlag("--build-context", f"{name}=", _path(place, item))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import posixpath
 import shlex
 from collections.abc import Mapping
 from typing import Any
@@ -60,7 +59,7 @@ def as_toml(file: ClusterFile) -> str:
 
 def _build_comment(name: str, build: Build) -> str:
     """A cluster.toml cannot build images."""
-    file = "-" if build.dockerfile_inline else build.dockerfile and posixpath.join(build.context, build.dockerfile)
+    file = "-" if build.dockerfile_inline else build.file_argument
     words = [
         *build.options,
         *(flag.word("") for flag in build.flags),

@@ -122,3 +122,9 @@ def test_proxies_are_chosen_by_engine_and_yield_to_the_service(tmp_path: Path) -
     shell = {"DOCKER_CONFIG": str(tmp_path)}
     assert with_proxies(["http_proxy="], "unix:///d.sock", shell) == ["http_proxy=", "HTTP_PROXY=a"]
     assert with_proxies([], "http://other:1", shell) == ["NO_PROXY=b", "no_proxy=b"]
+
+
+@pytest.mark.parametrize("url", ["https://example.com/a.git", "git@example.com:a.git", "github.com/a/b"])
+def test_the_dockerfile_of_a_remote_context_is_relative_to_the_repository(url: str) -> None:
+    file = project(web(f"build: {{context: '{url}', dockerfile: ci/Dockerfile}}"))
+    assert f" --file ci/Dockerfile {url}\n" in as_toml(file)
