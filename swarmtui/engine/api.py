@@ -106,7 +106,7 @@ class Engine:
         """Its id. Volumes that have labels or a driver are created first: Podman would leave those out."""
         for mount in config.get("HostConfig", {}).get("Mounts", ()):
             if (options := mount.get("VolumeOptions")) and mount["Source"]:
-                await self._create_volume(mount["Source"], options)
+                await self.create_volume(mount["Source"], options)
         query = {"name": name, **_platform_query(platform)}
         return str((await self._ask("POST", "/containers/create", query, config))["Id"])
 
@@ -213,7 +213,7 @@ class Engine:
     async def volume(self, name: str) -> Json | None:
         return await self._find(f"/volumes/{name}")
 
-    async def _create_volume(self, name: str, options: Json) -> None:
+    async def create_volume(self, name: str, options: Json) -> None:
         """One that is there stays as it is; of two that ask at once, one may be refused."""
         body = {"Name": name, "Labels": options.get("Labels", {})}
         if driver := options.get("DriverConfig"):

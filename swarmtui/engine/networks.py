@@ -14,6 +14,7 @@ from swarmtui.objects.networks import NetworkSpec
 from swarmtui.objects.stacks import prefix_of
 
 DEFINITION = "swarmtui.definition"  # a label with the digest of the network's settings, unless all are defaults
+ENABLE_IPV4_MINOR = 48  # the engine drops the field from requests to an API version before 1.48
 
 
 async def find_network(
@@ -42,6 +43,8 @@ async def ensure_network(engine: Engine, spec: NetworkSpec, manifest: Manifest, 
     if found := await find_network(engine, spec, manifest, stack):
         return found
     labels = {**spec.labels, **network_labels(manifest.id, stack), **without_empty({DEFINITION: _digest(spec)})}
+    if not spec.enable_ipv4:
+        await engine.use_version(ENABLE_IPV4_MINOR)
     try:
         return await engine.create_network(_name(spec, manifest, stack), {**_settings(spec), "Labels": labels})
     except EngineRefused as error:

@@ -121,3 +121,13 @@ def test_build_keys_reach_the_builder(project: Project, engine: OwnEngine) -> No
     write(project, web={"image": "built", "pull_policy": "build", "build": build})
     assert {"77", "192.0.2.1"} <= set(project.run("run", "web", "cat", "/seen").stdout.split())
     assert engine.docker("inspect", "--format", "{{.Config.Labels.team}}", "second").stdout == b"a\n"
+
+
+def test_a_volume_with_a_private_selinux_label_is_mounted_and_removed(project: Project, engine: OwnEngine) -> None:
+    write(project, web={"volumes": ["private:/data:Z"]})
+    assert "ignored" not in project.run("up", "-d").stderr
+    container = engine.docker("ps", "--quiet", "--latest").stdout.decode().strip()
+    (mount,) = [one for one in json.loads(engine.docker("inspect", container).stdout)[0]["Mounts"] if one.get("Name")]
+    assert mount["Mode"] == "rw,Z"
+    project.run("down", "--volumes")
+    assert mount["Name"] not in engine.docker("volume", "ls").stdout.decode()

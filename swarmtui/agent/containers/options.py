@@ -5,6 +5,7 @@ These come last, because they depend on the engine: its containers, its API vers
 
 from __future__ import annotations
 
+import os
 import posixpath
 from collections.abc import Mapping
 from typing import Any
@@ -25,7 +26,7 @@ POLL_S = 0.1
 _RUNNING = ("running", "paused")
 RESERVATION_BYTES_MIN = 6 * 1024 * 1024  # the engine rejects less
 # The API versions 1.N that introduced these features. Earlier ones would drop them silently.
-ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR = 43, 44, 45, 48
+ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR, GW_PRIORITY_MINOR = 43, 44, 45, 48, 48
 
 
 async def create_container(
@@ -34,7 +35,7 @@ async def create_container(
     """Returns its id. Raises EngineRefused, EngineAway and OSError."""
     spec = task.container_spec
     await _select_api_version(engine, spec)
-    body = with_options(_with_mount_options(config, spec.mounts), _reservation(task))
+    body = with_options(await _with_mount_options(engine, config, spec.mounts), _reservation(task))
     body["Env"] = with_proxies(body["Env"], engine.address, environment)
     for field, service in shared_namespaces(spec.engine_options).items():
         body = with_options(
@@ -51,16 +52,25 @@ def _reservation(task: TaskSpec) -> Json:
     return {"HostConfig.MemoryReservation": reserved} if is_valid else {}
 
 
-def _with_mount_options(config: Mapping[str, Any], mounts: tuple[Mount, ...]) -> Json:
+def _needs_binds(mount: Mount, source: str) -> bool:
+    """Unlike `Mounts`, `Binds` can ask for an SELinux label, and has the engine create a missing source."""
+    is_missing = mount.type is MountType.BIND and not os.path.lexists(source)
+    return bool(mount.flags) or (is_missing and mount.create_source and "BindOptions" not in mount.engine_options)
+
+
+async def _with_mount_options(engine: Engine, config: Mapping[str, Any], mounts: tuple[Mount, ...]) -> Json:
     by_target = {mount.target: mount for mount in mounts}
     entries, binds = [], []
-    for entry in config["HostConfig"]["Mounts"]:
-        mount = by_target.get(entry["Target"])
-        if mount is not None and mount.flags:  # only `Binds` can ask for an SELinux label
-            words = ("ro" if mount.read_only else "rw", *mount.flags, *mount.engine_options.values())
+    for plain in config["HostConfig"]["Mounts"]:
+        mount = by_target.get(plain["Target"])
+        entry = with_options(plain, mount.engine_options if mount else {})
+        if mount is not None and _needs_binds(mount, entry["Source"]):
+            if "VolumeOptions" in entry:
+                await engine.create_volume(entry["Source"], entry["VolumeOptions"])
+            words = ("ro" if mount.read_only else "rw", *mount.flags, *entry.get("BindOptions", {}).values())
             binds.append(f"{entry['Source']}:{mount.target}:{','.join(words)}")
         else:
-            entries.append(with_options(entry, mount.engine_options if mount else {}))
+            entries.append(entry)
     tmpfs = dict(config["HostConfig"]["Tmpfs"])
     for mount in mounts:
         if mount.type is MountType.TMPFS and mount.engine_options:
@@ -73,6 +83,8 @@ def _with_mount_options(config: Mapping[str, Any], mounts: tuple[Mount, ...]) ->
 async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
     if "HostConfig.Annotations" in spec.engine_options:
         await engine.use_version(ANNOTATIONS_MINOR)  # as with Compose, an older engine runs without them
+    if any(one.gw_priority for one in spec.networks):
+        await engine.use_version(GW_PRIORITY_MINOR)
     for mount in spec.mounts:
         needs = (
             ("type: image", IMAGE_MOUNT_MINOR, mount.type is MountType.IMAGE),

@@ -6,6 +6,7 @@ the path, so the slot's next container finds it on any node, however the last on
 
 from __future__ import annotations
 
+import errno
 import os
 import posixpath
 from collections.abc import Mapping
@@ -62,11 +63,13 @@ def _owned(name: str, around: Surroundings) -> Json:
 
 
 def _make_directory(path: str) -> None:
-    """As `docker run -v` does, but for this user."""
+    """As `docker run -v` does, but for this user. A path that the user may not create is left to the engine: it may be visible
+    only to root, or exist only in Docker Desktop's virtual machine."""
     try:
         os.makedirs(path, exist_ok=True)
     except OSError as error:
-        raise TaskRejected(f"cannot create mount source {path}: {error.strerror or error}") from None
+        if error.errno not in (errno.EACCES, errno.EPERM, errno.EROFS):
+            raise TaskRejected(f"cannot create mount source {path}: {error.strerror or error}") from None
 
 
 def add_slot_volumes(config: Json, task: Task, around: Surroundings, image: Mapping[str, Any]) -> tuple[str, ...]:

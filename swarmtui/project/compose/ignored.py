@@ -27,7 +27,7 @@ CONSEQUENCES: Mapping[str, str] = {
     "provider": "the provider is not called",
     "pull_refresh_after": "the interval is not used; set pull_policy to one such as every_12h",
     "use_api_socket": "the container cannot reach the engine; mount its socket with volumes",
-    "volumes.options": "it is mounted without unknown options, and a volume also without Z and propagation",
+    "volumes.options": "it is mounted without unknown options, and a volume also without propagation",
     **{f"build.secrets.{key}": "the Dockerfile's RUN --mount sets owner and mode" for key in ("uid", "gid", "mode")},
     **dict.fromkeys(
         ("volumes.bind", "volumes.volume", "volumes.tmpfs", "volumes.image"),

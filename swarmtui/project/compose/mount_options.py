@@ -52,7 +52,7 @@ def long_options(options: str, kind: MountType) -> dict[str, Any]:
             keys["read_only"] = True
         elif word == "nocopy":
             keys["volume"] = {"nocopy": True}
-        elif kind is MountType.BIND and word in ("z", "Z", *_PROPAGATIONS):
+        elif word == "Z" or (kind is MountType.BIND and word in ("z", *_PROPAGATIONS)):
             keys.setdefault("bind", {})["propagation" if word in _PROPAGATIONS else "selinux"] = word
         elif word not in (*_WITHOUT_EFFECT, "z"):  # the engine labels every volume as `z` does
             keys.setdefault("options", []).append(word)
@@ -61,12 +61,16 @@ def long_options(options: str, kind: MountType) -> dict[str, Any]:
 
 def with_mount_options(mount: Mount, table: Table) -> Mount:
     own = mount.type.value
-    table.problems.skipped.update(table.at(key) for key in OPTION_KEYS if key != own and table.raw(key))
+    ignored = {key for key in OPTION_KEYS if key != own and table.raw(key)}
     table.table(own, keys_below(MOUNT_KEYS, f"{own}."))  # refuses unknown keys
     fields = read_rows(table, [row for row in MOUNT_KEYS if row.key.startswith(f"{own}.")])
     flags, create_source = tuple(fields.pop("flags", ())), fields.pop("create_source", True)
     if flags and "BindOptions" in fields:
         table.refuse("bind.selinux", "cannot be combined with bind.recursive")
+    # As in Compose, a named volume takes `Z` unless it has options that need `HostConfig.Mounts`.
+    if mount.type is MountType.VOLUME and mount.source and not fields and table.raw("bind") == {"selinux": "Z"}:
+        flags, ignored = ("Z",), ignored - {"bind"}
+    table.problems.skipped.update(map(table.at, ignored))
     if mount.type is MountType.VOLUME and (labels := table.pairs("labels")):
         fields["VolumeOptions.Labels"] = labels | fields.get("VolumeOptions.Labels", {})
     return attrs.evolve(mount, flags=flags, create_source=create_source, engine_options=fields)
