@@ -14,6 +14,12 @@ COMMANDS: Mapping[str, str] = {
     "wait": "use: swarmtui up --exit-code-from SERVICE",
 }
 
+ARGUMENTS: Mapping[str, str] = {
+    "down": "to stop one service: swarmtui stop SERVICE; to remove it: swarmtui rm --stop SERVICE",
+    "kill": "to kill all services: swarmtui stop --timeout 0",
+}
+"""For commands that refuse Compose's service names, or need one where Compose does not."""
+
 _ORPHANS = "use: swarmtui up -d --remove-orphans"
 _REPLICA = "name the replica, as in web.2"
 

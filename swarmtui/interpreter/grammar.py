@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import click
 
 from swarmtui.commands.index import INDEX, Entry, Word, common_of
+from swarmtui.interpreter.compose_alternatives import ARGUMENTS as COMPOSE_ARGUMENTS
 from swarmtui.interpreter.compose_alternatives import COMMANDS as COMPOSE_COMMANDS
 from swarmtui.interpreter.compose_alternatives import alternative
 from swarmtui.interpreter.formats import Format, InvalidFormat, parse_format
@@ -189,6 +190,8 @@ def _parsed(command: Entry, words: list[str], cluster: str | None, form: str | N
         text = _lower(error.format_message())
         if rest_parameter is not None and not after and text.startswith("got unexpected"):
             text = f"the command to run goes after --: {usage(command)}"
+        elif command.words in COMPOSE_ARGUMENTS and text.startswith(("got unexpected", "missing argument")):
+            text = f"{text.rstrip('.')}; {COMPOSE_ARGUMENTS[command.words]}"
         raise UsageProblem(text, command.name) from None
     values: dict[str, Any] = {**context.params, **switched}
     if rest_parameter is not None:
