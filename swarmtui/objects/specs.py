@@ -32,6 +32,7 @@ ALIASES_LABEL = "swarmtui.aliases"  # a container's other names on its network
 HOSTNAME_LABEL = "swarmtui.hostname"
 PORT_MAX = 65_535
 ANY_PORT = (1, PORT_MAX)
+EPHEMERAL_PORTS = (30_000, PORT_MAX)  # starts as in Docker Swarm, below the ports of outgoing connections
 REPLICAS_MAX = 10_000  # of one service
 
 ADDED = {"added": True}
@@ -252,7 +253,7 @@ class PortConfig:
     """A published port. The host listens on `published_port` of 127.0.0.1 and forwards to every running task.
     `target_port` 0 is `auto`: each task listens on a free port of its own, `{{.Task.Port}}` and `$PORT`.
     `publish_mode` says of a container's port who listens there: the host as above, or (HOST) the engine, at `address`.
-    `published_range` is the first and last port that `up` may choose if `published_port` is taken; () if it is fixed."""
+    `published_range` is the first and last port that `up` may choose in place of `published_port`; () if it is fixed."""
 
     published_port: int
     target_port: int = 0

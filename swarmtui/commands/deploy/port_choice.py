@@ -13,13 +13,12 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.fixed_ports import runs_alone, taken_by_program
 from swarmtui.objects.records import Service
-from swarmtui.objects.specs import ANY_PORT, PORT_MAX, EndpointSpec, PortConfig, ServiceSpec
+from swarmtui.objects.specs import ANY_PORT, EPHEMERAL_PORTS, EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode
 from swarmtui.platforms.ports import bind_error
 from swarmtui.util import loopback
 
 PRIVILEGED_PORT_MAX = 1023
-FIRST_DYNAMIC_PORT = 30_000  # as in Docker Swarm; below the ports of outgoing connections
 
 Probe = Callable[[PortConfig], int]
 """Returns the errno of listening on the published port, or 0."""
@@ -76,8 +75,9 @@ def choose_ports(
 
 
 def _candidates(port: PortConfig) -> Iterable[PortConfig]:
-    first, last = (FIRST_DYNAMIC_PORT, PORT_MAX) if port.published_range == ANY_PORT else port.published_range
-    return (_at(port, number) for number in itertools.chain([port.published_port], range(first, last + 1)))
+    preferred = [port.published_port] if port.published_range == ANY_PORT else []
+    first, last = EPHEMERAL_PORTS if preferred else port.published_range
+    return (_at(port, number) for number in itertools.chain(preferred, range(first, last + 1)))
 
 
 def _at(port: PortConfig, number: int) -> PortConfig:

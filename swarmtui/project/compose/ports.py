@@ -17,7 +17,7 @@ from typing import Any
 import attrs
 
 from swarmtui.objects.fixed_ports import auto_port_hint, runs_alone, taken_by_program, why_stop_first
-from swarmtui.objects.specs import ANY_PORT, PORT_MAX, PortConfig, ServiceSpec
+from swarmtui.objects.specs import ANY_PORT, EPHEMERAL_PORTS, PORT_MAX, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode, UpdateOrder
 from swarmtui.parsing.located import Written
 from swarmtui.parsing.tables import DIGITS_MAX, InvalidClusterFile, Problems, Table, as_scalar_text, as_text
@@ -97,14 +97,16 @@ def parse_container_port(text: str | int) -> PortConfig:
     words, slash, protocol = str(text).strip().partition("/")
     outer, _, target = words.rpartition(":")
     address, _, published = outer.rpartition(":")
+    if address and not published:
+        published = "0"
     port = _container_port(published, _port_number(target, text, _CONTAINER_PORT_HINT), text)
     return _published_at(attrs.evolve(port, protocol=protocol if slash else "tcp"), address.strip("[]"))
 
 
 def _container_port(published: str, target: int, text: object) -> PortConfig:
-    """`published` is a port, a range to choose from, or "" or "0" for any port, preferably `target`."""
+    """`published` is a port, a range to choose from, "0" for an ephemeral port, or "" for any port, preferably `target`."""
     if published in ("", "0"):
-        return PortConfig(target, target, published_range=ANY_PORT)
+        return PortConfig(target, target, published_range=EPHEMERAL_PORTS if published else ANY_PORT)
     numbers = [_port_number(word, text, _CONTAINER_PORT_HINT) for word in published.split("-", 1)]
     first, last = numbers[0], numbers[-1]
     if first > last:

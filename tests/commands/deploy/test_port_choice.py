@@ -30,12 +30,23 @@ def numbers(specs: Specs) -> list[int]:
     return [port.published_port for spec in specs.values() for port in spec.endpoint_spec.ports]
 
 
-@pytest.mark.parametrize("port", ["8080", "0:8080", "127.0.0.1::8080", {"target": 8080}])
+@pytest.mark.parametrize("port", ["8080", {"target": 8080}])
 def test_a_lone_port_keeps_its_number_if_it_is_free(port: object) -> None:
     assert up(port) == up("8080:8080")
     assert numbers(up(port, port)) == [8080, 30000]
     assert numbers(up(port, "8080:80")) == [30000, 8080]
     assert numbers(up(port, errors={8080: errno.EADDRINUSE})) == [30000]
+
+
+@pytest.mark.parametrize("port", ["0:80", "127.0.0.1::80", {"target": 80, "published": 0}])
+def test_an_ephemeral_port_does_not_take_the_containers_number(port: object) -> None:
+    first = up(port, port)
+    assert numbers(first) == [30000, 30001]
+    assert up(port, port, before=first) == first
+
+
+def test_an_ephemeral_port_stays_where_version_0_5_0_published_it() -> None:
+    assert up("127.0.0.1::80", before=up("80:80")) == up("80:80")
 
 
 def test_a_port_is_chosen_from_a_range() -> None:
