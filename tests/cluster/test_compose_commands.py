@@ -157,3 +157,21 @@ def test_options_before_the_command_select_the_cluster(cluster):
         run("-f sub/compose.yaml down -v")
     assert not (here / "sub/.swarmtui").exists()
     assert run("ps --services") == "outer"
+
+
+def test_another_project_in_the_directory_removes_no_services(cluster):
+    here, run = cluster.directory, runner(cluster)
+    (here / "compose.yaml").write_text("services: {db: {command: sleep 999}}")
+    (here / "test.yaml").write_text("name: test\nservices: {tests: {command: sleep 999}}")
+    cluster.environment.pop("SWARMTUI_WARM", None)
+    run("up -d")
+    assert "nothing was deleted" in run("-f test.yaml rm -sf", 1)
+    cluster.environment["COMPOSE_PROJECT_NAME"] = "other"
+    assert "nothing was deleted" in run("rm -sf db", 1)
+    del cluster.environment["COMPOSE_PROJECT_NAME"]
+    run("-f test.yaml up -d --remove-orphans")
+    assert run("ps --services").split() == ["db", "tests"]
+    assert "removed tests" in run("-f compose.yaml up -d --remove-orphans")
+    assert "removed db" not in run("-f test.yaml down --remove-orphans")
+    assert "created db" not in run("up -d")
+    assert run("-f compose.yaml rm -sf") == "removed db"

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import shlex
 from functools import partial
 from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.deploy.cluster_files import Choice, named_files, project_texts
 from swarmtui.commands.deploy.orphans import remove_orphans
 from swarmtui.commands.deploy.plan import read_project
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.transfer import for_images, local_images, missing_images, used_images
 from swarmtui.commands.options.up import UpOptions
@@ -20,36 +18,12 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.all_services import for_all_services
 from swarmtui.commands.waiting.stop_start import stop_service
 from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
-from swarmtui.objects.manifest import Manifest
 from swarmtui.project.cluster_file import ClusterFile
-from swarmtui.project.naming import name_project
 
 
 def _project(context: Context, arguments: Arguments, directory: Path) -> ClusterFile:
     place = attrs.evolve(context.place, selector=str(directory))
     return read_project(attrs.evolve(context, place=place), UpOptions.from_arguments(arguments))[0]
-
-
-def refuse_other_project(context: Context, arguments: Arguments, directory: Path, manifest: Manifest) -> None:
-    """In Compose, `-f test.yaml down -v` leaves the other volumes of that directory alone. Here it would delete them all."""
-    place, base, options = context.place, directory.parent, UpOptions.from_arguments(arguments)
-    if not options.file and (place.selector or not manifest.compose_project):
-        return
-    own = base / manifest.cluster_file
-    paths = named_files(options.file, place.start) or (own,)
-    try:
-        texts = project_texts(paths, Choice(env_files=options.env_file), place.start, place.environment)
-        naming = name_project(texts.files, texts.surroundings.environment, options.project_name, base.name, manifest)
-        is_other = bool(options.file) and (own not in paths or bool(naming.notes))
-    except ValueError:
-        is_other = True
-    except CommandFailed:  # a cluster can be deleted after its file
-        is_other = bool(options.file or options.env_file)
-    if is_other:
-        raise CommandFailed(
-            f"the cluster {manifest.name} was created with another file or project name, so nothing was deleted; "
-            f"to delete all its data: swarmtui down --volumes --cluster {shlex.quote(str(base))}"
-        )
 
 
 async def before_shutdown(context: Context, arguments: Arguments, directory: Path) -> None:
@@ -60,7 +34,9 @@ async def before_shutdown(context: Context, arguments: Arguments, directory: Pat
             if arguments.get("timeout") is not None:
                 await _stop_services(connected, arguments.get("timeout"))
             if arguments.flag("remove_orphans"):
-                await remove_orphans(connected, _project(context, arguments, directory))
+                await remove_orphans(
+                    connected, _project(context, arguments, directory), UpOptions.from_arguments(arguments)
+                )
     except Exception as error:
         if exit_code_of(error) is None:
             raise

@@ -21,6 +21,7 @@ from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.datadir.layout import DIRECTORY_NAME
 
 WITHOUT_PROJECT = (("ls",), ("version",), ("completion",))
+CHECKS_PROJECT = (("down",), ("rm",))  # before they delete anything
 
 
 class NoProjectCluster(NoCluster):
@@ -51,7 +52,7 @@ def select_project(context: Context, command: Command, arguments: Arguments, opt
         if context.place.selector is not None:
             raise WrongUsage("--cluster and SWARMTUI_CLUSTER cannot be combined with -f, -p or --project-directory")
         context.place = attrs.evolve(context.place, selector=str(_cluster(context, base, name)))
-    return Arguments({**arguments.values, **values}) if reads_project or command.name == ("down",) else arguments
+    return Arguments({**arguments.values, **values}) if reads_project or command.name in CHECKS_PROJECT else arguments
 
 
 def _base(start: Path, name: str) -> Path:

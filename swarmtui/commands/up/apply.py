@@ -96,7 +96,7 @@ async def _apply(context: Context, deployment: Deployment, file: ClusterFile, mi
     for line in settings:
         context.out.show(Failure(line))
     if options.remove_orphans and plan.paths:
-        await remove_orphans(context, file)
+        await remove_orphans(context, file, options)
     existing = (options.names or file.services) if options.force_recreate else file.services
     marked = (
         await mark_for_recreation(context, existing, force=options.force_recreate) if deployment.was_running else []

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import shlex
+
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -42,10 +44,11 @@ async def run_down(context: Context, arguments: Arguments) -> None:
     manifest = machine.manifest(directory)
     name = manifest.name
     if volumes:
-        from swarmtui.commands.deploy.down_options import refuse_other_project
+        from swarmtui.commands.deploy.other_project import refuse_other_project
         from swarmtui.commands.deploy.volumes import agree_to_delete, container_volumes, delete_container_volumes
 
-        refuse_other_project(context, arguments, directory, manifest)
+        advice = f"to delete all its data: swarmtui down --volumes --cluster {shlex.quote(str(directory.parent))}"
+        refuse_other_project(context, arguments, directory, advice)
         await agree_to_delete(context, arguments, directory, await container_volumes(directory, manifest.id))
     if await machine.wake_host(directory):
         if arguments.flag("remove_orphans") or arguments.get("timeout") is not None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.commands.deploy.apply_file import ended_services, orphans_of
+from swarmtui.commands.deploy.other_project import refuse_other_project
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed
@@ -25,6 +26,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
     if not services:
         context.out.show(Note("no stopped services"))
         return
+    refuse_other_project(context, arguments, context.cluster.directory, "to remove a service: swarmtui service rm NAME")
     names = ", ".join(service.name for service in services)
     if not arguments.flag("force") and not (context.confirm and context.confirm(f"Remove {names}?")):
         raise CommandFailed(f"nothing was removed; use --force to remove {names} without confirmation")
