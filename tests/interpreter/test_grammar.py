@@ -26,7 +26,7 @@ from swarmtui.interpreter.help_text import command_help, group_help
         ("ls -q", "ls", {"quiet": True}),
         ("console --watch", "console", {"watch": True}),
         ("status", "status", {}),
-        ("ps -a web.2", "ps", {"all": True, "targets": ("web.2",)}),
+        ("ps -a web.2", "ps", {"all": True, "target": ("web.2",)}),
         ("logs -f web ticker", "logs", {"follow": True, "targets": ("web", "ticker")}),
         ("logs -n 5 --since 1m web", "logs", {"tail": 5}),
         ("events --no-follow --filter kind=election", "events", {"no_follow": True, "filter": (("kind", "election"),)}),
