@@ -169,6 +169,9 @@ def test_another_project_in_the_directory_removes_no_services(cluster):
     cluster.environment["COMPOSE_PROJECT_NAME"] = "other"
     assert "nothing was deleted" in run("rm -sf db", 1)
     del cluster.environment["COMPOSE_PROJECT_NAME"]
+    cluster.environment["COMPOSE_FILE"] = "test.yaml"
+    assert "nothing was deleted" in run("down -v", 1)
+    del cluster.environment["COMPOSE_FILE"]
     run("-f test.yaml up -d --remove-orphans")
     assert run("ps --services").split() == ["db", "tests"]
     assert "removed tests" in run("-f compose.yaml up -d --remove-orphans")

@@ -8,6 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from swarmtui.commands.deploy.cluster_files import Choice, named_files, project_texts
+from swarmtui.commands.deploy.compose_files import VARIABLE, compose_files
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.options.up import UpOptions
@@ -21,15 +22,17 @@ def is_other_project(context: Context, options: UpOptions, directory: Path) -> b
     if not options.file and (place.selector or not manifest.compose_project):
         return False
     own = base / manifest.cluster_file
-    paths = named_files(options.file, place.start) or (own,)
+    named = named_files(options.file, place.start)
+    if not named and place.environment.get(VARIABLE):
+        named = compose_files(None, place.start, place.environment)
     try:
-        texts = project_texts(paths, Choice(env_files=options.env_file), place.start, place.environment)
+        texts = project_texts(named or (own,), Choice(env_files=options.env_file), place.start, place.environment)
         naming = name_project(texts.files, texts.surroundings.environment, options.project_name, base.name, manifest)
     except ValueError:
         return True
     except CommandFailed:  # a cluster can be deleted after its file
-        return bool(options.file or options.env_file)
-    return bool(options.file) and (own not in paths or bool(naming.notes))
+        return bool(named or options.env_file)
+    return bool(named) and (own not in named or bool(naming.notes))
 
 
 def refuse_other_project(context: Context, arguments: Arguments, directory: Path, advice: str) -> None:
