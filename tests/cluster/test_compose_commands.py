@@ -172,9 +172,15 @@ def test_another_project_in_the_directory_removes_no_services(cluster):
     cluster.environment["COMPOSE_FILE"] = "test.yaml"
     assert "nothing was deleted" in run("down -v", 1)
     del cluster.environment["COMPOSE_FILE"]
+    for command in ("up -d", "run tests true"):
+        assert "a second project needs its own directory" in run(f"-f test.yaml {command}", 1)
+    assert run("ps --services") == "db"
+    (here / "test.yaml").write_text("services: {tests: {command: sleep 999}}")
     run("-f test.yaml up -d --remove-orphans")
     assert run("ps --services").split() == ["db", "tests"]
     assert "removed tests" in run("-f compose.yaml up -d --remove-orphans")
     assert "removed db" not in run("-f test.yaml down --remove-orphans")
     assert "created db" not in run("up -d")
     assert run("-f compose.yaml rm -sf") == "removed db"
+    (here / "compose.yaml").write_text("name: renamed\nservices: {db: {command: sleep 999}}")
+    assert "created db" in run("-f compose.yaml up -d")

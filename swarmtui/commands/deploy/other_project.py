@@ -9,6 +9,7 @@ from pathlib import Path
 
 from swarmtui.commands.deploy.cluster_files import Choice, named_files, project_texts
 from swarmtui.commands.deploy.compose_files import VARIABLE, compose_files
+from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.options.up import UpOptions
@@ -39,3 +40,19 @@ def refuse_other_project(context: Context, arguments: Arguments, directory: Path
     if is_other_project(context, UpOptions.from_arguments(arguments), directory):
         name = context.machine.manifest(directory).name
         raise CommandFailed(f"the cluster {name} {OTHER_PROJECT}, so nothing was deleted; {advice}")
+
+
+def refuse_second_project(context: Context, options: UpOptions, plan: UpPlan) -> None:
+    """Another file with its own `name` expects its own volumes, but would get this cluster's."""
+    if not plan.paths or not plan.is_there or plan.copied is not None:
+        return
+    place, manifest = context.place, context.machine.manifest(plan.directory)
+    own = plan.base / manifest.cluster_file
+    if not manifest.compose_project or not own.is_file() or any(own.samefile(path) for path in plan.paths):
+        return
+    texts = project_texts(plan.paths, Choice(env_files=options.env_file), place.start, place.environment)
+    if name_project(texts.files, texts.surroundings.environment, options.project_name, plan.base.name, manifest).notes:
+        raise CommandFailed(
+            f"{plan.paths[0].name} has another project name, but this directory's cluster is named {manifest.name}; "
+            "a second project needs its own directory"
+        )

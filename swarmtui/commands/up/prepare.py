@@ -9,6 +9,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.deploy.network_check import check_declared_networks
+from swarmtui.commands.deploy.other_project import refuse_second_project
 from swarmtui.commands.deploy.plan import UpPlan, plan_up
 from swarmtui.commands.deploy.timing import with_timing
 from swarmtui.commands.deploy.volume_check import check_declared_volumes
@@ -28,6 +29,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
     plan = _scaled(plan_up(context, options), options)
+    refuse_second_project(context, options, plan)
     existing = context.machine.manifest(plan.directory) if plan.is_there else None
     file = with_timing(plan.file, options.timing, existing)
     running = is_running(context, plan)

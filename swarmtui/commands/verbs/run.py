@@ -108,9 +108,11 @@ def with_variables(arguments: Arguments, context: Context) -> dict[str, str]:
 
 def _plan(context: Context, options: UpOptions, name: str) -> UpPlan:
     """The project that `up` would bring up. A service of a profile is there when it is named."""
+    from swarmtui.commands.deploy.other_project import refuse_second_project
     from swarmtui.commands.deploy.plan import plan_up
 
     plan = plan_up(context, options)
+    refuse_second_project(context, options, plan)
     if plan.file is not None and name in plan.file.others:
         return plan_up(context, attrs.evolve(options, names=(name,), no_deps=False))
     return plan
