@@ -29,6 +29,8 @@ from swarmtui.version import __version__
 if TYPE_CHECKING:
     from swarmtui.commands.framework.command import Arguments, Command
 
+SYNONYMS = {"backup": "raft snapshot save FILE", "restore": "up --restore FILE"}
+
 
 class UsageProblem(Exception):
     """The words are no order: one sentence, and the help to read."""
@@ -127,7 +129,7 @@ def _find(words: list[str]) -> tuple[Entry | None, list[str]]:
         choices = words_after(prefix)
         if word not in choices:
             if not prefix and word in COMPOSE_COMMANDS:
-                raise UsageProblem(_unsupported(word, COMPOSE_COMMANDS[word]))
+                raise UsageProblem(_unsupported(f"{word} command", COMPOSE_COMMANDS[word]))
             what = " ".join(prefix)
             kind = f"unknown {what} command" if prefix else "unknown command"
             raise UsageProblem(f"{kind} {word!r}{_nearest_command(prefix, word, choices)}", prefix)
@@ -142,6 +144,8 @@ def words_after(prefix: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def _nearest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str]) -> str:
+    if not prefix and word in SYNONYMS:
+        return f"; use: {PROGRAM} {SYNONYMS[word]}"
     if near := _nearest(word, [choice for choice in choices if _may_be_meant(word, (*prefix, choice))]):
         return near
     elsewhere = [name for name in INDEX if word in name]

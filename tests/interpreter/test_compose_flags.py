@@ -30,7 +30,8 @@ def options_of(verb):
 
 
 def assert_refused(*words):
-    with pytest.raises(UsageProblem, match=rf"^Docker's {words[-1]} is not supported: \w"):
+    what = words[-1] if words[-1].startswith("-") else f"{words[-1]} command"
+    with pytest.raises(UsageProblem, match=rf"^Docker's {what} is not supported: \w"):
         parse(words)
 
 
@@ -85,3 +86,10 @@ def test_an_empty_value_selects_no_project(line):
 def test_short_options_can_be_combined_before_the_program(options):
     values = parse(split_line(f"exec {options} web id -u")).values
     assert (values["user"], values["target"], values["command"]) == ("root", "web", ("id", "-u"))
+
+
+@pytest.mark.parametrize(("word", "line"), [("backup", "raft snapshot save FILE"), ("restore", "up --restore FILE")])
+def test_backup_and_restore_name_their_commands(word, line):
+    with pytest.raises(UsageProblem, match=f"use: swarmtui {line}"):
+        parse([word])
+    parse(line.split())

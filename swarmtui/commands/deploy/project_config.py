@@ -25,7 +25,9 @@ async def show_config(context: Context, arguments: Arguments) -> None:
     if plan.file is None or not plan.paths:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
     _refuse_own_output(plan.paths[0])
-    for note in (plan.introduction, *plan.file.notes):
+    if not arguments.flag("quiet"):
+        context.out.show(Note(plan.introduction))
+    for note in plan.file.notes:
         context.out.show(Note(note))
     if (names := _listed(plan.file, arguments)) is not None:
         for name in names:

@@ -76,7 +76,9 @@ def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now
     if service.stopped:
         return None
     if (update := current_update(service)) is not None and update.state.is_paused:
-        return Trouble(name, Kind.PAUSED, f"{name}: {update.message}", ways_on(service, own, standing))
+        was_only_restarted = service.previous_spec is None and service.spec.task_template.force_update > 0
+        why = " (start and restart count as updates)" if was_only_restarted and not update.state.is_rollback else ""
+        return Trouble(name, Kind.PAUSED, f"{name}: {update.message}{why}", ways_on(service, own, standing))
     loop = crash_loop_of(service, own, now) if standing.wanted else None
     if loop is not None and loop.failed:
         kind = Kind.CRASHING if loop.ran else Kind.NOT_STARTING

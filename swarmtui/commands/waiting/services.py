@@ -131,6 +131,8 @@ def _fail_for(service: Service, own: Sequence[Task], standing: Convergence, wall
 
 
 def _progress(standing: Convergence, done: bool, reached: bool, stale: bool, waits: str, is_stopped: bool) -> Progress:
+    if done and standing.ended and not standing.running and not standing.failures:
+        return Progress(standing.service, standing.slots, standing.ended, standing.wanted, done, word="completed")
     if is_stopped:
         text = f"Service {standing.service} is stopped; start it with: swarmtui start {standing.service}"
     elif done and standing.ended:

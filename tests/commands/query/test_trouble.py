@@ -372,6 +372,14 @@ async def test_an_update_that_paused_is_said_with_both_ways_on(order, empty, tmp
     assert said in texts(order.out)
 
 
+async def test_a_paused_restart_says_why_it_is_an_update(order, empty, tmp_path, autojump_clock):
+    (tmp_path / "cluster.toml").write_text(FILE)
+    await order("up -d")
+    await order("restart web")
+    update_status(empty.cluster, UpdateState.PAUSED, f"update paused {FAILED}")
+    assert any("(start and restart count as updates)" in text for text in texts(await order("service ls")))
+
+
 async def test_a_paused_update_whose_tasks_are_not_restarted_names_logs_and_force(order, cluster):
     """A plain `service update` starts nothing then."""
     cluster.play = partial(FakeCluster.run_services_once, state=TaskState.FAILED, error="task: non-zero exit (1)")

@@ -84,12 +84,13 @@ async def test_a_compose_file_below_does_not_hide_the_cluster_above(order, empty
     below = tmp_path / "lib"
     below.mkdir()
     (below / "compose.yaml").write_text(COMPOSE)
-    out = await order("config -q", start=below)
+    out = await order("config --volumes", start=below)
     assert lines(out) == [
         f"using {tmp_path / 'Procfile'}; to use {below / 'compose.yaml'}: swarmtui up -f compose.yaml"
     ]
     (below / "cluster.toml").write_text("[services.web]\ncommand = 'x'\n")
-    assert lines(await order("config -q", start=below)) == ["using cluster.toml"]
+    assert lines(await order("config --volumes", start=below)) == ["using cluster.toml"]
+    assert not (await order("config -q", start=below)).items
 
 
 async def test_a_compose_file_beside_a_cluster_that_has_none_is_not_taken(order, empty, tmp_path, autojump_clock):
@@ -133,7 +134,7 @@ async def test_profiles(order, empty, tmp_path, words, services):
 )
 async def test_a_profile_that_no_service_has_is_told(order, empty, tmp_path, profile, more):
     (tmp_path / "compose.yaml").write_text(COMPOSE)
-    assert lines(await order(f"config -q --profile {profile} --profile debug"))[1:] == [
+    assert lines(await order(f"config -q --profile {profile} --profile debug")) == [
         f"no service has the profile {profile}{more}"
     ]
 

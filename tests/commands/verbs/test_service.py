@@ -105,7 +105,7 @@ async def test_create_of_what_has_done_its_work_is_done(order, cluster, autojump
         out = await order("service create --name once --restart-condition on-failure -- migrate")
     progress = [item for item in out.items if isinstance(item, Progress)]
     assert progress[-1].done
-    assert progress[-1].text == "1 of 1 tasks exited and will not be restarted"
+    assert (progress[-1].running, progress[-1].wanted, progress[-1].word, progress[-1].text) == (1, 1, "completed", "")
 
 
 async def test_variables_come_from_files_and_from_whoever_orders_as_in_docker(order, cluster, tmp_path):
