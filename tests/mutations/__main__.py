@@ -71,7 +71,8 @@ def red_test(mutation: Mutation, copy: Path) -> str | None:
     """The first test that turns red with this bug, with its reason; None if all stay green."""
     plant(mutation, copy)
     try:
-        return first_failure(copy, mutation.tests)
+        # One at a time, in the table's order: pytest would run the simulator, which is slow, first.
+        return next(filter(None, (first_failure(copy, (test,)) for test in mutation.tests)), None)
     finally:
         shutil.copy2(ROOT / mutation.file, copy / mutation.file)
 
