@@ -27,7 +27,7 @@ async def find_network(
             advice = f"create it with: docker network create {spec.name}"
             raise EngineRefused(404, f"external network {spec.name} not found; {advice}")
         return found
-    if manifest is None or (found := await engine.network(_name(spec, manifest, stack))) is None:
+    if manifest is None or (found := await engine.network(network_name(spec, manifest, stack))) is None:
         return None
     labels = found.get("Labels") or {}
     if network_labels(manifest.id, stack).items() <= labels.items() and labels.get(DEFINITION, "") != _digest(spec):
@@ -46,7 +46,7 @@ async def ensure_network(engine: Engine, spec: NetworkSpec, manifest: Manifest, 
     if not spec.enable_ipv4:
         await engine.use_version(ENABLE_IPV4_MINOR)
     try:
-        return await engine.create_network(_name(spec, manifest, stack), {**_settings(spec), "Labels": labels})
+        return await engine.create_network(network_name(spec, manifest, stack), {**_settings(spec), "Labels": labels})
     except EngineRefused as error:
         raise EngineRefused(error.status, f"cannot create network {spec.key}: {error}") from None
 
@@ -55,7 +55,7 @@ def without_empty(fields: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in fields.items() if value}
 
 
-def _name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
+def network_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
     return spec.name or own_name(prefix_of(stack) + spec.key, manifest)
 
 

@@ -17,7 +17,7 @@ from swarmtui.agent.task.environment import Surroundings
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import BRIDGE_NAME, HostsFile, file_of, local_bridge, read_bridges, until_forwarded
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
-from swarmtui.engine.networks import ensure_network, find_network, without_empty
+from swarmtui.engine.networks import ensure_network, find_network, network_name, without_empty
 from swarmtui.objects.networks import CONTAINER_MODE, DEFAULT_NETWORK, NetworkAttachment, shared_service
 from swarmtui.objects.specs import ALIASES_LABEL
 from swarmtui.objects.stacks import names_within, prefix_of
@@ -97,7 +97,7 @@ async def prepare_networking(
         for one in spec.attachments:
             network = await ensure_network(engine, one.network, around.manifest, made.stack)
             identity = _identity(one, made, around) if as_service else {}
-            endpoints[network["Name"]] = _endpoint(one, made) | identity
+            endpoints[network_name(one.network, around.manifest, made.stack)] = _endpoint(one, made) | identity
             # Other projects' containers must not reach our processes, unless the whole project is on their network.
             if not one.network.external or one.network.key == DEFAULT_NETWORK:
                 bridge = bridge or local_bridge(network)
