@@ -115,7 +115,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="recovery-trusts-the-page-cache",
-        rule="what recovery reads it first makes durable",
+        rule="what recovery erases of a torn frame stays erased",
         file="swarmtui/storage/log.py",
         old="        file.sync()\n        self.files.sync_directory(self.path)",
         new="        self.files.sync_directory(self.path)",

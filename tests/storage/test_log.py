@@ -278,6 +278,17 @@ def test_a_torn_tail_is_truncated_with_a_note_and_the_log_goes_on(node: Node) ->
     assert [entry.term for entry in again.restored.entries] == [1, 1, 1, 2]
 
 
+@pytest.mark.parametrize("luck", [0.0, 0.5, 0.999])
+def test_a_truncated_tail_stays_truncated_after_a_power_cut(node: Node, luck: float) -> None:
+    node.write(node.run(2, 20))
+    path = node.directory / node.segments()[-1]
+    stop = len(node.disk.read(path).rstrip(b"\0"))
+    node.disk.damage(path, 1024, bytes(stop - 1024))
+    assert "truncated at byte" in node.open().notes[0]
+    node.disk.lose_power(lambda: luck)
+    assert node.open().notes == []
+
+
 def test_what_a_torn_frame_left_far_behind_is_no_part_of_the_next_one(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
