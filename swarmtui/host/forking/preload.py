@@ -21,7 +21,6 @@ LAZY_IMPORTS = (
     "swarmtui.engine.adopted_volumes",
     "swarmtui.engine.removal",
     "swarmtui.storage.snapshots",
-    "zoneinfo",
 )
 """Modules that are imported inside functions, by this package or by a library."""
 
