@@ -97,7 +97,7 @@ def test_a_failed_replica_is_started_and_the_others_run_on(cluster: RealCluster)
     first = cluster.running("web")["web.1"]
     for words in ("start web", "up -d"):
         cluster.run("kill", "web.2")
-        wait_for("the failure", lambda: "not restarted" in cluster.run("status").stdout)
+        wait_for("the failure", lambda: "will not be restarted" in cluster.run("status").stdout)
         cluster.run(*words.split())
         running = cluster.running("web")
         assert (len(running), running["web.1"]) == (2, first)
