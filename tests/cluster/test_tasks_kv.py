@@ -1,6 +1,8 @@
 """A task reaches kv with a certificate of its own, and nothing else."""
 
 import json
+import shlex
+import sys
 
 import pytest
 
@@ -17,12 +19,13 @@ managers = 3
 command = ["sh", "-c", '''{script}''']
 """
 
-SCRIPT = """
-python -m swarmtui kv put from-task hello
-python -m swarmtui lock mine -- python -m swarmtui kv put under-lock hello
-python -m swarmtui service ls 2> refused; echo $$? >> refused
-python -m swarmtui node update --availability drain n1 2>> refused; echo $$? >> refused
-python -m swarmtui kv put finished yes
+SWARMTUI = shlex.join([sys.executable, "-m", "swarmtui"])
+SCRIPT = f"""
+{SWARMTUI} kv put from-task hello
+{SWARMTUI} lock mine -- {SWARMTUI} kv put under-lock hello
+{SWARMTUI} service ls 2> refused; echo $$? >> refused
+{SWARMTUI} node update --availability drain n1 2>> refused; echo $$? >> refused
+{SWARMTUI} kv put finished yes
 sleep 300
 """
 

@@ -1,6 +1,7 @@
 """`explain`, `drain --order start-first` and `service rebalance` on real nodes."""
 
 import subprocess
+import sys
 import urllib.request
 
 import pytest
@@ -97,7 +98,7 @@ def test_after_a_partition_the_lost_write_is_named_and_every_event_has_an_answer
 def test_no_request_fails_in_a_start_first_drain_and_the_next_leader_ends_a_rebalance(cluster: RealCluster):
     port = free_port()
     cluster.up(FILE)
-    program = ("--", "sh", "-c", "sleep 2; exec python -m swarmtui.demo.web")
+    program = ("--", "sh", "-c", 'sleep 2; exec "$0" -m swarmtui.demo.web', sys.executable)
     check = ("--health-cmd", "python -c \"import socket; socket.create_connection(('127.0.0.1', $PORT))\"")
     cluster.run(
         "service", "create", "--name", "web", "-p", f"{port}:auto", *check, "--health-start-period", "60s", *program

@@ -262,4 +262,4 @@ def test_a_terminal_that_is_closed_leaves_no_console_behind(live: RealCluster) -
 
 def test_no_cluster_is_one_line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert open_console(tmp_path / ".swarmtui") == 4
-    assert "create one with swarmtui up" in capsys.readouterr().err
+    assert "create a cluster with swarmtui up" in capsys.readouterr().err

@@ -80,7 +80,9 @@ class Names:
         if command.name == ("swarm", "join"):
             words += ["--name", self.worker]  # there is one already
         for parameter in command.parameters:
-            if not parameter.flags and (parameter.required or parameter.completes is Completes.FILE):
+            # Without a target, `start` and `restart` wait for new tasks of every service.
+            is_needed = parameter.required or parameter.completes is Completes.FILE or parameter.name == "targets"
+            if not parameter.flags and is_needed:
                 optional = parameter.rest and command.name != ("service", "create") and command.name != ("lock",)
                 words += [] if optional else self.of(command, parameter)
         return words
