@@ -54,6 +54,22 @@ def why_none() -> str:
     return f"not installed: {' and '.join(missing)} (Debian: busybox-static, iproute2)" if missing else ""
 
 
+def busybox_archive() -> bytes:
+    """The files of `IMAGE`, for `docker import`."""
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        for name, mode in (("bin", 0o755), ("tmp", 0o1777)):
+            place = tarfile.TarInfo(name)
+            place.type, place.mode = tarfile.DIRTYPE, mode
+            tar.addfile(place)
+        tar.add(Path(shutil.which("busybox") or "").resolve(), "bin/busybox")
+        for program in PROGRAMS:
+            link = tarfile.TarInfo(f"bin/{program}")
+            link.type, link.linkname = tarfile.SYMTYPE, "busybox"
+            tar.addfile(link)
+    return archive.getvalue()
+
+
 class OwnEngine:
     """`address` is its DOCKER_HOST. One that is `apart` has a network namespace with nothing but loopback, and may be a swarm."""
 
@@ -135,18 +151,7 @@ class OwnEngine:
         return self.docker("ps", "--all", "--format", "{{.Names}}", *words).stdout.decode().split()
 
     def make_image(self) -> None:
-        archive = io.BytesIO()
-        with tarfile.open(fileobj=archive, mode="w") as tar:
-            for name, mode in (("bin", 0o755), ("tmp", 0o1777)):
-                place = tarfile.TarInfo(name)
-                place.type, place.mode = tarfile.DIRTYPE, mode
-                tar.addfile(place)
-            tar.add(Path(shutil.which("busybox") or "").resolve(), "bin/busybox")
-            for program in PROGRAMS:
-                link = tarfile.TarInfo(f"bin/{program}")
-                link.type, link.linkname = tarfile.SYMTYPE, "busybox"
-                tar.addfile(link)
-        self.docker("import", "-", IMAGE, stdin=archive.getvalue())
+        self.docker("import", "-", IMAGE, stdin=busybox_archive())
 
     def end(self) -> None:
         """Nothing of it is left: no container, no bridge, no process."""

@@ -18,7 +18,7 @@ import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from tests.container_engine import own_engine
+from tests.docker_swarm.real_swarm import real_swarm
 
 ROUNDS = 3
 RUNS = 9
@@ -52,12 +52,8 @@ def docker_swarm() -> Iterator[str]:
     if os.geteuid() or not shutil.which("dockerd"):
         yield ""
         return
-    with own_engine(apart=True) as engine:
-        engine.docker("swarm", "init", "--advertise-addr", "127.0.0.1", "--listen-addr", "127.0.0.1")
-        try:
-            yield engine.address
-        finally:
-            engine.docker("swarm", "leave", "--force")
+    with real_swarm() as swarm:
+        yield swarm.nodes[0].address
 
 
 def main() -> None:

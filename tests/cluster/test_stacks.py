@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.container_engine import IMAGE, own_engine, why_none
+from tests.docker_swarm.real_swarm import RealSwarm
 from tests.ports import free_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -116,8 +116,7 @@ configs: {{motd: {{file: key.txt}}}}
 """
 
 
-@needs_engine
-def test_dockers_own_swarm_runs_what_stack_config_prints(cluster: RealCluster):
+def test_dockers_own_swarm_runs_what_stack_config_prints(cluster: RealCluster, one_node_swarm: RealSwarm):
     """The network called host is that of the engine's own namespace."""
     out = cluster.directory / "out"
     out.mkdir()
@@ -126,19 +125,15 @@ def test_dockers_own_swarm_runs_what_stack_config_prints(cluster: RealCluster):
     printed = cluster.run("stack", "config")
     assert "docker secret create token -" in printed.stderr
     deploy = ("stack", "deploy", "--detach=true", "--resolve-image", "never", "-c", "-", "shop")
-    with own_engine(apart=True) as engine:
-        engine.docker("swarm", "init", "--advertise-addr", "127.0.0.1", "--listen-addr", "127.0.0.1")
-        try:
-            assert engine.docker(*deploy, stdin=FOR_DOCKER.encode(), check=False).returncode  # not as it was written
-            engine.docker("secret", "create", "token", "-", stdin=b"variable\n")
-            assert b"Ignoring" not in engine.docker(*deploy, stdin=printed.stdout.encode()).stderr
-            wanted = {"migrate": "", **dict.fromkeys(("web1", "web2"), "file variable file no\n")}
-            wait_for("their work", lambda: {path.name: path.read_text() for path in out.iterdir()} == wanted)
-            engine.docker("service", "scale", "--detach", "shop_nightly=1")
-            wait_for("the job that had a schedule", (out / "nightly").exists)
-            spare = json.loads(engine.docker("service", "inspect", "shop_spare").stdout)[0]["Spec"]
-        finally:
-            engine.docker("swarm", "leave", "--force")
+    engine = one_node_swarm.nodes[0]
+    assert engine.run(*deploy, stdin=FOR_DOCKER.encode()).returncode  # not as it was written
+    engine.docker("secret", "create", "token", "-", stdin=b"variable\n")
+    assert b"Ignoring" not in engine.run(*deploy, stdin=printed.stdout.encode()).stderr
+    wanted = {"migrate": "", **dict.fromkeys(("web1", "web2"), "file variable file no\n")}
+    wait_for("their work", lambda: {path.name: path.read_text() for path in out.iterdir()} == wanted)
+    engine.docker("service", "scale", "--detach", "shop_nightly=1")
+    wait_for("the job that had a schedule", (out / "nightly").exists)
+    spare = engine.inspect("service", "shop_spare")["Spec"]
     assert [port["PublishedPort"] for port in spare["EndpointSpec"]["Ports"]] == [22, 8081]
     assert spare["TaskTemplate"]["Resources"]["Limits"] == {"NanoCPUs": 500_000_000, "MemoryBytes": 64 * 2**20}
     assert spare["TaskTemplate"]["RestartPolicy"]["MaxAttempts"] == 3

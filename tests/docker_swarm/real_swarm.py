@@ -1,0 +1,213 @@
+"""Real Docker swarms for tests. `python -m tests.docker_swarm.real_swarm --help` keeps one open for trying by hand.
+
+Each node is the `dockerd` on PATH in its own network, PID, UTS and mount namespaces. A bridge in one more network namespace
+connects them. Nothing has a default route, so a pull fails at once and Docker uses the node's own copy of `IMAGE`.
+
+Every namespace is held by a shell that reads its standard input. If the test is killed, the pipes close, the kernel ends all
+processes of the nodes, and the bridge's shell removes the files and control groups.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.container_engine import IMAGE, START_LIMIT_S, STOP_LIMIT_S, busybox_archive, why_none
+
+SUBNET = "10.77.0"
+BRIDGE_ADDRESS = f"{SUBNET}.254"
+
+# Each node holds a shared lock on the directory until its last process has ended.
+_BRIDGE = f"""
+trap '' PIPE
+ip link set lo up && ip link add br0 up type bridge && ip address add {BRIDGE_ADDRESS}/24 dev br0 && echo ready
+exec >&-
+read -r _
+flock "$1" rm -rf "$1"
+find /sys/fs/cgroup/"$2" /sys/fs/cgroup/*/"$2" -depth -type d -delete 2>/dev/null
+"""
+_NODE = """
+set -e
+name=$1 address=$2 hardware_address=$3 bridge=$4
+shift 4
+ip link add eth0 address "$hardware_address" type veth peer name "$LINK" netns "$bridge"
+nsenter --net --target "$bridge" ip link set "$LINK" master br0 up
+ip address add "$address/24" dev eth0
+ip link set eth0 up
+ip link set lo up
+echo "$name" > /proc/sys/kernel/hostname
+mount -t tmpfs tmpfs /run
+exec unshare --pid --fork --kill-child --mount-proc sh -c '"$@" & head -n 1; exit' sh "$@"
+"""
+
+
+def wait_until(what: str, condition: Callable[[], object], limit_s: float = START_LIMIT_S) -> None:
+    deadline = time.monotonic() + limit_s
+    while not condition():
+        assert time.monotonic() < deadline, f"timed out waiting for {what}"
+        time.sleep(0.1)
+
+
+class SwarmNode:
+    """One machine. `name` is both its host name and the name of its Docker context."""
+
+    def __init__(self, swarm: RealSwarm, number: int) -> None:
+        self._swarm, self._number, self._starts = swarm, number, 0
+        self.name, self.ip = f"n{number}", f"{SUBNET}.{number}"
+        self.socket, self.log = swarm.directory / f"{self.name}.sock", swarm.directory / f"{self.name}.log"
+        self.address = f"unix://{self.socket}"
+        self._process: subprocess.Popen[bytes] | None = None
+
+    def start(self) -> None:
+        """Boots the machine with the data it had, and waits until its engine answers."""
+        directory = self._swarm.directory
+        self._starts += 1  # the kernel removes the previous link in the background
+        command = [
+            *("flock", "--shared", directory, "unshare", "--net", "--uts", "--mount", "sh", "-c", _NODE, "sh"),
+            *(self.name, self.ip, f"02:00:00:00:00:{self._number:02x}", str(self._swarm.bridge_pid)),
+            *("dockerd", "--data-root", directory / self.name, "--host", self.address, "--group", "root"),
+            *("--config-file", directory / "daemon.json", "--insecure-registry", f"{SUBNET}.0/24"),
+            *("--exec-opt", "native.cgroupdriver=cgroupfs", "--cgroup-parent", f"/{directory.name}"),
+            *("--iptables=false", "--ip6tables=false", "--ip-forward=false", "--bridge=none", "--storage-driver=vfs"),
+        ]
+        environment = {"PATH": os.environ["PATH"], "LINK": f"{self.name}-{self._starts}"}
+        with self.log.open("ab") as log:
+            self._process = subprocess.Popen(
+                command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=environment, start_new_session=True
+            )
+        try:
+            wait_until(self.name, lambda: self.socket.exists() and not self.run("version").returncode)
+        except AssertionError:
+            raise AssertionError(f"{self.name} did not start:\n{self.log.read_text()[-3000:]}") from None
+
+    def kill(self) -> None:
+        """Kills the engine and its containers at once, like a power failure."""
+        if self._process is not None:
+            self._process.communicate(b"\n", STOP_LIMIT_S)
+            self._process = None
+
+    def run(self, *words: str, stdin: bytes = b"") -> subprocess.CompletedProcess[bytes]:
+        """Runs a docker command that may fail."""
+        command = ["docker", "--config", str(self._swarm.config), "--host", self.address, *words]
+        return subprocess.run(command, input=stdin, capture_output=True, timeout=START_LIMIT_S, check=False)
+
+    def docker(self, *words: str, stdin: bytes = b"") -> str:
+        """Runs a docker command that must succeed, and returns its output."""
+        done = self.run(*words, stdin=stdin)
+        assert done.returncode == 0, done.stderr.decode()
+        return done.stdout.decode().strip()
+
+    def inspect(self, kind: str, name: str) -> Any:
+        return json.loads(self.docker(kind, "inspect", name))[0]
+
+
+class RealSwarm:
+    """`nodes` are n1, n2 and so on, managers first. `context`, `docker` and `inspect` are those of n1, the first leader.
+
+    A process with the variables of `environment` knows the contexts. `bridge_pid` is in the nodes' network, at `BRIDGE_ADDRESS`.
+    """
+
+    def __init__(self, directory: Path, bridge_pid: int, size: int) -> None:
+        self.directory, self.bridge_pid, self.config = directory, bridge_pid, directory / "config"
+        self.environment = {"DOCKER_CONFIG": str(self.config)}
+        self.nodes = [SwarmNode(self, number) for number in range(1, size + 1)]
+        self.context, self.docker, self.inspect = self.nodes[0].name, self.nodes[0].docker, self.nodes[0].inspect
+
+    def start(self, managers: int) -> None:
+        (self.directory / "daemon.json").write_text("{}")
+        for index, node in enumerate(self.nodes):
+            node.docker("context", "create", node.name, "--docker", f"host={node.address}")
+            node.start()
+            node.docker("import", "-", IMAGE, stdin=busybox_archive())
+            if managers and index == 0:
+                node.docker("swarm", "init", "--advertise-addr", node.ip)
+            elif managers:
+                token = self.docker("swarm", "join-token", "--quiet", "manager" if index < managers else "worker")
+                node.docker("swarm", "join", "--token", token, self.nodes[0].ip)
+
+    def create_service(self, name: str, *options: str, command: str = "exec sleep 100000") -> str:
+        """Creates a service of `IMAGE` that runs a shell command, and returns its ID without waiting for tasks."""
+        quick = ("--detach", "--no-resolve-image", "--stop-grace-period", "0s", "--network", "host")
+        return self.docker("service", "create", "--name", name, *quick, *options, IMAGE, "sh", "-c", command)
+
+    def running_tasks(self, service: str) -> set[str]:
+        columns = "{{.ID}} {{.DesiredState}} {{.CurrentState}}"
+        lines = self.docker("service", "ps", "--no-trunc", "--format", columns, service).splitlines()
+        return {line.split()[0] for line in lines if " Running Running " in line}
+
+    def clear(self) -> None:
+        """Removes all services, secrets and configs."""
+        for kind in ("service", "secret", "config"):
+            if ids := self.docker(kind, "ls", "--quiet").split():
+                self.docker(kind, "rm", *ids)
+
+
+@contextmanager
+def real_swarm(managers: int = 1, workers: int = 0) -> Iterator[RealSwarm]:
+    """With no managers, the nodes are engines that have not joined a swarm."""
+    directory = Path(tempfile.mkdtemp(prefix="swarm-", dir="/var/tmp"))  # short, because socket paths are limited
+    command = ["unshare", "--net", "sh", "-c", _BRIDGE, "sh", str(directory), directory.name]
+    bridge = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
+    swarm = RealSwarm(directory, bridge.pid, managers + workers)
+    try:
+        assert bridge.stdout is not None
+        assert bridge.stdout.readline(), "cannot create a bridge in a new network namespace"
+        swarm.start(managers)
+        yield swarm
+    finally:
+        for node in swarm.nodes:
+            node.kill()
+        bridge.communicate(b"\n", STOP_LIMIT_S)
+
+
+@pytest.fixture(scope="session")
+def shared_swarm() -> Iterator[RealSwarm]:
+    """One node for the whole test run. A test that changes the node must change it back."""
+    if reason := why_none():
+        pytest.skip(reason)
+    with real_swarm() as swarm:
+        yield swarm
+
+
+@pytest.fixture
+def one_node_swarm(shared_swarm: RealSwarm, monkeypatch: pytest.MonkeyPatch) -> Iterator[RealSwarm]:
+    """The shared swarm, with DOCKER_CONFIG set. It is cleared after the test."""
+    monkeypatch.setenv("DOCKER_CONFIG", str(shared_swarm.config))
+    yield shared_swarm
+    shared_swarm.clear()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="Run a private Docker swarm for a limited time.")
+    parser.add_argument("--managers", type=int, default=1)
+    parser.add_argument("--workers", type=int, default=0)
+    parser.add_argument("--seconds", type=float, default=600)
+    options = parser.parse_args()
+    with suppress(KeyboardInterrupt), real_swarm(options.managers, options.workers) as swarm:
+        print(f"export DOCKER_CONFIG={swarm.config} SWARM_DIR={swarm.directory} SWARM_PID={os.getpid()}")
+        print(f"# Contexts: {', '.join(node.name for node in swarm.nodes)}. Image: {IMAGE}. To stop: kill $SWARM_PID")
+        print("# To kill or restart a node: touch $SWARM_DIR/n1.kill or $SWARM_DIR/n1.start", flush=True)
+        deadline = time.monotonic() + options.seconds
+        while time.monotonic() < deadline:
+            time.sleep(0.2)
+            for node in swarm.nodes:
+                for action in ("kill", "start"):
+                    if (request := swarm.directory / f"{node.name}.{action}").exists():
+                        node.kill()
+                        if action == "start":
+                            node.start()
+                        request.unlink()
+
+
+if __name__ == "__main__":
+    main()
