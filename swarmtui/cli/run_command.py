@@ -16,10 +16,19 @@ import attrs
 import trio
 
 from swarmtui.cli.following import while_read
-from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Place
+from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Needs, Place
 from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
-from swarmtui.commands.framework.follow_ups import ListLab, MakeRecording, OpenConsole, OpenLab, OpenLesson, OpenReplay
+from swarmtui.commands.framework.follow_ups import (
+    ListLab,
+    MakeDockerRecording,
+    MakeRecording,
+    OpenConsole,
+    OpenDockerConsole,
+    OpenLab,
+    OpenLesson,
+    OpenReplay,
+)
 from swarmtui.interpreter.execution import internal_error_text, run_connected
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
 from swarmtui.interpreter.grammar import Parsed
@@ -55,10 +64,11 @@ def run(
         start=_working_directory(),
         environment=os.environ,
         is_terminal=sys.stdin.isatty() and sys.stdout.isatty(),
+        docker=DockerTarget(parsed.docker, parsed.may_write) if parsed.docker else None,
     )
     command, arguments = parsed.command, parsed.arguments
     if command is None:
-        if not place.has_screen:
+        if not place.has_screen and not parsed.docker:
             terminal.out.write(group_help() + "\n")
             return DONE
         from swarmtui.commands.registry import REGISTRY
@@ -69,7 +79,9 @@ def run(
 
         machine = ThisMachine()
     context = Context(out=terminal, place=place, machine=machine, read_input=_standard_input)
-    context.confirm = _ask_person if place.is_terminal else None
+    # A change to a real swarm is confirmed even if its output goes to a pipe.
+    can_ask = sys.stdin.isatty() and sys.stderr.isatty() if parsed.docker else place.is_terminal
+    context.confirm = _ask_person if can_ask else None
     try:
         if parsed.project:
             from swarmtui.commands.deploy.project_selection import NoProjectCluster, select_project
@@ -117,6 +129,11 @@ async def _follow(
 async def _execute(
     command: Command, context: Context, arguments: Arguments, when_done: Callable[[], None] | None
 ) -> None:
+    if context.place.docker is not None:
+        from swarmtui.commands.docker_swarm.dispatch import run_on_docker
+
+        await run_on_docker(command, context, arguments)
+        return
     if command.needs is Needs.NOTHING:
         await command.run(context, arguments)
         return
@@ -138,6 +155,8 @@ def _follow_up(command: Command, context: Context, arguments: Arguments, termina
         with share_if_asked(context, arguments) as share:
             if isinstance(order, MakeRecording | OpenReplay):
                 return _record_or_replay(order, terminal, share)
+            if isinstance(order, OpenDockerConsole | MakeDockerRecording):
+                return _observe_docker(order, terminal, share)
             if isinstance(order, OpenLesson):
                 return _open_lesson(context, order, terminal, share)
             if isinstance(order, ListLab | OpenLab):
@@ -171,6 +190,20 @@ def _record_or_replay(order: MakeRecording | OpenReplay, terminal: Terminal, sha
         from swarmtui.console.record import record
 
         trio.run(record, order, terminal)
+    except Exception as group:
+        return _fail(leading_error(group), terminal)
+    return DONE
+
+
+def _observe_docker(order: OpenDockerConsole | MakeDockerRecording, terminal: Terminal, share: Share | None) -> int:
+    try:
+        if isinstance(order, OpenDockerConsole):
+            from swarmtui.console.start import open_docker_console
+
+            return open_docker_console(order, share)
+        from swarmtui.console.record import record_docker
+
+        trio.run(record_docker, order, terminal)
     except Exception as group:
         return _fail(leading_error(group), terminal)
     return DONE

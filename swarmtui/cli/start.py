@@ -15,7 +15,8 @@ import sys
 from swarmtui.platforms import IS_LINUX
 
 COMPLETE = "__complete"  # how the shells ask, at every press of Tab (`commands.verbs.completion`)
-LASTING = ("up", "down", "console", "run", "exec", "attach", "watch")  # no warm process is woken to decline these
+# No warm process is woken to decline these.
+LASTING = ("up", "down", "console", "run", "exec", "attach", "watch", "docker", "--docker", "--write")
 UP_COLLECTS_AFTER = 100_000  # new objects: it goes on importing until the cluster runs
 
 

@@ -131,6 +131,8 @@ def _command(words: list[str], when_done: Callable[[], None], *, reads_terminal:
         return lambda: obey(parse(words))  # once more: it is as wide as the terminal
     if not parsed.name or not REGISTRY[parsed.name].brief or parsed.values.get("follow"):
         raise Declined
+    if parsed.docker:  # ssh may need the caller's controlling terminal
+        raise Declined
     if reads_terminal:  # in the background it would be stopped for that
         raise Declined
     return lambda: obey(parsed, when_done)

@@ -13,6 +13,7 @@ parameters, help, risk) and a function `run(context, arguments)`. That function 
     waiting/         waits for services, jobs and the cluster
     up/              the steps of `up`
     deploy/          applies a project or stack to the cluster
+    docker_swarm/    runs commands on a real Docker swarm (`--docker`)
     images/          builds container images
     watch/           reacts to changes in source files
     interactive/     connects programs and tasks to the user's terminal

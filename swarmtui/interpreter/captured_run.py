@@ -5,13 +5,19 @@ from __future__ import annotations
 import io
 import os
 import shutil
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractContextManager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import attrs
+import trio
 
 from swarmtui.client import Cluster
-from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Place
 from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import exit_code_of
-from swarmtui.commands.framework.output import Item, Progress
+from swarmtui.commands.framework.output import Item, Output, Progress
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
@@ -19,6 +25,9 @@ from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.execution import internal_error_text, run_connected
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.interpreter.terminal import Terminal
+
+if TYPE_CHECKING:
+    from swarmtui.docker_swarm.client import DockerSwarm
 
 ORDER_SECONDS = 60.0
 OUTPUT_WIDTH_MIN = 74  # columns
@@ -37,6 +46,45 @@ async def run_order(
     cluster: Cluster, words: Sequence[str], *, stays: bool = True, request_log: RequestLog | None = None
 ) -> Answer:
     """Run it in trio. Every failure is an answer with the exit code of the command line."""
+
+    async def run(command: Command, arguments: Arguments, out: Output) -> None:
+        place = Place(selector=None, start=cluster.directory.parent, environment=os.environ)
+        context = Context(out=out, place=place, machine=ThisMachine(), found=cluster, stays=stays)
+        if request_log is not None:
+            context.request_log = request_log
+        await run_connected(command, context, arguments)
+
+    return await _capture(words, run, lambda: cluster.clock.move_on_after(ORDER_SECONDS))
+
+
+async def run_docker_order(swarm: DockerSwarm, words: Sequence[str], agreed: str = "") -> Answer:
+    """Runs a command on a Docker swarm. A change only returns its question, unless that is the one the user `agreed` to."""
+    from swarmtui.commands.docker_swarm.dispatch import run_on_docker
+
+    unanswered: list[str] = []
+
+    def confirm(prompt: str) -> bool:
+        question = prompt.rpartition("\n")[0]  # the dialog has its own "Continue?"
+        if question != agreed:
+            unanswered.append(question)
+        return question == agreed
+
+    async def run(command: Command, arguments: Arguments, out: Output) -> None:
+        place = Place(None, Path(), os.environ, docker=DockerTarget(swarm.context, swarm.write))
+        context = Context(out=out, place=place, machine=ThisMachine(), found_swarm=swarm, confirm=confirm, stays=True)
+        await run_on_docker(command, context, arguments)
+
+    answer = await _capture(words, run, lambda: trio.move_on_after(ORDER_SECONDS), swarm.context)
+    return attrs.evolve(answer, question=unanswered[0]) if unanswered else answer
+
+
+async def _capture(
+    words: Sequence[str],
+    run: Callable[[Command, Arguments, Output], Awaitable[None]],
+    time_limit: Callable[[], AbstractContextManager[trio.CancelScope]],
+    docker: str = "",
+) -> Answer:
+    """`docker` is the context that the console is connected to, if any."""
     try:
         parsed = parse(words)
     except UsageProblem as error:
@@ -44,21 +92,19 @@ async def run_order(
     if parsed.help is not None:
         return Answer(0, tuple(parsed.help.splitlines()))
     command = parsed.command
-    if command is None or not command.in_console or parsed.project:
+    is_elsewhere = parsed.project or parsed.docker not in ("", docker) or (docker and parsed.cluster)
+    is_refused = docker and command is not None and command.on_docker is None  # `run` says why
+    if command is None or is_elsewhere or not (command.in_console or is_refused):
         return Answer(
             2, error=f"`{' '.join(words)}` is not available in the console: quit with q and run it in the shell"
         )
     out, error_stream = io.StringIO(), io.StringIO()
     width = max(OUTPUT_WIDTH_MIN, shutil.get_terminal_size().columns - PAGE_FRAME_WIDTH)
     terminal = WithoutProgress(out, error_stream, parsed.format, parsed.arguments.flag("quiet"), width)
-    place = Place(selector=None, start=cluster.directory.parent, environment=os.environ)
-    context = Context(out=terminal, place=place, machine=ThisMachine(), found=cluster, stays=stays)
-    if request_log is not None:
-        context.request_log = request_log
     code = 0
-    with cluster.clock.move_on_after(ORDER_SECONDS) as limit:
+    with time_limit() as limit:
         try:
-            await run_connected(command, context, parsed.arguments)
+            await run(command, parsed.arguments, terminal)
         except Exception as group:
             reason = leading_error(group)
             known = exit_code_of(reason)
@@ -77,3 +123,8 @@ async def run_order(
 def command_words() -> tuple[str, ...]:
     """The words of every command that the console offers."""
     return tuple(command.words for command in REGISTRY.values() if command.in_console)
+
+
+def docker_command_words() -> tuple[str, ...]:
+    """The words of every command that the console offers on a Docker swarm."""
+    return tuple(command.words for command in REGISTRY.values() if command.in_console and command.on_docker)

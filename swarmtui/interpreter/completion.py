@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from swarmtui.commands.index import COMMON, GROUPS, INDEX, Entry, Word, common_of
 from swarmtui.interpreter.completion_names import Answer, names_of
-from swarmtui.interpreter.global_options import GLOBAL_OPTIONS
+from swarmtui.interpreter.global_options import DOCKER_OPTIONS, GLOBAL_OPTIONS
 
 BREAKS = "=:"  # where bash divides a word: it puts an answer behind the last of them
 FILE = Answer("", "file")  # any may stand here
@@ -54,12 +54,14 @@ def answers(words: Sequence[str], names: Names) -> list[Answer]:
 def _every(before: list[str], begun: str, names: Names) -> Iterator[Answer]:
     cluster = ""
     while before and before[0].startswith("-"):  # what stands before the command
-        option = _option_of(before.pop(0), GLOBAL_OPTIONS)
+        flag, equals, value = before.pop(0).partition("=")
+        option = _option_of(flag, GLOBAL_OPTIONS)
         if option is not None and not option.is_flag:
-            if not before:
+            if not before and not equals:
                 yield from _values(option, begun, names, "")
                 return
-            value = before.pop(0)
+            value = value if equals else before.pop(0)
+            names = _no_names if option.name == "docker" else names
             cluster = value if option.name == "cluster" else cluster
     if before[:1] == ["help"]:
         del before[0]
@@ -69,9 +71,14 @@ def _every(before: list[str], begun: str, names: Names) -> Iterator[Answer]:
     if not before:
         yield from _commands_after(prefix)
         if not prefix and begun.startswith("-"):
-            yield from _flags(COMMON, ())
+            yield from _flags((*COMMON, *DOCKER_OPTIONS), ())
     if prefix in INDEX:
         yield from _of_command(INDEX[prefix], before, begun, names, cluster)
+
+
+def _no_names(cluster: str, kind: str, begun: str) -> Iterable[Answer]:
+    """A Docker swarm is not asked for names, because a press of Tab must not log in to another machine."""
+    return ()
 
 
 _PREFIXES = {name[:length] for name in INDEX for length in range(1, len(name) + 1)}

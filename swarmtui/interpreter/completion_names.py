@@ -27,8 +27,22 @@ def names_of(cluster: str, kind: str, begun: str) -> Iterator[Answer]:
         from swarmtui.client.discovery import list_clusters
 
         yield from (Answer(found.name, str(found.directory.parent)) for found in list_clusters())
+    elif kind == "context":
+        yield from (Answer(name, "Docker context") for name in _docker_contexts())
     elif cluster or os.environ.get("SWARMTUI_CLUSTER") or seems_to_run():
         yield from _asked(cluster, kind, begun)
+
+
+def _docker_contexts() -> list[str]:
+    import subprocess
+
+    try:
+        command = ("docker", "context", "ls", "--quiet")
+        return subprocess.run(
+            command, capture_output=True, text=True, timeout=ANSWER_LIMIT_S, check=True
+        ).stdout.split()
+    except (OSError, subprocess.SubprocessError):
+        return []
 
 
 def seems_to_run() -> bool:

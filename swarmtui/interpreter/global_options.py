@@ -17,8 +17,13 @@ PROJECT_OPTIONS = (
         "env_file", "Read this file instead of .env", ("--env-file",), metavar="FILE", repeated=True, completes="file"
     ),
 )
+DOCKER_OPTIONS = (
+    Word("docker", "Use the real swarm of this Docker context", ("--docker",), metavar="CONTEXT", completes="context"),
+    Word("write", "Allow changes to that swarm", ("--write",), is_flag=True),
+)
 GLOBAL_OPTIONS = (
     *PROJECT_OPTIONS,
+    *DOCKER_OPTIONS,
     Word("ansi", "Use colours: auto or never", ("--ansi",), metavar="WHEN"),
     Word("progress", "Progress output: auto or plain", ("--progress",), metavar="TYPE"),
     Word("compatibility", "Ignored; deploy settings always apply", ("--compatibility",), is_flag=True),
@@ -46,8 +51,10 @@ def split_global_options(words: list[str]) -> tuple[dict[str, Any], list[str]]:
         value = rest.pop(0) if word == flag and rest else word.removeprefix(flag).removeprefix("=")
         is_missing = not value and word == flag and not rest
         # An empty value usually comes from an unset variable, and must not select another cluster.
-        if is_missing or (not value and option in PROJECT_OPTIONS):
+        if is_missing or (not value and option in (*PROJECT_OPTIONS, *DOCKER_OPTIONS)):
             raise ValueError(f"{flag} needs a value")
+        if option.name == "docker" and (value.startswith("-") or values.get("docker", value) != value):
+            raise ValueError("--docker needs the name of one context; list them with: docker context ls")
         if option.name in CHOICES and value not in CHOICES[option.name]:
             raise ValueError(f"{flag} {value} is not supported: use {' or '.join(CHOICES[option.name])}")
         values[option.name] = (*values.get(option.name, ()), value) if option.repeated else value

@@ -21,7 +21,7 @@ from swarmtui.interpreter.compose_alternatives import ARGUMENTS as COMPOSE_ARGUM
 from swarmtui.interpreter.compose_alternatives import COMMANDS as COMPOSE_COMMANDS
 from swarmtui.interpreter.compose_alternatives import alternative
 from swarmtui.interpreter.formats import Format, InvalidFormat, parse_format
-from swarmtui.interpreter.global_options import BY_FLAG, PROJECT_OPTIONS, split_global_options
+from swarmtui.interpreter.global_options import BY_FLAG, DOCKER_OPTIONS, PROJECT_OPTIONS, split_global_options
 from swarmtui.interpreter.help_text import PROGRAM, command_help, group_help, usage
 from swarmtui.parsing.suggestions import did_you_mean
 from swarmtui.version import __version__
@@ -54,6 +54,8 @@ class Parsed(NamedTuple):
     help: str | None = None
     project: Mapping[str, Any] = {}  # the project options before the command
     is_plain: bool = False  # no colours and no cursor movement
+    docker: str = ""  # the name of a Docker context
+    may_write: bool = False
 
     @property
     def command(self) -> Command | None:
@@ -89,6 +91,15 @@ def parse(words: Sequence[str]) -> Parsed:
         options, words = split_global_options(list(words))
     except ValueError as error:
         raise UsageProblem(str(error)) from None
+    parsed = _parse_command(options, words)._replace(docker=options.get("docker", ""), may_write="write" in options)
+    if parsed.may_write and not parsed.docker:
+        raise UsageProblem("--write needs --docker CONTEXT")
+    if parsed.docker and (parsed.cluster is not None or parsed.project):
+        raise UsageProblem("--docker cannot be combined with --cluster or with project options such as -f and -p")
+    return parsed
+
+
+def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
     if "version" in options:
         return Parsed(help=f"{PROGRAM} {__version__}")
     if words and words[0].startswith("-"):
@@ -107,9 +118,17 @@ def parse(words: Sequence[str]) -> Parsed:
         return Parsed(cluster=cluster, format=_format(form, ()), help=text, project=project)
     if help_asked:
         return Parsed(command.name, help=command_help(command))
+    if "docker" in options:
+        command = _attached_by_default(command)
     parsed = _parsed(command, rest, cluster, form)
     is_plain = options.get("ansi") == "never" or options.get("progress") == "plain"
     return parsed._replace(project=project, is_plain=is_plain or bool(parsed.values.get("no_color")))
+
+
+def _attached_by_default(command: Entry) -> Entry:
+    """On a Docker swarm every command waits for its result, including `stack deploy`."""
+    parameters = (one._replace(default=False) if one.name == "detach" else one for one in command.parameters)
+    return command._replace(parameters=tuple(parameters))
 
 
 def _find(words: list[str]) -> tuple[Entry | None, list[str]]:
@@ -230,10 +249,13 @@ def _switched(command: Entry, words: list[str]) -> tuple[list[str], dict[str, bo
 
 
 def _divided(command: Entry, words: list[str]) -> tuple[list[str], tuple[str, ...]]:
-    """The command's own words, and those of the program that follow its last place."""
+    """The command's own words, and those of the program that follow its last place. Without places, the program's
+    words begin at the first one that is not an option of the command."""
     options = {name: parameter for parameter in (*command.parameters, *common_of(command)) for name in parameter.flags}
     places = sum(not parameter.flags and not parameter.rest for parameter in command.parameters)
     position = 0
+    while not places and position < len(words) and words[position].partition("=")[0] in options:
+        position += 2 if _takes_next_word(words[position], options) else 1
     while position < len(words) and places:
         word = words[position]
         position += 2 if _takes_next_word(word, options) else 1
@@ -255,6 +277,8 @@ def _unsupported(word: str, reason: str) -> str:
 
 
 def _no_such_option(command: Entry, error: click.NoSuchOption) -> str:
+    if BY_FLAG.get(error.option_name) in DOCKER_OPTIONS:
+        return f"{error.option_name} goes before the command: {PROGRAM} --docker CONTEXT [--write] {command.words}"
     reason = command.foreign.get(error.option_name) or alternative(command.words, error.option_name)
     if reason is None:
         text = _lower(error.format_message())

@@ -5,8 +5,9 @@ from __future__ import annotations
 import enum
 import time
 from collections.abc import Awaitable, Callable, Mapping
+from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 import attrs
 
@@ -16,8 +17,11 @@ from swarmtui.commands.framework.request_log import RequestLog
 
 if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
+    from swarmtui.client.status import ClusterStatus
     from swarmtui.commands.framework.effects import Effect, View
     from swarmtui.commands.framework.machine_api import Machine
+    from swarmtui.docker_swarm.client import DockerSwarm
+    from swarmtui.wire.node_calls import Consistency, Records
 
 Reader = Callable[[str], Any]
 """From the word that was written to the value; raises ValueError with what would be valid."""
@@ -129,7 +133,7 @@ def flag(flags: str, text: str, *, name: str = "") -> Parameter:
 
 
 YES = flag("-y --yes", "Do not ask for confirmation")
-"""Every command with an `effect` has it."""
+"""Every command with an `effect` has it, and so does every command that changes a Docker swarm."""
 
 
 @attrs.frozen
@@ -159,6 +163,14 @@ DUMB_TERMINALS = ("dumb", "unknown")  # what TERM is called where no cursor can 
 
 
 @attrs.frozen
+class DockerTarget:
+    """The options `--docker CONTEXT` and `--write`."""
+
+    context: str
+    may_write: bool = False
+
+
+@attrs.frozen
 class Place:
     """Where an order was given: which cluster was named, from which directory, with which variables."""
 
@@ -166,11 +178,19 @@ class Place:
     start: Path
     environment: Mapping[str, str]
     is_terminal: bool = False
+    docker: DockerTarget | None = None
 
     @property
     def has_screen(self) -> bool:
         """Whether the console can draw there: a shell inside an editor is a terminal, and a dumb one."""
         return self.is_terminal and self.environment.get("TERM", "").lower() not in DUMB_TERMINALS
+
+
+class StateReader(Protocol):
+    """The reads that work on both a local cluster and a Docker swarm."""
+
+    async def records(self, *tables: str, consistency: Consistency, service_id: str, node_id: str) -> Records: ...
+    async def status(self) -> ClusterStatus: ...
 
 
 class FollowUp:
@@ -186,6 +206,8 @@ class Context:
     place: Place
     machine: Machine
     found: Cluster | None = None
+    found_swarm: DockerSwarm | None = None  # replaces `found` with --docker
+    swarm_reader: StateReader | None = None
     follow_up: FollowUp | None = None
     interrupted: str = ""
     read_input: Callable[[int], bytes] = lambda limit: b""  # at most so many bytes: it may never end
@@ -200,9 +222,28 @@ class Context:
             raise CommandFailed("this command needs a running cluster; start one with: swarmtui up")
         return self.found
 
+    @property
+    def state(self) -> StateReader:
+        return self.swarm_reader or self.cluster
+
+    @property
+    def swarm(self) -> DockerSwarm:
+        assert self.found_swarm is not None
+        return self.found_swarm
+
 
 Run = Callable[[Context, Arguments], Awaitable[None]]
 QuorumEffect = Callable[["View", Arguments], "Effect"]
+
+
+def docker_handler(name: str) -> Run:
+    """Returns the handler MODULE.FUNCTION of `commands.docker_swarm`, which is imported only when it runs."""
+    module, function = name.split(".")
+
+    async def run(context: Context, arguments: Arguments) -> None:
+        await getattr(import_module(f"swarmtui.commands.docker_swarm.{module}"), function)(context, arguments)
+
+    return run
 
 
 @attrs.frozen(kw_only=True)
@@ -212,12 +253,13 @@ class Command:
     `undo` says in words how it is taken back, and `interrupted` what Ctrl-C leaves behind, where the order goes on by
     itself once it has reached the cluster. `effect`, where it may cost the quorum or a last replica, computes what it
     would do from what is known now. `brief`: it reads, or makes one write, and ends; unless it follows what happens, a
-    warm process may run it (`cli/warm`).
+    warm process may run it (`cli/warm`). With --docker, `on_docker` runs instead of `run`; a command without it is refused.
     """
 
     name: tuple[str, ...]
     summary: str
     run: Run
+    on_docker: Run | None = None
     parameters: tuple[Parameter, ...] = ()
     detail: str = ""
     risk: Risk = Risk.READ

@@ -32,6 +32,23 @@ class MakeRecording(FollowUp):
 
 
 @attrs.frozen
+class OpenDockerConsole(FollowUp):
+    """Open the console on the swarm of a Docker context."""
+
+    context: str
+    may_write: bool = False
+
+
+@attrs.frozen
+class MakeDockerRecording(FollowUp):
+    """Record the swarm of a Docker context."""
+
+    context: str
+    file: Path
+    for_s: float | None = None
+
+
+@attrs.frozen
 class OpenReplay(FollowUp):
     """Play a recording. With `frame`, columns and rows, only one is drawn: into the file `save`, else as text."""
 

@@ -69,11 +69,11 @@ async def fetch(
 ) -> Tables:
     """These tables, for working something out from them; unless `quiet` with a line where they may be old."""
     consistency = Consistency.LINEARIZABLE if consistent else Consistency.VIEW
-    records = await context.cluster.records(*tables, consistency=consistency, service_id=service_id, node_id=node_id)
+    records = await context.state.records(*tables, consistency=consistency, service_id=service_id, node_id=node_id)
     if records.refused:
         raise TryLater(records.refused)
     if records.stale and not quiet:
-        context.out.show(Note(stale_line(await context.cluster.status(), records)))
+        context.out.show(Note(stale_line(await context.state.status(), records)))
     return tables_of(records)
 
 
@@ -117,5 +117,5 @@ async def fetch_view(context: Context, *tables: str) -> View:
     async def tables_now() -> Tables:
         return await fetch(context, *tables) if tables else Tables(0, False)
 
-    status, of_store = await together(context.cluster.status, tables_now)
+    status, of_store = await together(context.state.status, tables_now)
     return View(status, of_store.nodes, of_store.services, of_store.tasks, of_store.stale)

@@ -10,17 +10,28 @@ from swarmtui.commands.framework.command import (
     flag,
 )
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
-from swarmtui.commands.framework.follow_ups import OpenConsole
+from swarmtui.commands.framework.follow_ups import OpenConsole, OpenDockerConsole
 from swarmtui.commands.options.share import SHARE_OPTIONS
 
 
-async def run_console(context: Context, arguments: Arguments) -> None:
-    directory = context.machine.find(context.place.selector, context.place.start)
+def _require_screen(context: Context) -> None:
     if not context.place.is_terminal:
         raise CommandFailed("the console needs a terminal; in a script, use: swarmtui status")
     if not context.place.has_screen:
         term = context.place.environment.get("TERM", "")
         raise CommandFailed(f"the console cannot draw on this terminal (TERM is {term!r}); use: swarmtui status")
+
+
+async def run_docker_console(context: Context, arguments: Arguments) -> None:
+    target = context.place.docker
+    assert target is not None
+    _require_screen(context)
+    context.follow_up = OpenDockerConsole(target.context, target.may_write and not arguments.flag("watch"))
+
+
+async def run_console(context: Context, arguments: Arguments) -> None:
+    directory = context.machine.find(context.place.selector, context.place.start)
+    _require_screen(context)
     if not context.machine.is_running(directory):
         name = context.machine.manifest(directory).name
         raise TryLater(f"{name} is not running; start it with: swarmtui up")
@@ -33,6 +44,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Open the console of a running cluster",
         parameters=(flag("--watch", "Open the console read-only"), *SHARE_OPTIONS),
         run=run_console,
+        on_docker=run_docker_console,
         needs=Needs.NOTHING,
         in_console=False,
     ),

@@ -55,7 +55,7 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
     async def tables_now() -> Tables:
         return await show_tables(context, arguments, "node")
 
-    tables, status = await together(tables_now, context.cluster.status)
+    tables, status = await together(tables_now, context.state.status)
     nodes = filtered(tables.nodes, arguments.values.get("filter") or (), NODE_FILTERS)
     context.out.show(node_listing(nodes, status, tables.shown(context, arguments), tables.answering))
 
@@ -64,7 +64,7 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
     async def tables_now() -> Tables:
         return await show_tables(context, arguments, "node")
 
-    tables, status = await together(tables_now, context.cluster.status)
+    tables, status = await together(tables_now, context.state.status)
     view = View(status, tables.nodes)
     found, missing = look_up(arguments.texts("nodes"), lambda word: find_node(_id_of(word, tables, view), tables.nodes))
     objects, pretties = [], []
@@ -91,7 +91,7 @@ def _id_of(word: str, tables: Tables, view: View) -> str:
 async def run_ps(context: Context, arguments: Arguments) -> None:
     """docker's default is `self`; outside of every node, it is all of them."""
     tables = await show_tables(context, arguments, "task", "node")
-    view = View(await context.cluster.status(), tables.nodes)
+    view = View(await context.state.status(), tables.nodes)
     ids = {_id_of(word, tables, view) for word in arguments.texts("nodes")}
     show_tasks(context, arguments, tables, [task for task in tables.tasks if task.node_id in ids or not ids])
 
@@ -182,6 +182,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="List nodes",
         parameters=(FILTER, QUIET, CONSISTENT),
         run=run_ls,
+        on_docker=run_ls,
         brief=True,
     ),
     Command(
@@ -204,6 +205,7 @@ COMMANDS: tuple[Command, ...] = (
             attrs.evolve(NODES, required=False),
         ),
         run=run_ps,
+        on_docker=run_ps,
         brief=True,
     ),
     Command(

@@ -33,7 +33,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
 
     filters = arguments.values.get("filter") or ()
     if words := arguments.texts("target"):
-        tables, status = await together(tables_now, context.cluster.status)
+        tables, status = await together(tables_now, context.state.status)
         view = View(status, tables.nodes, tables.services, tables.tasks)
         tasks = list({task.id: task for word in words for task in _meant(word, view)}.values())
     else:
@@ -97,6 +97,7 @@ COMMANDS: tuple[Command, ...] = (
             positional("target", required=False, repeated=True, metavar="TARGET", completes=Completes.TARGET),
         ),
         run=run_ps,
+        on_docker=run_ps,
         brief=True,
     ),
 )

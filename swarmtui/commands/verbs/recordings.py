@@ -11,7 +11,7 @@ import attrs
 from swarmtui.client.recording_file import RecordingReader
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, flag, option, positional
 from swarmtui.commands.framework.errors import TryLater, WrongUsage
-from swarmtui.commands.framework.follow_ups import MakeRecording, OpenReplay
+from swarmtui.commands.framework.follow_ups import MakeDockerRecording, MakeRecording, OpenReplay
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.options.share import SHARE_OPTIONS, share_address
 from swarmtui.commands.verbs.events import event_line
@@ -34,6 +34,12 @@ async def run_record(context: Context, arguments: Arguments) -> None:
     if not context.machine.is_running(directory):
         raise TryLater(f"{context.machine.manifest(directory).name} is not running; start it with: swarmtui up")
     context.follow_up = MakeRecording(directory, Path(arguments.text("file")), arguments.get("for"))
+
+
+async def run_docker_record(context: Context, arguments: Arguments) -> None:
+    target = context.place.docker
+    assert target is not None
+    context.follow_up = MakeDockerRecording(target.context, Path(arguments.text("file")), arguments.get("for"))
 
 
 async def run_replay(context: Context, arguments: Arguments) -> None:
@@ -67,6 +73,7 @@ COMMANDS: tuple[Command, ...] = (
             option("--for", "Stop recording after this duration", metavar="DURATION", reader=parse_duration_s),
         ),
         run=run_record,
+        on_docker=run_docker_record,
         needs=Needs.NOTHING,
         in_console=False,
         examples=("record monday.rec", "record --for 5m monday.rec"),
@@ -89,6 +96,7 @@ COMMANDS: tuple[Command, ...] = (
             *SHARE_OPTIONS,
         ),
         run=run_replay,
+        on_docker=run_replay,
         needs=Needs.NOTHING,
         in_console=False,
         examples=(

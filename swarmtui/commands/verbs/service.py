@@ -239,6 +239,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="List services",
         parameters=(FILTER, QUIET, CONSISTENT),
         run=run_ls,
+        on_docker=run_ls,
         brief=True,
     ),
     Command(
@@ -246,6 +247,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="List the tasks of one or more services",
         parameters=(FILTER, QUIET, NO_TRUNC, NO_RESOLVE, CONSISTENT, SERVICES),
         run=run_ps,
+        on_docker=run_ps,
         brief=True,
     ),
     Command(

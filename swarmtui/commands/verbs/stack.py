@@ -15,16 +15,19 @@ from swarmtui.commands.framework.command import (
     Context,
     Needs,
     Risk,
+    docker_handler,
     flag,
     option,
     positional,
 )
 from swarmtui.commands.framework.effects import Effect, View, ending_services
+from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
 from swarmtui.commands.query.listings import natural
 from swarmtui.commands.query.views import show_tables
 from swarmtui.commands.verbs.service import GOES_ON, show_services
+from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.stacks import check_stack_name, stack_of
 
 COLUMNS = (Column("NAME", "Name"), Column("SERVICES", "Services"))
@@ -37,6 +40,13 @@ FILES = option(
     completes=Completes.FILE,
 )
 PROFILE = option("--profile", "Enable the services of this Compose profile", metavar="NAME", repeated=True)
+RESOLVE_IMAGE = ("always", "changed", "never")
+
+
+def _parse_resolve_image(text: str) -> str:
+    if text not in RESOLVE_IMAGE:
+        raise ValueError(f"{text!r} must be one of {', '.join(RESOLVE_IMAGE)}")
+    return text
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
@@ -71,6 +81,12 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
 async def run_deploy(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.deploy.stack_files import deploy
 
+    if arguments.get("resolve_image"):
+        raise WrongUsage(
+            "--resolve-image needs --docker: here an image is pulled when it is missing, and no digest is pinned"
+        )
+    if arguments.get("timeout") is not None:
+        raise WrongUsage("--timeout needs --docker")
     await deploy(context, arguments)
 
 
@@ -95,7 +111,7 @@ COMMANDS: tuple[Command, ...] = (
         name=("stack", "deploy"),
         summary="Deploy a new stack or update an existing one",
         detail="The stack's services, secrets, configs and volumes are named STACK_NAME. Without STACK, the file is "
-        "applied to the project's own services, as with `up`.",
+        "applied to the project's own services, as with `up`. With --docker, the command waits unless --detach is given.",
         parameters=(
             FILES,
             PROFILE,
@@ -104,15 +120,23 @@ COMMANDS: tuple[Command, ...] = (
                 flag("-d --detach", "Return immediately; --detach=false waits for the services"), default=True
             ),
             flag("-q --quiet", "Suppress progress output"),
-            flag("--with-registry-auth", "Ignored; nodes always use your registry logins"),
+            flag("--with-registry-auth", "Send your registry logins to a Docker swarm; local nodes always use them"),
+            option(
+                "--resolve-image",
+                "With --docker: when to pin an image's digest",
+                metavar="|".join(RESOLVE_IMAGE),
+                reader=_parse_resolve_image,
+            ),
+            option("--timeout", "With --docker: maximum time to wait", metavar="DURATION", reader=parse_duration_s),
+            YES,
             attrs.evolve(STACK, required=False),
         ),
         run=run_deploy,
+        on_docker=docker_handler("deploy.deploy"),
         risk=Risk.CHANGE,
         undo="stack rm STACK",
         interrupted=GOES_ON,
         in_console=False,  # it reads secrets and may build images
-        foreign={"--resolve-image": "an image is pulled when it is missing, and no digest is pinned"},
         examples=("stack deploy -c compose.yaml shop", "stack deploy -c compose.yaml --prune --detach=false shop"),
     ),
     Command(
@@ -120,17 +144,21 @@ COMMANDS: tuple[Command, ...] = (
         summary="Convert a file for Docker Swarm and report unsupported settings",
         parameters=(FILES, PROFILE),
         run=run_config,
+        on_docker=run_config,
         needs=Needs.NOTHING,
         in_console=False,
         foreign={"--skip-interpolation": "variables must be interpolated before the file can be converted"},
         examples=("stack config -c compose.yaml",),
     ),
-    Command(name=("stack", "ls"), summary="List stacks", parameters=(CONSISTENT,), run=run_ls, brief=True),
+    Command(
+        name=("stack", "ls"), summary="List stacks", parameters=(CONSISTENT,), run=run_ls, on_docker=run_ls, brief=True
+    ),
     Command(
         name=("stack", "ps"),
         summary="List the tasks of a stack",
         parameters=(FILTER, QUIET, NO_TRUNC, NO_RESOLVE, CONSISTENT, STACK),
         run=run_ps,
+        on_docker=run_ps,
         brief=True,
     ),
     Command(
@@ -138,6 +166,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="List the services of a stack",
         parameters=(FILTER, QUIET, CONSISTENT, STACK),
         run=run_services,
+        on_docker=run_services,
         brief=True,
     ),
     Command(

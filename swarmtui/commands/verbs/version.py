@@ -18,6 +18,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Show the version",
         parameters=(flag("--short", "Only show the number"),),
         run=run_version,
+        on_docker=run_version,
         needs=Needs.NOTHING,
         in_console=False,
     ),

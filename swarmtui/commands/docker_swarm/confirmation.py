@@ -1,0 +1,41 @@
+"""Asks before every change to a Docker swarm, naming the context and the effect on the quorum."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from swarmtui.commands.docker_swarm.reader import read_view
+from swarmtui.commands.framework.command import YES, Arguments, Context
+from swarmtui.commands.framework.effects import View, standing
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.util.screen_text import one_line
+
+
+def quorum_unchanged(view: View) -> list[str]:
+    return [f"quorum is not affected: {standing(view)}"]
+
+
+async def confirm(
+    context: Context,
+    arguments: Arguments,
+    action: str,
+    details: Sequence[str] = (),
+    effects: Callable[[View], Sequence[str]] = quorum_unchanged,
+) -> None:
+    """Raises CommandFailed unless the user agrees. Asks again if the `effects` changed while the question was open.
+
+    Call it once per command, before the first write: the console answers by running the command again."""
+    if context.confirm is None or arguments.flag(YES.name):
+        return
+    interrupted, context.interrupted = context.interrupted, "nothing was changed"
+    agreed = ""
+    while True:
+        view = await read_view(context.swarm, tasks=effects is not quorum_unchanged)
+        lines = (f"Docker swarm {context.swarm.context}: {action}", *details, *effects(view))
+        question = "\n  ".join(one_line(line) for line in lines if line)
+        if question == agreed:
+            break
+        if not context.confirm(f"{question}\nContinue?"):
+            raise CommandFailed("nothing was changed")
+        agreed = question
+    context.interrupted = interrupted

@@ -1,0 +1,92 @@
+"""The entry point of every command with `--docker`, from the shell or the console."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from contextlib import AsyncExitStack
+
+import attrs
+
+from swarmtui.commands.docker_swarm.docker_cli import docker_line
+from swarmtui.commands.docker_swarm.reader import SwarmReader
+from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Risk
+from swarmtui.commands.framework.concurrently import leading_error
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_code_of
+from swarmtui.commands.framework.output import Failure, Item, Note, Output
+from swarmtui.docker_swarm.client import connect
+
+WORKS_WITHOUT_LEADER = (("status",), ("events",))
+IN_DOCKER = {
+    "service create",
+    "node rm",
+    *(f"{kind} {verb}" for kind in ("secret", "config") for verb in ("create", "ls", "inspect", "rm")),
+}
+"""The refused commands that the docker command has under the same name."""
+ON_THE_NODE = {"exec", "attach", "cp", "top", "stats"}
+ALTERNATIVES = {
+    "up": "--write stack deploy STACK",
+    "down": "--write stack rm STACK",
+    "start": "--write service scale SERVICE=1",
+    "stop": "--write service scale SERVICE=0",
+    "service rebalance": "--write restart SERVICE",
+    "explain": "service ps --no-trunc SERVICE",
+    "port": "service ls",
+    "ls": "stack ls",
+}
+_HINT = re.compile(r"\b(see:?|with:|use:) swarmtui (?!--docker)")
+
+
+async def run_on_docker(command: Command, context: Context, arguments: Arguments) -> None:
+    """Connects unless the context has a swarm already."""
+    target, out = context.place.docker, context.out
+    assert target is not None
+    context.out = _HintingOutput(out, target.context)
+    try:
+        if command.on_docker is None:
+            raise CommandFailed(_refusal(command.words, target.context))
+        if command.risk is not Risk.READ and not target.may_write:
+            raise CommandFailed(
+                f"{target.context} is read-only: {command.words} needs --write after --docker {target.context}"
+            )
+        async with AsyncExitStack() as stack:
+            if command.needs is Needs.CLUSTER:
+                context.found_swarm = context.found_swarm or await stack.enter_async_context(
+                    connect(
+                        target.context, write=target.may_write, allow_no_leader=command.name in WORKS_WITHOUT_LEADER
+                    )
+                )
+                context.swarm_reader, context.interrupted = SwarmReader(context.swarm), command.interrupted
+            await command.on_docker(context, arguments)
+    except Exception as group:
+        error = leading_error(group)
+        if (code := exit_code_of(error)) is None:
+            raise
+        raise FailedWith(with_context(str(error), target.context), code) from None
+    finally:
+        context.out, context.interrupted = out, with_context(context.interrupted, target.context)
+
+
+def with_context(text: str, name: str) -> str:
+    """Adds `--docker NAME` to the commands that a message suggests, which would otherwise go to a local cluster."""
+    return _HINT.sub(lambda hint: f"{hint[0]}--docker {shlex.quote(name)} ", text)
+
+
+def _refusal(words: str, name: str) -> str:
+    text = f"{words} is not available on a Docker swarm"
+    if words in IN_DOCKER:
+        return f"{words} is not available with --docker; use: {docker_line(name, words)}"
+    if words in ON_THE_NODE:
+        return f"{text}; run docker {words} on the task's node, which you can find with: swarmtui ps"
+    return f"{text}; use: swarmtui {ALTERNATIVES[words]}" if words in ALTERNATIVES else text
+
+
+@attrs.frozen
+class _HintingOutput:
+    out: Output
+    name: str
+
+    def show(self, item: Item) -> None:
+        if isinstance(item, Note | Failure):
+            item = attrs.evolve(item, text=with_context(item.text, self.name))
+        self.out.show(item)

@@ -1,0 +1,35 @@
+"""Hands a change to the docker command, which has the user's registry logins."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.machine import docker_command
+
+
+def docker_line(context_name: str, words: str) -> str:
+    return f"docker --context {shlex.quote(context_name)} {words}"
+
+
+async def run_docker(context: Context, words: Sequence[str], *, stdin: bytes = b"", quiet: bool = False) -> None:
+    """Shows the command's warnings and, unless `quiet`, its output. Raises CommandFailed with Docker's error."""
+    argv, environment = await context.swarm.docker_command(*words)
+    done = await docker_command.run_docker(
+        environment,
+        tuple(argv),
+        stdin=stdin,
+        capture_stdout=True,
+        capture_stderr=True,
+        start_new_session=context.stays,  # ssh must not prompt on the console's terminal
+    )
+    for line in () if quiet else done.stdout.decode(errors="replace").splitlines():
+        context.out.show(Line(line))
+    errors = done.stderr.decode(errors="replace").strip()
+    if done.returncode:
+        raise CommandFailed(errors or f"docker exited with code {done.returncode}")
+    for line in filter(None, errors.splitlines()):
+        context.out.show(Note(line))

@@ -1,0 +1,86 @@
+"""Presents a Docker swarm as the records and status that the listing, health and waiting code reads."""
+
+from __future__ import annotations
+
+import math
+
+import trio
+
+from swarmtui.client.quorum import Quorum
+from swarmtui.client.status import ClusterStatus, NodeStatus
+from swarmtui.commands.framework.effects import View
+from swarmtui.commands.query.listings import natural
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.snapshot import Snapshot
+from swarmtui.objects.records import Node, Task
+from swarmtui.objects.states import NodeState
+from swarmtui.wire.node_calls import Consistency, Records
+
+REST_FACTOR = 3  # a command that polls rests this many times as long as its last read took
+REST_MAX_S = 2.0
+
+
+class SwarmReader:
+    """A `StateReader`. Docker answers reads only through its leader, so no result is stale."""
+
+    def __init__(self, swarm: DockerSwarm) -> None:
+        self._swarm = swarm
+        self._next_read_at = -math.inf
+
+    async def records(
+        self, *tables: str, consistency: Consistency = Consistency.VIEW, service_id: str = "", node_id: str = ""
+    ) -> Records:
+        await trio.sleep_until(self._next_read_at)
+        began = trio.current_time()
+        found = await self._swarm.snapshot(tasks=[service_id] if service_id else Task.TABLE in tables)
+        now = trio.current_time()
+        self._next_read_at = now + min(REST_MAX_S, REST_FACTOR * (now - began))
+        tasks = (task for task in found.tasks if node_id in ("", task.node_id))
+        return Records(0, 0, False, (*found.nodes, *found.services, *tasks), node=self._swarm.node_id)
+
+    async def status(self) -> ClusterStatus:
+        return (await read_view(self._swarm, tasks=False)).status
+
+
+async def read_view(swarm: DockerSwarm, *, tasks: bool) -> View:
+    """The view's status covers the nodes and the quorum only."""
+    found = await swarm.snapshot(tasks=tasks)
+    quorum = found.quorum
+    status = swarm_status(
+        swarm,
+        Quorum(quorum.total, quorum.needed, quorum.reachable, quorum.held),
+        quorum.leader.name if quorum.leader else None,
+        tuple(_node_status(node, found) for node in sorted(found.nodes, key=lambda node: natural(node.name))),
+    )
+    return View(status, found.nodes, found.services, found.tasks)
+
+
+def swarm_status(
+    swarm: DockerSwarm, quorum: Quorum, leader: str | None = None, nodes: tuple[NodeStatus, ...] = ()
+) -> ClusterStatus:
+    """Docker has no term to report; `status` leaves it out."""
+    return ClusterStatus(swarm.cluster_id, swarm.context, 0, leader, quorum, not quorum.held, nodes, (), {}, ())
+
+
+def _node_status(node: Node, found: Snapshot) -> NodeStatus:
+    manager = found.quorum.of(node.id)
+    if manager is not None and manager.reachability == "reachable":
+        state = "leader" if manager.is_leader else "follower"
+    elif manager is None and node.status.state is NodeState.READY:
+        state = "worker"
+    else:
+        state = "down" if node.status.state is NodeState.DOWN else "unknown"
+    return NodeStatus(
+        name=node.name,
+        id=node.id,
+        address=manager.address if manager else node.status.address,
+        pid=None,
+        role="manager" if manager else "worker",
+        state=state,
+        term=None,
+        commit=None,
+        applied=None,
+        last=None,
+        availability=str(node.spec.availability),
+        status=str(node.status.state),
+    )
