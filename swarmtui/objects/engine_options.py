@@ -8,6 +8,23 @@ from typing import Any
 NAMESPACE_FIELDS = ("HostConfig.IpcMode", "HostConfig.PidMode")
 VOLUMES_FROM = "HostConfig.VolumesFrom"
 
+SWARM_NAMES = {
+    "HostConfig.CapAdd": "CapabilityAdd",
+    "HostConfig.CapDrop": "CapabilityDrop",
+    "HostConfig.Dns": "DNSConfig.Nameservers",
+    "HostConfig.DnsOptions": "DNSConfig.Options",
+    "HostConfig.DnsSearch": "DNSConfig.Search",
+    "HostConfig.GroupAdd": "Groups",
+    "HostConfig.Init": "Init",
+    "HostConfig.Isolation": "Isolation",
+    "HostConfig.OomScoreAdj": "OomScoreAdj",
+    "HostConfig.ReadonlyRootfs": "ReadOnly",
+    "HostConfig.Sysctls": "Sysctls",
+    "HostConfig.Ulimits": "Ulimits",
+    "Hostname": "Hostname",
+}
+"""The options that a Docker service can have too, with their paths in its ContainerSpec."""
+
 
 def with_options(body: Mapping[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
     """Returns a copy of `body` with the fields set. A mapping is merged, and the entries of `body` win."""

@@ -7,24 +7,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarmtui.objects.engine_options import with_options
+from swarmtui.objects.engine_options import SWARM_NAMES, with_options
 from swarmtui.objects.specs import HOSTNAME_LABEL, ContainerSpec, Hook, Mount
-
-_SWARM_NAMES = {
-    "HostConfig.CapAdd": "CapabilityAdd",
-    "HostConfig.CapDrop": "CapabilityDrop",
-    "HostConfig.Dns": "DNSConfig.Nameservers",
-    "HostConfig.DnsOptions": "DNSConfig.Options",
-    "HostConfig.DnsSearch": "DNSConfig.Search",
-    "HostConfig.GroupAdd": "Groups",
-    "HostConfig.Init": "Init",
-    "HostConfig.Isolation": "Isolation",
-    "HostConfig.OomScoreAdj": "OomScoreAdj",
-    "HostConfig.ReadonlyRootfs": "ReadOnly",
-    "HostConfig.Sysctls": "Sysctls",
-    "HostConfig.Ulimits": "Ulimits",
-    "Hostname": "Hostname",
-}
 
 
 def container_fields(spec: ContainerSpec) -> dict[str, Any]:
@@ -42,7 +26,7 @@ def container_fields(spec: ContainerSpec) -> dict[str, Any]:
         PreStop=[_hook(hook) for hook in spec.pre_stop],
         EngineOptions=with_options({}, options),
     )
-    return with_options(fields, {name: options[field] for field, name in _SWARM_NAMES.items() if field in options})
+    return with_options(fields, {name: options[field] for field, name in SWARM_NAMES.items() if field in options})
 
 
 def _mount(mount: Mount) -> dict[str, Any]:

@@ -1,0 +1,339 @@
+"""Sends requests to a manager of a Docker swarm.
+
+Every request leaves through `_exchange`, which enforces read-only mode and the list of allowed routes. Requests use the
+engine's own API version, because at an older one the engine silently drops newer fields from an updated spec.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import AsyncIterator, Collection, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
+from typing import Any
+from urllib.parse import quote, urlencode
+
+import httpcore
+import msgspec
+import trio
+
+from swarmtui.docker_swarm.errors import (
+    NoLeader,
+    NotAManager,
+    OutcomeUnknown,
+    ReadOnly,
+    Refused,
+    SwarmError,
+    Unreachable,
+    WrongSwarm,
+)
+from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.records import read_cluster
+from swarmtui.docker_swarm.redaction import redacted, redacted_error
+from swarmtui.docker_swarm.snapshot import Listing, Snapshot, SnapshotBuilder
+from swarmtui.docker_swarm.transport import Dialer, docker_invocation
+from swarmtui.engine.responses import as_object
+from swarmtui.objects.records import Cluster
+from swarmtui.util.screen_text import one_line
+
+API_VERSION_MIN = (1, 41)
+RESPONSE_LIMIT_S = 30.0  # longer than the 20 s after which Docker reports that it has no leader
+FIRST_RESPONSE_LIMIT_S = 60.0  # the user may have to type a passphrase
+RESPONSE_BYTES_MAX = 256 * 1024 * 1024
+REQUEST_CONNECTIONS_MAX = 2
+STREAMS_MAX = 32
+FILTERED_SERVICES_MAX = 50  # the engine looks up each service of a filter separately
+
+# /swarm is left out because it returns the join tokens.
+_ROUTE = re.compile(
+    r"/(_ping|version|info|events|nodes|services|tasks|networks|secrets|configs|images|distribution)(/(?!\.\.?(/|$))[^/]+)*"
+)
+_RPC_PREFIX = re.compile(r"rpc error: code = \w+ desc = ")
+_NO_LEADER = re.compile(
+    r"does not have a leader|no elected cluster leader|lost leader|deadline exceeded|code = (DeadlineExceeded|Unavailable)"
+)
+
+Query = Mapping[str, str] | None
+
+
+def filters(**values: Collection[str]) -> dict[str, str]:
+    """Returns the query for a filtered listing: `filters(service=[id], desired_state=["running"])`."""
+    return {"filters": json.dumps({name.replace("_", "-"): dict.fromkeys(one, True) for name, one in values.items()})}
+
+
+@asynccontextmanager
+async def connect(context: str, write: bool = False, allow_no_leader: bool = False) -> AsyncIterator[DockerSwarm]:
+    swarm = DockerSwarm(context, write)
+    await swarm.open(allow_no_leader)
+    try:
+        yield swarm
+    finally:
+        await swarm.aclose()
+
+
+class DockerSwarm:
+    """The swarm behind a Docker context. A broken connection is replaced by the next request. Methods raise SwarmError."""
+
+    def __init__(self, context: str, write: bool = False) -> None:
+        self.context, self.write = context, write
+        self.api_version = self.engine_version = self.node_id = ""
+        self.cluster = Cluster(id="", name=context)
+        self._dialer = Dialer(context)
+        self._verified_dials = 0
+        # Streams have their own pool, so that they never take the connection for which the user typed a password.
+        self._requests = httpcore.AsyncConnectionPool(
+            network_backend=self._dialer, max_connections=REQUEST_CONNECTIONS_MAX
+        )
+        self._streams = httpcore.AsyncConnectionPool(
+            network_backend=self._dialer, max_connections=STREAMS_MAX, max_keepalive_connections=1
+        )
+
+    @property
+    def cluster_id(self) -> str:
+        """The ID of the first swarm seen at this context. It is empty until that swarm has had a leader."""
+        return self.cluster.id
+
+    async def open(self, allow_no_leader: bool = False) -> None:
+        """Makes the first connection, which may prompt. If this fails, there is nothing to close."""
+        try:
+            await self.verify()
+        except BaseException as error:
+            if not (allow_no_leader and isinstance(error, NoLeader)):
+                await self.aclose()
+                raise
+
+    async def aclose(self) -> None:
+        await self._requests.aclose()
+        await self._streams.aclose()
+
+    async def ping(self) -> None:
+        """Learns the engine's API version. This works without a leader."""
+        async with self._exchange("GET", "/_ping") as response:
+            await self._read(response)
+        version = {name.lower(): value for name, value in response.headers}.get(b"api-version", b"").decode("latin-1")
+        if _version_numbers(version) < API_VERSION_MIN:
+            raise SwarmError(f"{self.context} does not run Docker Engine 20.10 or later (API version {version!r})")
+        self.api_version = version
+
+    async def verify(self) -> None:
+        """Checks that the context leads to a manager of the same swarm as before, and that there is a leader."""
+        await self.ping()
+        info = Fields(await self.get("/info"))
+        swarm = info["Swarm"]
+        self.engine_version, self.node_id = info.text("ServerVersion"), swarm.text("NodeID")
+        self._require_manager(swarm)
+        cluster = read_cluster(swarm["Cluster"], self.context)
+        if not cluster.id:
+            raise self._no_leader()
+        self._require_same(cluster)
+        self.cluster, self._verified_dials = cluster, self._dialer.dials
+
+    @property
+    def is_verified(self) -> bool:
+        """False if a connection was made since `verify`. The context or the engine may have changed."""
+        return self._verified_dials == self._dialer.dials
+
+    # -------------------------------------------------------------------------------------------------------- reading
+
+    async def get(self, path: str, query: Query = None, headers: Query = None) -> Any:
+        """Returns redacted JSON."""
+        return redacted(await self._json("GET", path, query, headers=headers))
+
+    async def snapshot(self, tasks: bool | Collection[str] = True) -> Snapshot:
+        """Reads all nodes and services, with all tasks, none, or those of the given service IDs."""
+        builder = SnapshotBuilder()
+        await self.read_nodes(builder)
+        builder.set_services(await self._list("/services"))
+        if tasks:
+            await self.read_tasks(builder, None if tasks is True else tasks)
+        return builder.build(self.cluster)
+
+    async def read_nodes(self, builder: SnapshotBuilder) -> bool:
+        return builder.set_nodes(await self._list("/nodes"))
+
+    async def read_services(self, builder: SnapshotBuilder) -> set[str]:
+        return builder.set_services(await self._list("/services", {"status": "true"}))
+
+    async def read_tasks(self, builder: SnapshotBuilder, service_ids: Collection[str] | None) -> set[str]:
+        if service_ids is not None and len(service_ids := builder.existing(service_ids)) <= FILTERED_SERVICES_MAX:
+            try:
+                listing = await self._list("/tasks", filters(service=sorted(service_ids))) if service_ids else []
+                return await builder.set_tasks(listing, service_ids)
+            except Refused as error:
+                if error.status != 404:  # 404: one of the services has just been removed
+                    raise
+        return await builder.set_tasks(await self._list("/tasks"), service_ids)
+
+    async def past_events(self, since: float, until: float) -> list[Any]:
+        """Returns the swarm events that the engine remembers, as redacted JSON. It keeps its last 256 events of any kind."""
+        # For a time that is in its future, the engine would wait.
+        until = min(until, Fields(await self.get("/info")).time("SystemTime") or until)
+        query = {"since": f"{min(max(since, 1), until):.9f}", "until": f"{until:.9f}", **filters(scope=["swarm"])}
+        async with self._exchange("GET", "/events", query) as response:
+            return [redacted(as_object(line)) for line in bytes(await self._read(response)).splitlines()]
+
+    @asynccontextmanager
+    async def stream(self, path: str, query: Query = None) -> AsyncIterator[AsyncIterator[bytes]]:
+        """Yields the body of a response that has no time limit, for events and logs."""
+        async with self._exchange("GET", path, query, is_stream=True) as response:
+            yield response.aiter_stream()
+
+    # -------------------------------------------------------------------------------------------------------- writing
+
+    def require_write(self) -> None:
+        if not self.write:
+            raise ReadOnly(
+                f"{self.context} is open read-only; to change it, use: swarmtui --docker {self.context} --write"
+            )
+
+    async def get_for_update(self, path: str) -> Any:
+        """Returns unredacted JSON, to be changed and posted. It must never be displayed."""
+        self.require_write()
+        await self.ping()  # the engine may have been upgraded
+        return await self._json("GET", path)
+
+    async def post(self, path: str, query: Query = None, body: Any = None) -> Any:
+        return redacted(await self._json("POST", path, query, body))
+
+    async def delete(self, path: str, query: Query = None) -> None:
+        await self._json("DELETE", path, query)
+
+    async def docker_command(self, *words: str) -> tuple[list[str], dict[str, str]]:
+        """Returns the arguments and environment for handing a change to the docker command."""
+        self.require_write()
+        # That command reads the context again, so an open connection does not show where it will go.
+        async with connect(self.context) as fresh:
+            self._require_same(fresh.cluster)
+        return docker_invocation(self.context, *words)
+
+    async def client_warning(self) -> str:
+        """Returns a warning if the docker command is older than the engine, or else an empty string."""
+        arguments, environment = docker_invocation(self.context, "version", "--format", "{{.Client.APIVersion}}")
+        version = ""
+        with trio.move_on_after(RESPONSE_LIMIT_S):
+            done = await trio.run_process(
+                arguments,
+                env=environment,
+                capture_stdout=True,
+                capture_stderr=True,
+                check=False,
+                start_new_session=True,
+            )
+            version = done.stdout.decode(errors="replace").strip()
+        if not () < _version_numbers(version) < _version_numbers(self.api_version):
+            return ""
+        return (
+            f"the docker command (API {version}) is older than the engine of {self.context} (API {self.api_version}) "
+            "and may drop settings that it does not know"
+        )
+
+    # ------------------------------------------------------------------------------------------------------- requests
+
+    async def _list(self, path: str, query: Query = None) -> Listing:
+        return await self._json("GET", path, query, shape=list[msgspec.Raw] | None) or []
+
+    async def _json(
+        self, method: str, path: str, query: Query = None, body: Any = None, headers: Query = None, shape: Any = Any
+    ) -> Any:
+        async with self._exchange(method, path, query, body, headers) as response:
+            try:
+                return msgspec.json.decode(await self._read(response) or b"null", type=shape)
+            except (msgspec.DecodeError, UnicodeError, RecursionError):
+                raise Unreachable(f"{self.context} did not return a valid Engine API response") from None
+
+    @asynccontextmanager
+    async def _exchange(
+        self,
+        method: str,
+        path: str,
+        query: Query = None,
+        body: Any = None,
+        headers: Query = None,
+        is_stream: bool = False,
+    ) -> AsyncIterator[httpcore.Response]:
+        if not _ROUTE.fullmatch(path):
+            raise SwarmError(f"swarmtui does not request {path!r} from Docker")
+        is_write = method != "GET"
+        if is_write:
+            self.require_write()
+            await self.verify()
+        prefix = "" if path == "/_ping" else f"/v{self.api_version}"
+        url = f"http://docker{prefix}{quote(path, safe='/:@', errors='replace')}" + (
+            f"?{urlencode(query)}" if query else ""
+        )
+        limit_s = RESPONSE_LIMIT_S if self._dialer.dials else FIRST_RESPONSE_LIMIT_S
+        limits = {"write": limit_s, "pool": limit_s, "read": None if is_stream else limit_s}
+        try:
+            with self._connection_errors():
+                async with (self._streams if is_stream else self._requests).stream(
+                    method,
+                    url,
+                    headers={"Content-Type": "application/json", **(headers or {})},
+                    content=None if body is None else json.dumps(body).encode(),
+                    extensions={"timeout": limits},
+                ) as response:
+                    if response.status >= 300:
+                        raise self._error(path, response.status, await self._read(response), body)
+                    yield response
+        except (Unreachable, NoLeader) as error:
+            if is_write:
+                raise OutcomeUnknown(f"the change may or may not have been applied: {error}") from None
+            raise
+
+    async def _read(self, response: httpcore.Response) -> bytearray:
+        data = bytearray()
+        async for chunk in response.aiter_stream():
+            data += chunk
+            if len(data) > RESPONSE_BYTES_MAX:
+                raise Unreachable(f"the response from {self.context} is larger than {RESPONSE_BYTES_MAX} bytes")
+        return data
+
+    # --------------------------------------------------------------------------------------------------------- errors
+
+    @contextmanager
+    def _connection_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except httpcore.PoolTimeout:
+            raise SwarmError(f"too many connections to {self.context} are in use") from None
+        except httpcore.TimeoutException:
+            raise Unreachable(f"{self.context} does not respond") from None
+        except httpcore.ProtocolError:
+            raise Unreachable(f"cannot reach {self.context}: the connection was closed") from None
+        except httpcore.NetworkError as error:
+            raise Unreachable(f"cannot reach {self.context}: {error}") from None
+
+    def _error(self, path: str, status: int, response: bytearray, request: Any) -> SwarmError:
+        text = Fields(as_object(bytes(response))).text("message") or f"{self.context} returned HTTP status {status}"
+        if status >= 500 and _NO_LEADER.search(text) and not path.startswith("/distribution/"):
+            return self._no_leader()
+        variables = Fields(request)["TaskTemplate"]["ContainerSpec"].texts("Env")
+        return Refused(status, one_line(redacted_error(_RPC_PREFIX.sub("", text), variables)))
+
+    def _no_leader(self) -> NoLeader:
+        return NoLeader(f"the swarm at {self.context} has no leader; more than half of its managers must be online")
+
+    def _require_same(self, cluster: Cluster) -> None:
+        if self.cluster_id not in ("", cluster.id):
+            raise WrongSwarm(f"{self.context} now leads to a different swarm; start swarmtui again to use it")
+
+    def _require_manager(self, swarm: Fields) -> None:
+        name, state = self.context, swarm.text("LocalNodeState")
+        if state == "locked":
+            raise NotAManager(f"the swarm at {name} is locked; unlock it with: docker --context {name} swarm unlock")
+        if state in ("", "inactive"):
+            raise NotAManager(f"{name} is not part of a swarm; create one with: docker --context {name} swarm init")
+        if swarm.get("ControlAvailable", False):
+            return
+        if state == "pending":
+            raise NoLeader(f"{name} is still connecting to its swarm")
+        if state == "error":
+            raise NotAManager(f"swarm mode has failed on {name}: {one_line(swarm.text('Error'))}")
+        managers = ", ".join(sorted(one.text("Addr").rpartition(":")[0] for one in swarm.each("RemoteManagers")))
+        raise NotAManager(
+            f"{name} is a worker node; use a context for a manager" + (f" ({managers})" if managers else "")
+        )
+
+
+def _version_numbers(version: str) -> tuple[int, ...]:
+    return tuple(map(int, version.split("."))) if re.fullmatch(r"\d{1,4}\.\d{1,4}", version) else ()

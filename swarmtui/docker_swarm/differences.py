@@ -1,0 +1,112 @@
+"""Compares two snapshots, and describes the differences as events.
+
+Docker has no events for tasks. Deriving all events from snapshots keeps them consistent with the records, but a state
+that came and went between two polls is missed. Each event therefore has `derived` in its data.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import attrs
+
+from swarmtui.docker_swarm.quorum import SwarmQuorum
+from swarmtui.docker_swarm.snapshot import Snapshot
+from swarmtui.objects.events import Event
+from swarmtui.objects.records import Cluster, Node, Service, Task
+from swarmtui.objects.specs import replicas_of
+from swarmtui.objects.states import TaskState
+from swarmtui.util.screen_text import one_line
+
+SwarmRecord = Cluster | Node | Service | Task
+
+
+class Differences:
+    """`changed` includes new records, and `removed` holds pairs of table and ID."""
+
+    def __init__(self, before: Snapshot | None, after: Snapshot) -> None:
+        self._before, self._after = before, after
+        self._old = old = _by_id(before) if before else {}
+        new = _by_id(after)
+        self.changed = tuple(one for id, one in new.items() if (was := old.get(id)) is not one and was != one)
+        self.removed = tuple((one.TABLE, id) for id, one in old.items() if id not in new)
+
+    def events(self, numbers: Iterator[int]) -> Iterator[Event]:
+        """The first snapshot has no events."""
+        if self._before is None:
+            return
+        after = self._after
+        names = {node.id: node.name for node in after.nodes}
+
+        def event(kind: str, id: str, text: str, **data: Any) -> Event:
+            data["derived"] = True
+            return Event(after.time, after.cluster.name, next(numbers), kind, one_line(text), object=id, data=data)
+
+        for id, text in _manager_changes(self._before.quorum, after.quorum):
+            yield event("node", id, text)
+        for new in self.changed:
+            old: Any = self._old.get(new.id)
+            if isinstance(new, Node):
+                yield from (event("node", new.id, text) for text in _node_changes(old, new))
+            elif isinstance(new, Service):
+                yield from (event("service", new.id, text, name=new.name) for text in _service_changes(old, new))
+            elif isinstance(new, Task) and (text := _task_change(old, new, names.get(new.node_id, ""))):
+                yield event("task", new.id, text, state=new.status.state.name.lower(), exit_code=new.status.exit_code)
+        for table, id in self.removed:
+            if table in (Node.TABLE, Service.TABLE):
+                yield event(table, id, f"{table} {self._old[id].name} removed", name=self._old[id].name)
+
+
+def _by_id(snapshot: Snapshot) -> dict[str, SwarmRecord]:
+    records: tuple[SwarmRecord, ...] = (snapshot.cluster, *snapshot.nodes, *snapshot.services, *snapshot.tasks)
+    return {record.id: record for record in records}
+
+
+def _manager_changes(before: SwarmQuorum, after: SwarmQuorum) -> Iterator[tuple[str, str]]:
+    for new in after.managers:
+        old = before.of(new.node_id)
+        if old and old.reachability != new.reachability:
+            yield new.node_id, f"manager {new.name} is {new.reachability}"
+        if new.is_leader and not (old and old.is_leader):
+            yield new.node_id, f"{new.name} is the leader"
+
+
+def _node_changes(old: Node | None, new: Node) -> Iterator[str]:
+    if old is None:
+        yield f"node {new.name} joined as a {new.spec.role}"
+        return
+    if old.status.state != new.status.state:
+        yield _with_reason(f"node {new.name} is {new.status.state}", new.status.message)
+    if old.role != new.role:
+        yield f"node {new.name} is now a {new.role}"
+    if old.spec.availability != new.spec.availability:
+        yield f"node {new.name} set to {new.spec.availability}"
+    if old.spec.labels != new.spec.labels:
+        yield f"labels of node {new.name} changed"
+
+
+def _service_changes(old: Service | None, new: Service) -> Iterator[str]:
+    if old is None:
+        yield f"service {new.name} created"
+        return
+    if replicas_of(old.mode) != replicas_of(new.mode):
+        yield f"service {new.name} scaled from {replicas_of(old.mode)} to {replicas_of(new.mode)}"
+    if old.spec_version != new.spec_version or attrs.evolve(old.spec, mode=new.mode) != new.spec:
+        yield f"service {new.name} updated"
+    if new.update_status and new.update_status != old.update_status:
+        yield f"service {new.name}: {new.update_status.message or new.update_status.state}"
+
+
+def _task_change(old: Task | None, new: Task, node: str) -> str:
+    status = new.status
+    if old and (old.status.state, old.status.error) == (status.state, status.error):
+        return ""
+    if status.state < TaskState.RUNNING and not status.error:
+        return ""
+    place = f" on {node}" if node else ""
+    return _with_reason(f"{new.name_on(node)} {status.state.name.lower()}{place}", status.error)
+
+
+def _with_reason(text: str, reason: str) -> str:
+    return f"{text}: {reason}" if reason else text

@@ -1,0 +1,47 @@
+"""Defines the errors of a Docker swarm. Each message is one sentence for the user."""
+
+from __future__ import annotations
+
+
+class SwarmError(Exception):
+    """The base of all errors here."""
+
+    exit_code = 1
+
+
+class Unreachable(SwarmError):
+    """The engine cannot be reached or does not respond."""
+
+    exit_code = 4
+
+
+class NoLeader(SwarmError):
+    """The engine responds, but the swarm has no leader."""
+
+    exit_code = 4
+
+
+class NotAManager(SwarmError):
+    """The engine is a worker, is locked, or is not part of a swarm."""
+
+
+class ReadOnly(SwarmError):
+    """A change was attempted without `--write`. Nothing was sent."""
+
+
+class WrongSwarm(SwarmError):
+    """The context leads to a different swarm than it did at first."""
+
+
+class OutcomeUnknown(SwarmError):
+    """A change was sent but not confirmed. It must not be repeated automatically."""
+
+    exit_code = 3
+
+
+class Refused(SwarmError):
+    """Docker's own error message, with its HTTP status."""
+
+    def __init__(self, status: int, text: str) -> None:
+        super().__init__(text)
+        self.status = status

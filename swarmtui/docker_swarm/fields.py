@@ -1,0 +1,87 @@
+"""Reads Engine JSON the way Go does: names match in any case, and a missing or null field has its default."""
+
+from __future__ import annotations
+
+import enum
+from datetime import datetime
+from typing import Any, TypeVar
+
+T = TypeVar("T")
+E = TypeVar("E", bound=enum.StrEnum)
+
+_TYPE_NAMES = {
+    str: "a string",
+    int: "an integer",
+    float: "a number",
+    bool: "a boolean",
+    list: "an array",
+    dict: "an object",
+}
+
+
+class Fields:
+    """One JSON object; `fields["Name"]` is an object inside it.
+
+    An invalid value counts as missing, so that a newer engine cannot break the display. With `strict` it raises ValueError.
+    """
+
+    def __init__(self, value: Any, strict: bool = False, path: str = "") -> None:
+        self._strict, self._path = strict, path
+        self.json: dict[str, Any] = self._checked("", value, {})
+        self._values = {name.lower(): item for name, item in self.json.items()}
+
+    def __contains__(self, name: str) -> bool:
+        return self.raw(name) is not None
+
+    def __getitem__(self, name: str) -> Fields:
+        return Fields(self.raw(name), self._strict, f"{self._path}{name}.")
+
+    def raw(self, name: str) -> Any:
+        return self._values.get(name.lower())
+
+    def get(self, name: str, default: T) -> T:
+        """Returns a value of the same type as `default`."""
+        return self._checked(name, self.raw(name), default)
+
+    def text(self, name: str) -> str:
+        return self.get(name, "")
+
+    def texts(self, name: str) -> tuple[str, ...]:
+        return tuple(self._checked(name, item, "") for item in self.get(name, list[Any]()))
+
+    def mapping(self, name: str) -> dict[str, str]:
+        return {key: self._checked(f"{name}.{key}", item, "") for key, item in self[name].json.items()}
+
+    def each(self, name: str) -> list[Fields]:
+        return [Fields(item, self._strict, f"{self._path}{name}.") for item in self.get(name, list[Any]())]
+
+    def choice(self, name: str, default: E) -> E:
+        word = self.text(name).lower()
+        try:
+            return type(default)(word or default)
+        except ValueError:
+            self._reject(name, "one of " + ", ".join(filter(None, type(default))))
+            return default
+
+    def time(self, name: str) -> float:
+        return parse_time(self.text(name))
+
+    def _checked(self, name: str, value: Any, default: T) -> T:
+        result: T = value
+        if type(value) is type(default) or (type(value), type(default)) == (int, float):
+            return result
+        if value is not None:
+            self._reject(name, _TYPE_NAMES[type(default)])
+        return default
+
+    def _reject(self, name: str, expected: str) -> None:
+        if self._strict:
+            raise ValueError(f"invalid {(self._path + name).rstrip('.') or 'spec'}: expected {expected}")
+
+
+def parse_time(text: str) -> float:
+    """Converts RFC 3339 to seconds since the epoch. Go's zero time and invalid text give 0."""
+    try:
+        return max(0.0, datetime.fromisoformat(text).timestamp())
+    except (ValueError, OverflowError):
+        return 0.0

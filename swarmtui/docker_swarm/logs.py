@@ -1,0 +1,188 @@
+"""Reads the output of a service or a task.
+
+Docker sends each message as `TIMESTAMP ATTRIBUTES TEXT`, in a frame unless the service has a TTY. A long line is split
+into several messages, and only the last ends in a newline. Messages of different tasks are not ordered by time.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import aclosing, asynccontextmanager
+from typing import Literal
+
+import attrs
+import trio
+
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.errors import Refused, SwarmError
+from swarmtui.docker_swarm.fields import parse_time
+from swarmtui.docker_swarm.redaction import without_tokens
+from swarmtui.engine.responses import LINE_BYTES_MAX, STREAM_HEAD_BYTES
+from swarmtui.util.screen_text import one_line
+
+RETRY_S = 1.0
+RETRY_MAX_S = 30.0
+OVERLAP_S = 10.0  # read again after a break, because the clocks of the nodes differ
+STDOUT = 1
+
+_HEADER = re.compile(
+    rb"(\d{4}-\d\d-\d\dT[\d:.]+Z) \S*?com\.docker\.swarm\.node\.id=(\w*),"
+    rb"\S*?com\.docker\.swarm\.service\.id=(\w*),\S*?com\.docker\.swarm\.task\.id=(\w*)\S* "
+)
+_ERROR = b"Error grabbing logs: "
+_MISSING_NODE = re.compile(r"node (\w+) (?:is not available|disconnected unexpectedly)")
+
+Kind = Literal["service", "task"]
+
+
+@attrs.frozen
+class LogLine:
+    """`stream` is 1 for standard output and 2 for standard error. `text` may contain escape sequences."""
+
+    time: float
+    node_id: str
+    service_id: str
+    task_id: str
+    stream: int
+    text: str
+
+
+@attrs.frozen
+class LogGap:
+    """Some output is missing. `node_ids` are the nodes that Docker could not reach."""
+
+    text: str
+    node_ids: tuple[str, ...] = ()
+
+
+class LogParser:
+    """Turns the bytes of a response into whole lines."""
+
+    def __init__(self, tty: bool) -> None:
+        self._tty = tty
+        self._buffer = b""
+        self._partial: dict[tuple[str, int], tuple[LogLine, bytes]] = {}
+
+    def feed(self, data: bytes) -> Iterator[LogLine | LogGap]:
+        self._buffer += data
+        return self._unframed() if self._tty else self._framed()
+
+    def finish(self) -> Iterator[LogLine | LogGap]:
+        """Returns the lines that have no newline."""
+        if self._tty:
+            yield from self._split(self._buffer)
+        yield from (_with_text(line, text) for line, text in self._partial.values())
+
+    def _framed(self) -> Iterator[LogLine | LogGap]:
+        buffer, start = self._buffer, 0
+        while (body := start + STREAM_HEAD_BYTES) <= len(buffer):
+            size = int.from_bytes(buffer[start + 4 : body])
+            if size > LINE_BYTES_MAX:
+                raise SwarmError("Docker sent logs in an unknown format")
+            if body + size > len(buffer):
+                break
+            yield from self._message(buffer[start], buffer[body : body + size])
+            start = body + size
+        self._buffer = buffer[start:]
+
+    def _unframed(self) -> Iterator[LogLine | LogGap]:
+        *lines, self._buffer = self._buffer.split(b"\n")
+        for line in lines:
+            yield from self._split(line + b"\n")
+        if len(self._buffer) > LINE_BYTES_MAX:
+            last = max((found.start() for found in _HEADER.finditer(self._buffer)), default=0) or len(self._buffer)
+            yield from self._split(self._buffer[:last])
+            self._buffer = self._buffer[last:]
+
+    def _split(self, data: bytes) -> Iterator[LogLine | LogGap]:
+        """Without frames, only the next header shows where a partial message ends."""
+        starts = [found.start() for found in _HEADER.finditer(data)]
+        for start, end in zip([0, *starts], [*starts, len(data)], strict=True):
+            yield from self._message(STDOUT, data[start:end])
+
+    def _message(self, stream: int, data: bytes) -> Iterator[LogLine | LogGap]:
+        header = _HEADER.match(data)
+        if header is None:
+            if reason := data.removeprefix(_ERROR).decode(errors="replace").rpartition("desc = ")[2].strip():
+                yield LogGap(one_line(without_tokens(reason)), tuple(_MISSING_NODE.findall(reason)))
+            return
+        time, node, service, task = (group.decode() for group in header.groups())
+        line, text = self._partial.pop(
+            (task, stream), (LogLine(parse_time(time), node, service, task, stream, ""), b"")
+        )
+        *whole, rest = (text + data[header.end() :]).split(b"\n")
+        if len(rest) >= LINE_BYTES_MAX:
+            whole.append(rest)
+        elif rest:
+            self._partial[task, stream] = line, rest
+        yield from (_with_text(line, one) for one in whole)
+
+
+def _with_text(line: LogLine, text: bytes) -> LogLine:
+    return attrs.evolve(line, text=without_tokens(text.removesuffix(b"\r").decode(errors="replace")))
+
+
+@asynccontextmanager
+async def open_logs(
+    swarm: DockerSwarm,
+    kind: Kind,
+    id: str,
+    *,
+    tty: bool = False,
+    follow: bool = False,
+    tail: int | None = None,
+    since: float = 0.0,
+) -> AsyncIterator[AsyncIterator[LogLine | LogGap]]:
+    """`tail` is the number of past lines of each task. `since` is in seconds since the epoch."""
+    query = dict.fromkeys(("stdout", "stderr", "timestamps", "details"), "1")
+    query |= {"follow": str(int(follow)), "tail": "all" if tail is None else str(tail)}
+    if since:
+        query["since"] = f"{since:.9f}"
+    async with swarm.stream(f"/{kind}s/{id}/logs", query) as chunks, aclosing(_lines(chunks, tty)) as lines:
+        yield lines
+
+
+async def _lines(chunks: AsyncIterator[bytes], tty: bool) -> AsyncGenerator[LogLine | LogGap, None]:
+    parser = LogParser(tty)
+    async for chunk in chunks:
+        for line in parser.feed(chunk):
+            yield line
+    for line in parser.finish():
+        yield line
+
+
+async def follow_logs(
+    swarm: DockerSwarm,
+    kind: Kind,
+    id: str,
+    report: Callable[[LogLine | LogGap], Awaitable[object]],
+    *,
+    tty: bool = False,
+    tail: int | None = None,
+    since: float = 0.0,
+) -> None:
+    """Follows the output across broken connections. Returns if the service or task is gone."""
+    newest: dict[tuple[str, int], float] = {}
+    last_gap, pause_s = None, RETRY_S
+    while True:
+        reported = dict(newest)
+        try:
+            async with open_logs(swarm, kind, id, tty=tty, follow=True, tail=tail, since=since) as lines:
+                async for line in lines:
+                    if isinstance(line, LogGap):
+                        if line != last_gap:
+                            await report(last_gap := line)
+                    elif line.time > reported.get((line.task_id, line.stream), -1.0):
+                        newest[line.task_id, line.stream] = line.time
+                        last_gap, pause_s = None, RETRY_S
+                        await report(line)
+        except SwarmError as error:
+            if isinstance(error, Refused) and error.status == 404:
+                return
+            if (gap := LogGap(str(error))) != last_gap:
+                await report(last_gap := gap)
+        if newest:
+            tail, since = None, max(since, max(newest.values()) - OVERLAP_S)
+        await trio.sleep(pause_s)
+        pause_s = min(2 * pause_s, RETRY_MAX_S)

@@ -1,0 +1,178 @@
+"""Keeps a snapshot of a swarm up to date.
+
+Listing all tasks is expensive, and Docker has no events for them. So each poll lists the nodes and the services with
+their task counts, and then only the tasks of services that changed recently or that the user is looking at. All tasks are
+listed when a node changes, and otherwise after a pause in proportion to the cost. Docker's events only bring the next poll forward.
+"""
+
+from __future__ import annotations
+
+import enum
+import itertools
+import math
+from collections.abc import Awaitable, Callable, Iterable
+from contextlib import suppress
+from typing import NoReturn, TypeVar
+
+import attrs
+import trio
+
+from swarmtui.docker_swarm.client import DockerSwarm, filters
+from swarmtui.docker_swarm.differences import Differences, SwarmRecord
+from swarmtui.docker_swarm.errors import NoLeader, SwarmError, Unreachable
+from swarmtui.docker_swarm.snapshot import Snapshot, SnapshotBuilder
+from swarmtui.objects.events import Event
+
+T = TypeVar("T")
+
+
+class Link(enum.StrEnum):
+    """Whether the snapshot is current, and if not, why."""
+
+    LIVE = "live"
+    NO_LEADER = "no leader"
+    UNREACHABLE = "unreachable"
+
+
+@attrs.frozen
+class Update:
+    """The result of a poll. `snapshot` is the last complete one; the differences are relative to the previous update."""
+
+    number: int
+    state: Link
+    reason: str = ""
+    snapshot: Snapshot | None = None
+    changed: tuple[SwarmRecord, ...] = ()
+    removed: tuple[tuple[str, str], ...] = ()
+    events: tuple[Event, ...] = ()
+
+
+@attrs.frozen
+class PollTiming:
+    interval_s: float = 1.0
+    interval_min_s: float = 0.2  # however many events arrive
+    retry_max_s: float = 8.0
+    active_s: float = 10.0  # how long a service's tasks are polled after a change; longer than Docker's restart delay
+    all_tasks_min_s: float = 2.0
+    all_tasks_factor: float = 20.0  # the pause after listing all tasks, as a multiple of the time it took
+    overdue_s: float = 1.25  # how much longer than last time a request may take before the snapshot counts as stale
+    ping_s: float = 1.0
+
+
+class Poller:
+    """`focus` and `hurry` must be called in the thread of `run`."""
+
+    def __init__(self, swarm: DockerSwarm, timing: PollTiming | None = None) -> None:
+        self._swarm, self._timing = swarm, timing or PollTiming()
+        self._builder = SnapshotBuilder()
+        self._last = Update(0, Link.LIVE)
+        self._report: Callable[[Update], object] = lambda _: None
+        self._event_numbers = itertools.count(1)
+        self._wake = trio.Event()
+        self._focus: frozenset[str] = frozenset()
+        self._active_until: dict[str, float] = {}
+        self._all_tasks_due = -math.inf
+        self._took_s: dict[str, float] = {"nodes": 0.0}
+
+    def focus(self, service_ids: Iterable[str]) -> None:
+        """Includes the tasks of these services in every poll."""
+        self._focus = frozenset(service_ids)
+
+    def hurry(self) -> None:
+        self._wake.set()
+
+    async def run(self, report: Callable[[Update], object]) -> NoReturn:
+        """Calls `report` after each poll, and when a poll is overdue."""
+        self._report, timing = report, self._timing
+        pause_s = timing.interval_s
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._follow_events)
+            while True:
+                self._wake = trio.Event()
+                try:
+                    self._report_snapshot(await self._poll())
+                except SwarmError as error:
+                    self._all_tasks_due = -math.inf
+                    self._report_failure(error)
+                is_unreachable = self._last.state is Link.UNREACHABLE
+                with trio.move_on_after(pause_s if is_unreachable else timing.interval_s):
+                    await trio.sleep(timing.interval_min_s)
+                    await self._wake.wait()
+                pause_s = min(2 * pause_s, timing.retry_max_s) if is_unreachable else timing.interval_s
+
+    async def _poll(self) -> Snapshot:
+        swarm, builder, timing = self._swarm, self._builder, self._timing
+        if self._last.state is not Link.LIVE:
+            await swarm.verify()
+        nodes_changed = await self._watched("nodes", swarm.read_nodes(builder))
+        changed = await self._watched("services", swarm.read_services(builder))
+        now = trio.current_time()
+        self._active_until = {id: until for id, until in self._active_until.items() if until > now}
+        if nodes_changed or now >= self._all_tasks_due:
+            changed |= await self._watched("tasks", swarm.read_tasks(builder, None))
+            self._all_tasks_due = now + max(timing.all_tasks_min_s, timing.all_tasks_factor * self._took_s["tasks"])
+        elif wanted := {*changed, *self._focus, *self._active_until}:
+            changed |= await self._watched("tasks", swarm.read_tasks(builder, wanted), is_typical=False)
+        if self._last.snapshot is not None:
+            self._active_until |= dict.fromkeys(changed, now + timing.active_s)
+        if not swarm.is_verified:
+            await self._watched("info", swarm.verify())
+        return builder.build(swarm.cluster)
+
+    async def _watched(self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
+        """Awaits a request, and reports if it is overdue. Without a leader, Docker takes 20 s to return an error."""
+        started = trio.current_time()
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._report_overdue, self._timing.overdue_s + 2 * self._took_s.get(name, math.inf))
+            try:
+                result: T | SwarmError = await request
+            except SwarmError as error:
+                result = error  # raised below, so that the nursery does not wrap it in a group
+            nursery.cancel_scope.cancel()
+        if isinstance(result, SwarmError):
+            raise result
+        if is_typical:
+            self._took_s[name] = trio.current_time() - started
+        return result
+
+    async def _report_overdue(self, after_s: float) -> None:
+        await trio.sleep(after_s)
+        context = self._swarm.context
+
+        async def report_silence() -> None:
+            await trio.sleep(self._timing.ping_s)
+            self._report_failure(Unreachable(f"{context} does not respond"))
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(report_silence)
+            try:
+                await self._swarm.ping()
+                self._report_failure(NoLeader(f"{context} responds, but the swarm's leader does not"))
+            except SwarmError as error:
+                self._report_failure(error)
+            nursery.cancel_scope.cancel()
+
+    def _report_snapshot(self, snapshot: Snapshot) -> None:
+        found = Differences(self._last.snapshot, snapshot)
+        events = tuple(found.events(self._event_numbers))
+        self._last = Update(self._last.number + 1, Link.LIVE, "", snapshot, found.changed, found.removed, events)
+        self._report(self._last)
+
+    def _report_failure(self, error: SwarmError) -> None:
+        state = Link.NO_LEADER if isinstance(error, NoLeader) else Link.UNREACHABLE
+        self._last = Update(self._last.number + 1, state, str(error), self._last.snapshot)
+        self._report(self._last)
+
+    async def _follow_events(self) -> None:
+        """Polling works without events. The pause grows without limit, because a server may ban repeated failed logins."""
+        query = filters(type=["node", "service", "container"], event=["create", "update", "remove", "start", "die"])
+        pause_s = self._timing.interval_s
+        while True:
+            if self._last.state is Link.LIVE:
+                pause_s *= 2
+                with suppress(SwarmError):
+                    async with self._swarm.stream("/events", query) as chunks:
+                        pause_s = self._timing.interval_s
+                        async for _ in chunks:
+                            self.hurry()
+            await trio.sleep(pause_s)

@@ -1,0 +1,73 @@
+"""Computes the quorum from what the leader reports about each manager. Docker exposes no terms, votes or log."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.docker_swarm.fields import Fields
+from swarmtui.objects.membership import majority
+from swarmtui.objects.records import Node
+from swarmtui.objects.states import NodeState
+
+REACHABLE = "reachable"
+UNKNOWN = "unknown"
+
+
+@attrs.frozen
+class Manager:
+    """`reachability` is Docker's word: `reachable`, `unreachable` or `unknown`."""
+
+    node_id: str
+    name: str
+    address: str = ""
+    reachability: str = REACHABLE
+    is_leader: bool = False
+
+
+@attrs.frozen
+class SwarmQuorum:
+    managers: tuple[Manager, ...] = ()
+
+    @property
+    def total(self) -> int:
+        return len(self.managers)
+
+    @property
+    def needed(self) -> int:
+        return majority(self.total)
+
+    @property
+    def reachable(self) -> int:
+        return sum(manager.reachability == REACHABLE for manager in self.managers)
+
+    @property
+    def held(self) -> bool:
+        return self.reachable >= self.needed
+
+    @property
+    def may_fail(self) -> int:
+        """How many more managers can fail without losing the quorum."""
+        return max(0, self.reachable - self.needed)
+
+    @property
+    def leader(self) -> Manager | None:
+        return next((manager for manager in self.managers if manager.is_leader), None)
+
+    def of(self, node_id: str) -> Manager | None:
+        return next((manager for manager in self.managers if manager.node_id == node_id), None)
+
+    def without(self, node_id: str) -> SwarmQuorum:
+        """Returns the quorum after demoting this node."""
+        return SwarmQuorum(tuple(manager for manager in self.managers if manager.node_id != node_id))
+
+    def with_manager(self, node: Node) -> SwarmQuorum:
+        """Returns the quorum after promoting this node."""
+        if self.of(node.id):
+            return self
+        reachability = REACHABLE if node.status.state is NodeState.READY else UNKNOWN
+        return SwarmQuorum((*self.managers, Manager(node.id, node.name, node.status.address, reachability)))
+
+
+def read_manager(node: Node, status: Fields) -> Manager:
+    reachability = status.text("Reachability") or UNKNOWN
+    return Manager(node.id, node.name, status.text("Addr"), reachability, status.get("Leader", False))

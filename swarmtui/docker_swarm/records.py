@@ -1,0 +1,197 @@
+"""Converts the Engine API's nodes, services and tasks to our records.
+
+The API has no spec versions, so they are derived. A service's `spec_version` and a task's `service_spec_version` are a
+checksum of the task template, and only say whether two templates are equal. A task's `spec_version` is its creation time in
+microseconds, which orders the attempts in a slot.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections import Counter
+from collections.abc import Sequence
+from functools import lru_cache
+
+import attrs
+import msgspec
+
+from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.specs import read_node_spec, read_ports, read_resources, read_service_spec, read_task_spec
+from swarmtui.objects.jobs import run_of
+from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.objects.records import (
+    Cluster,
+    JobStatus,
+    Node,
+    NodeDescription,
+    NodeStatus,
+    Service,
+    Task,
+    TaskStatus,
+    UpdateStatus,
+)
+from swarmtui.objects.specs import EndpointSpec, ReplicatedJobMode, ServiceSpec, TaskSpec
+from swarmtui.objects.states import NodeRole, NodeState, TaskState, UpdateState
+
+DOCKER_RESTART_DELAY_S = 5.0
+NAME_ID_LENGTH = 6
+TEMPLATES_CACHED_MAX = 2048
+
+
+def read_cluster(cluster: Fields, context: str) -> Cluster:
+    """Reads `Swarm.Cluster` of /info. Docker names every swarm `default`, so the context's name is used."""
+    spec = cluster["Spec"]
+    return Cluster(
+        id=cluster.text("ID"),
+        created_at=cluster.time("CreatedAt"),
+        name=context,
+        profile="docker",
+        task_history_limit=spec["Orchestration"].get("TaskHistoryRetentionLimit", 0),
+        agent_heartbeat_s=spec["Dispatcher"].get("HeartbeatPeriod", 0) / SECOND_NS,
+        restart_delay_s=DOCKER_RESTART_DELAY_S,
+    )
+
+
+def read_node(node: Fields) -> Node:
+    description, status = node["Description"], node["Status"]
+    return Node(
+        id=node.text("ID"),
+        version=node["Version"].get("Index", 0),
+        created_at=node.time("CreatedAt"),
+        updated_at=node.time("UpdatedAt"),
+        spec=read_node_spec(node.raw("Spec")),
+        description=NodeDescription(
+            hostname=description.text("Hostname"),
+            os=description["Platform"].text("OS"),
+            architecture=description["Platform"].text("Architecture"),
+            resources=read_resources(description["Resources"]),
+            engine_version=description["Engine"].text("EngineVersion"),
+        ),
+        status=NodeStatus(status.choice("State", NodeState.UNKNOWN), status.text("Message"), status.text("Addr")),
+        role=NodeRole.MANAGER if "ManagerStatus" in node else NodeRole.WORKER,
+    )
+
+
+def with_unique_names(nodes: Sequence[Node]) -> list[Node]:
+    """Appends the start of the ID to repeated host names. A machine that left and joined again is listed twice."""
+    uses = Counter(node.name for node in nodes)
+
+    def name_of(node: Node) -> str:
+        return node.name if uses[node.name] == 1 else f"{node.name}-{node.id[:NAME_ID_LENGTH]}"
+
+    return [attrs.evolve(node, spec=attrs.evolve(node.spec, name=name_of(node))) for node in nodes]
+
+
+def read_service(service: Fields) -> Service:
+    _, checksum = _template(service["Spec"]["TaskTemplate"])
+    job = service["JobStatus"]
+    job_status = JobStatus(iteration=_iteration(job), started_at=job.time("LastExecution"), spec_version=checksum)
+    return Service(
+        id=service.text("ID"),
+        version=service["Version"].get("Index", 0),
+        spec_version=checksum,
+        created_at=service.time("CreatedAt"),
+        updated_at=service.time("UpdatedAt"),
+        spec=_spec_with_assigned_ports(service, "Spec"),
+        previous_spec=_spec_with_assigned_ports(service, "PreviousSpec") if "PreviousSpec" in service else None,
+        update_status=_update_status(service["UpdateStatus"]),
+        job_status=job_status if "JobStatus" in service else None,
+    )
+
+
+def with_job_result(service: Service, tasks: Sequence[Task]) -> Service:
+    """Docker does not record that a job has ended, so that is computed from its tasks."""
+    if service.job_status is None or not tasks:
+        return service
+    run = run_of(service, tasks)
+    if run.active or not 0 < run.total <= run.completed + run.failed:
+        return service
+    ended_at = max(task.status.timestamp for task in tasks)
+    status = attrs.evolve(
+        service.job_status,
+        ended_at=ended_at,
+        total=run.total,
+        completed=run.completed,
+        failed=run.failed,
+        error=run.error,
+    )
+    return attrs.evolve(service, job_status=status)
+
+
+def read_task(task: Fields, service: Service) -> Task:
+    spec, checksum = _template(task["Spec"])
+    created_at = task.time("CreatedAt")
+    status, desired = _task_status(task["Status"], created_at), _task_state(task.text("DesiredState"))
+    if desired is TaskState.COMPLETE and not status.state.is_terminal:
+        desired = TaskState.RUNNING  # a job's task; in our model, any higher state means that it should stop
+    # Docker numbers the slots of a replicated job from 0, which for us means a global service.
+    first_slot = int(isinstance(service.mode, ReplicatedJobMode))
+    return Task(
+        id=task.text("ID"),
+        version=task["Version"].get("Index", 0),
+        spec_version=round(created_at * 1e6),
+        created_at=created_at,
+        updated_at=task.time("UpdatedAt"),
+        service_id=service.id,
+        service_name=service.name,
+        slot=task.get("Slot", 0) + first_slot,
+        node_id=task.text("NodeID"),
+        spec=spec,
+        service_spec_version=checksum,
+        ports=service.spec.endpoint_spec.ports,
+        job_iteration=_iteration(task) if service.is_job else 0,
+        status=status,
+        desired_state=desired,
+    )
+
+
+def _spec_with_assigned_ports(service: Fields, name: str) -> ServiceSpec:
+    spec = read_service_spec(service.raw(name))
+    assigned = {(port.target_port, port.protocol): port for port in read_ports(service["Endpoint"])}
+    ports = tuple(
+        port if port.published_port else assigned.get((port.target_port, port.protocol), port)
+        for port in spec.endpoint_spec.ports
+    )
+    return attrs.evolve(spec, endpoint_spec=EndpointSpec(ports))
+
+
+def _template(spec: Fields) -> tuple[TaskSpec, int]:
+    """Returns the spec and its checksum. Docker sets `Runtime` in services but not in their tasks."""
+    return _shared_template(msgspec.json.encode({**spec.json, "Runtime": None}, order="sorted"))
+
+
+@lru_cache(TEMPLATES_CACHED_MAX)
+def _shared_template(encoded: bytes) -> tuple[TaskSpec, int]:
+    return read_task_spec(Fields(msgspec.json.decode(encoded))), zlib.crc32(encoded)
+
+
+def _iteration(owner: Fields) -> int:
+    """Docker counts a job's runs from 0, and we count from 1."""
+    return owner["JobIteration"].get("Index", 0) + 1
+
+
+def _update_status(status: Fields) -> UpdateStatus | None:
+    if status.text("State") not in list(UpdateState):
+        return None
+    state = UpdateState(status.text("State"))
+    return UpdateStatus(state, status.time("StartedAt"), status.time("CompletedAt"), status.text("Message"))
+
+
+def _task_status(status: Fields, created_at: float) -> TaskStatus:
+    """Leaves out the PID, which belongs to another machine."""
+    state, timestamp = _task_state(status.text("State")), status.time("Timestamp")
+    has_exited = state.is_terminal and bool(status["ContainerStatus"].text("ContainerID"))
+    return TaskStatus(
+        state=state,
+        timestamp=timestamp,
+        message=status.text("Message"),
+        error=status.text("Err"),
+        exit_code=status["ContainerStatus"].get("ExitCode", 0) if has_exited else None,
+        # The task's lifetime is the best estimate. With 0, three failures in a month would count as a crash loop.
+        healthy_s=max(0.0, timestamp - created_at) if has_exited else 0.0,
+        ports=read_ports(status["PortStatus"]),
+    )
+
+
+def _task_state(word: str) -> TaskState:
+    return TaskState.__members__.get(word.upper(), TaskState.NEW)

@@ -1,0 +1,112 @@
+"""Builds snapshots of a swarm from the engine's listings.
+
+Most of a listing is the same as last time. Each object is therefore looked up by a hash of its bytes, and only new
+ones are decoded. An unchanged record stays the same Python object, which makes snapshots cheap to compare.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Sequence
+
+import attrs
+import msgspec
+import trio
+
+from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.quorum import SwarmQuorum, read_manager
+from swarmtui.docker_swarm.records import read_node, read_service, read_task, with_job_result, with_unique_names
+from swarmtui.docker_swarm.redaction import redacted
+from swarmtui.objects.records import Cluster, Node, Service, Task
+
+TASKS_PER_CHECKPOINT = 100
+
+Listing = Sequence[msgspec.Raw]
+
+
+@attrs.frozen
+class Snapshot:
+    """The swarm at `time`, by this machine's clock. All records are redacted."""
+
+    time: float
+    cluster: Cluster
+    nodes: tuple[Node, ...] = ()
+    services: tuple[Service, ...] = ()
+    tasks: tuple[Task, ...] = ()
+    quorum: SwarmQuorum = SwarmQuorum()
+
+
+class SnapshotBuilder:
+    def __init__(self) -> None:
+        self._node_keys: set[int] = set()
+        self._nodes: tuple[Node, ...] = ()
+        self._quorum = SwarmQuorum()
+        self._services: dict[int, Service] = {}
+        self._tasks: dict[str, dict[int, Task]] = {}  # by service ID
+
+    def set_nodes(self, listing: Listing) -> bool:
+        """Returns whether anything changed."""
+        keys = set(map(_key, listing))
+        if keys == self._node_keys:
+            return False
+        decoded = [_decode(raw) for raw in listing]
+        nodes = with_unique_names([read_node(one) for one in decoded])
+        pairs = sorted(zip(nodes, decoded, strict=True), key=lambda pair: pair[0].name)
+        managers = (read_manager(node, one["ManagerStatus"]) for node, one in pairs if "ManagerStatus" in one)
+        self._node_keys, self._nodes, self._quorum = (
+            keys,
+            tuple(node for node, _ in pairs),
+            SwarmQuorum(tuple(managers)),
+        )
+        return True
+
+    def set_services(self, listing: Listing) -> set[str]:
+        """Returns the IDs of the services that changed, including those where only Docker's task counts did."""
+        known = self._services
+        self._services = {(key := _key(raw)): known.get(key) or read_service(_decode(raw)) for raw in listing}
+        self._tasks = {service.id: self._tasks.get(service.id, {}) for service in self._services.values()}
+        return {service.id for key, service in self._services.items() if key not in known}
+
+    async def set_tasks(self, listing: Listing, service_ids: Collection[str] | None = None) -> set[str]:
+        """Replaces the tasks of these services, or of all. Returns the IDs of the services whose tasks changed.
+
+        Tasks without a service are skipped: network attachments of plain containers, and those of a removed service.
+        """
+        services = {one.id: one for one in self._services.values() if service_ids is None or one.id in service_ids}
+        known = {key: task for id in services for key, task in self._tasks[id].items()}
+        found: dict[str, dict[int, Task]] = {id: {} for id in services}
+        for number, raw in enumerate(listing):
+            key = _key(raw)
+            if task := known.get(key):
+                found[task.service_id][key] = task
+                continue
+            fields = _decode(raw)
+            if service := services.get(fields.text("ServiceID")):
+                found[service.id][key] = read_task(fields, service)
+            if number % TASKS_PER_CHECKPOINT == 0:
+                await trio.lowlevel.checkpoint()
+        changed = {id for id, tasks in found.items() if tasks.keys() != self._tasks[id].keys()}
+        self._tasks.update(found)
+        return changed
+
+    def existing(self, service_ids: Collection[str]) -> set[str]:
+        return self._tasks.keys() & service_ids
+
+    def build(self, cluster: Cluster) -> Snapshot:
+        services = sorted(self._services.values(), key=lambda service: service.name)
+        return Snapshot(
+            time=time.time(),
+            cluster=cluster,
+            nodes=self._nodes,
+            services=tuple(with_job_result(one, list(self._tasks[one.id].values())) for one in services),
+            tasks=tuple(task for service in services for task in self._tasks[service.id].values()),
+            quorum=self._quorum,
+        )
+
+
+def _key(raw: msgspec.Raw) -> int:
+    return hash(bytes(raw))
+
+
+def _decode(raw: msgspec.Raw) -> Fields:
+    return Fields(redacted(msgspec.json.decode(raw)))

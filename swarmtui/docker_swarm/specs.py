@@ -1,0 +1,184 @@
+"""Converts the Engine API's specs to ours. Fields that our specs cannot hold are ignored."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from swarmtui.docker_swarm.fields import Fields
+from swarmtui.objects.engine_options import SWARM_NAMES
+from swarmtui.objects.networks import NetworkAttachment, NetworkSpec
+from swarmtui.objects.specs import (
+    ContainerSpec,
+    EndpointSpec,
+    FileReference,
+    GlobalJobMode,
+    GlobalMode,
+    HealthConfig,
+    Mount,
+    NodeSpec,
+    Placement,
+    PortConfig,
+    ReplicatedJobMode,
+    ReplicatedMode,
+    ResourceRequirements,
+    Resources,
+    RestartPolicy,
+    ServiceMode,
+    ServiceSpec,
+    TaskSpec,
+    UpdateConfig,
+)
+from swarmtui.objects.states import Availability, MountType, NodeRole, PublishMode, RestartCondition, Runtime
+
+
+def read_service_spec(json: Any, strict: bool = False) -> ServiceSpec:
+    """With `strict`, raises ValueError for a value of the wrong type or an unknown choice."""
+    spec = Fields(json, strict)
+    return ServiceSpec(
+        name=spec.text("Name"),
+        labels=spec.mapping("Labels"),
+        task_template=read_task_spec(spec["TaskTemplate"]),
+        mode=_mode(spec["Mode"]),
+        update_config=_update_config(spec["UpdateConfig"]),
+        rollback_config=_update_config(spec["RollbackConfig"]),
+        endpoint_spec=EndpointSpec(read_ports(spec["EndpointSpec"])),
+    )
+
+
+def read_node_spec(json: Any, strict: bool = False) -> NodeSpec:
+    spec = Fields(json, strict)
+    return NodeSpec(
+        name=spec.text("Name"),
+        labels=spec.mapping("Labels"),
+        role=spec.choice("Role", NodeRole.WORKER),
+        availability=spec.choice("Availability", Availability.ACTIVE),
+    )
+
+
+def read_task_spec(spec: Fields) -> TaskSpec:
+    resources, restart, placement = spec["Resources"], spec["RestartPolicy"], spec["Placement"]
+    return TaskSpec(
+        container_spec=_container_spec(spec),
+        resources=ResourceRequirements(read_resources(resources["Limits"]), read_resources(resources["Reservations"])),
+        restart_policy=RestartPolicy(
+            condition=restart.choice("Condition", RestartCondition.ANY),
+            delay_ns=restart.get("Delay", 0) if "Delay" in restart else None,
+            max_attempts=restart.get("MaxAttempts", 0),
+            window_ns=restart.get("Window", 0),
+        ),
+        placement=Placement(
+            constraints=placement.texts("Constraints"),
+            preferences=tuple(one["Spread"].text("SpreadDescriptor") for one in placement.each("Preferences")),
+            max_replicas=placement.get("MaxReplicas", 0),
+        ),
+        force_update=spec.get("ForceUpdate", 0),
+        runtime=Runtime.CONTAINER,
+    )
+
+
+def read_resources(amounts: Fields) -> Resources:
+    return Resources(amounts.get("NanoCPUs", 0), amounts.get("MemoryBytes", 0), amounts.get("Pids", 0))
+
+
+def read_ports(owner: Fields) -> tuple[PortConfig, ...]:
+    return tuple(
+        PortConfig(
+            published_port=port.get("PublishedPort", 0),
+            target_port=port.get("TargetPort", 0),
+            protocol=port.text("Protocol") or "tcp",
+            publish_mode=port.choice("PublishMode", PublishMode.INGRESS),
+        )
+        for port in owner.each("Ports")
+    )
+
+
+def _container_spec(task: Fields) -> ContainerSpec:
+    spec, default = task["ContainerSpec"], ContainerSpec()
+    return ContainerSpec(
+        image=spec.text("Image") or task["PluginSpec"].text("Remote"),
+        command=spec.texts("Command"),
+        args=spec.texts("Args"),
+        env=spec.texts("Env"),
+        dir=spec.text("Dir"),
+        user=spec.text("User"),
+        labels=spec.mapping("Labels"),
+        stop_signal=spec.text("StopSignal") or default.stop_signal,
+        stop_grace_period_ns=spec.get("StopGracePeriod", default.stop_grace_period_ns),
+        healthcheck=_healthcheck(spec["Healthcheck"]) if "Healthcheck" in spec else None,
+        mounts=tuple(map(_mount, spec.each("Mounts"))),
+        tty=spec.get("TTY", False),
+        open_stdin=spec.get("OpenStdin", False),
+        secrets=tuple(_reference("Secret", one) for one in spec.each("Secrets")),
+        configs=tuple(_reference("Config", one) for one in spec.each("Configs")),
+        engine_options=_engine_options(spec),
+        networks=tuple(
+            NetworkAttachment(NetworkSpec(key=one.text("Target")), one.texts("Aliases"))
+            for one in task.each("Networks")
+        ),
+    )
+
+
+def _engine_options(spec: Fields) -> dict[str, Any]:
+    options = {}
+    for option, path in SWARM_NAMES.items():
+        parent, _, name = path.rpartition(".")
+        value = (spec[parent] if parent else spec).raw(name)
+        if value and (name, value) != ("Isolation", "default"):
+            options[option] = value
+    lines = map(str.split, spec.texts("Hosts"))
+    if hosts := [f"{name}:{words[0]}" for words in lines for name in words[1:]]:
+        options["HostConfig.ExtraHosts"] = hosts
+    return options
+
+
+def _healthcheck(check: Fields) -> HealthConfig:
+    return HealthConfig(
+        test=check.texts("Test"),
+        interval_ns=check.get("Interval", 0),
+        timeout_ns=check.get("Timeout", 0),
+        retries=check.get("Retries", 0),
+        start_period_ns=check.get("StartPeriod", 0),
+        start_interval_ns=check.get("StartInterval", 0),
+    )
+
+
+def _mount(mount: Fields) -> Mount:
+    driver = mount["VolumeOptions"]["DriverConfig"]
+    return Mount(
+        type=mount.choice("Type", MountType.VOLUME),
+        source=mount.text("Source"),
+        target=mount.text("Target"),
+        read_only=mount.get("ReadOnly", False),
+        driver=driver.text("Name"),
+        driver_opts=driver.mapping("Options"),
+    )
+
+
+def _reference(kind: str, reference: Fields) -> FileReference:
+    file = reference["File"]
+    uid, gid = (int(text) if text.isdecimal() else None for text in (file.text("UID"), file.text("GID")))
+    mode = file.get("Mode", 0) if "Mode" in file else None
+    return FileReference(reference.text(f"{kind}Name"), file.text("Name"), reference.text(f"{kind}ID"), uid, gid, mode)
+
+
+def _mode(mode: Fields) -> ServiceMode:
+    if "Global" in mode:
+        return GlobalMode()
+    if "GlobalJob" in mode:
+        return GlobalJobMode()
+    if "ReplicatedJob" in mode:
+        concurrent = mode["ReplicatedJob"].get("MaxConcurrent", 1)
+        return ReplicatedJobMode(mode["ReplicatedJob"].get("TotalCompletions", concurrent), concurrent)
+    return ReplicatedMode(mode["Replicated"].get("Replicas", 1))
+
+
+def _update_config(config: Fields) -> UpdateConfig:
+    default = UpdateConfig()
+    return UpdateConfig(
+        parallelism=config.get("Parallelism", default.parallelism),
+        delay_ns=config.get("Delay", default.delay_ns),
+        failure_action=config.choice("FailureAction", default.failure_action),
+        monitor_ns=config.get("Monitor", default.monitor_ns),
+        max_failure_ratio=float(config.get("MaxFailureRatio", default.max_failure_ratio)),
+        order=config.choice("Order", default.order),
+    )

@@ -1,0 +1,126 @@
+"""Connects httpcore to an engine through `docker --context NAME system dial-stdio`, one process per connection.
+
+That leaves ssh, TLS and their settings to Docker. The command is missing from `docker --help`, but Docker's own ssh
+contexts depend on it. If this process is killed, each child reads the end of its input and exits.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import socket
+import subprocess
+import tempfile
+from contextlib import suppress
+from typing import Any
+
+import httpcore
+import psutil
+import trio
+
+from swarmtui.docker_swarm.errors import Unreachable
+from swarmtui.util.screen_text import one_line
+
+ERROR_BYTES_MAX = 4096
+OVERRIDING_VARIABLES = (
+    "DOCKER_HOST",
+    "DOCKER_CONTEXT",
+    "DOCKER_TLS",
+    "DOCKER_TLS_VERIFY",
+    "DOCKER_CERT_PATH",
+    "DOCKER_API_VERSION",
+)
+_CONTEXT_NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9_.+-]*")
+_LOG_LINE = re.compile(r'^time=".*', re.MULTILINE)
+_UNKNOWN_CONTEXT = re.compile(r'context not found|context "[^"]*" does not exist')
+
+
+def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, str]]:
+    """Returns the arguments and environment of a docker command that can only reach this context."""
+    if not _CONTEXT_NAME.fullmatch(context):  # for an empty name, docker would use the current context
+        raise Unreachable(f"invalid Docker context name {context!r}; see: docker context ls")
+    environment = {name: value for name, value in os.environ.items() if name not in OVERRIDING_VARIABLES}
+    return ["docker", "--context", context, *words], environment
+
+
+class Dialer(httpcore.AsyncNetworkBackend):
+    """Only the first connection may prompt for a password or a host key. After that, the console owns the terminal."""
+
+    def __init__(self, context: str) -> None:
+        self._context = context
+        self.dials = 0
+
+    async def connect_tcp(self, *_: Any, **__: Any) -> httpcore.AsyncNetworkStream:
+        await trio.lowlevel.checkpoint()
+        self.dials += 1
+        return _Connection(self._context, may_prompt=self.dials == 1)
+
+
+class _Connection(httpcore.AsyncNetworkStream):
+    def __init__(self, context: str, may_prompt: bool) -> None:
+        arguments, environment = docker_invocation(context, "system", "dial-stdio")
+        if not may_prompt:
+            environment["SSH_ASKPASS_REQUIRE"] = "never"  # or each retry could open a dialog
+        self._context = context
+        self._stderr = tempfile.TemporaryFile()  # noqa: SIM115  # closed with the connection
+        ours, theirs = socket.socketpair()
+        try:
+            self._process = subprocess.Popen(
+                arguments,
+                stdin=theirs.fileno(),
+                stdout=theirs.fileno(),
+                stderr=self._stderr,
+                env=environment,
+                start_new_session=not may_prompt,
+            )
+        except OSError as error:
+            ours.close()
+            self._stderr.close()
+            reason = "it is not installed or not on PATH" if isinstance(error, FileNotFoundError) else error.strerror
+            raise Unreachable(f"cannot run the docker command: {reason}") from None
+        finally:
+            theirs.close()
+        self._stream = trio.SocketStream(trio.socket.from_stdlib_socket(ours))
+
+    async def read(self, max_bytes: int, timeout: float | None = None) -> bytes:  # noqa: ASYNC109
+        data = b""
+        with trio.move_on_after(timeout or float("inf")):
+            with suppress(trio.BrokenResourceError, trio.ClosedResourceError):
+                data = bytes(await self._stream.receive_some(max_bytes))
+            if not data:
+                self._raise_docker_error()
+            return data
+        raise httpcore.ReadTimeout
+
+    async def write(self, buffer: bytes, timeout: float | None = None) -> None:  # noqa: ASYNC109
+        with trio.move_on_after(timeout or float("inf")):
+            with suppress(trio.BrokenResourceError, trio.ClosedResourceError):  # the next read reports why
+                await self._stream.send_all(buffer)
+            return
+        raise httpcore.WriteTimeout
+
+    def _raise_docker_error(self) -> None:
+        if self._stderr.closed:
+            return
+        text = os.pread(self._stderr.fileno(), ERROR_BYTES_MAX, 0).decode(errors="replace")
+        text = _LOG_LINE.sub("", text)
+        if _UNKNOWN_CONTEXT.search(text):
+            raise Unreachable(f"the Docker context {self._context} does not exist; see: docker context ls")
+        # Docker puts the message of ssh after a long one of its own.
+        if lines := text.rpartition("stderr=")[2].strip().splitlines():
+            raise httpcore.ReadError(one_line(lines[-1]).removeprefix("failed to open the raw stream connection: "))
+
+    async def aclose(self) -> None:
+        """Has no checkpoint, so that a cancellation cannot leave a process behind."""
+        if self._process.poll() is None:
+            with suppress(psutil.Error):
+                for child in psutil.Process(self._process.pid).children():
+                    child.terminate()  # lets ssh restore the terminal and stop its ProxyCommand
+            self._process.kill()
+            self._process.wait()
+        self._stream.socket.close()
+        self._stderr.close()
+
+    def get_extra_info(self, info: str) -> Any:
+        """httpcore discards an idle connection that is readable, because the other side has closed it."""
+        return self._stream.socket.is_readable() if info == "is_readable" else None
