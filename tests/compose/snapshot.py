@@ -67,7 +67,9 @@ def _container(container: Json) -> Json:
         "Mounts": {
             one["Destination"]: _mount(one, requested.get(one["Destination"], {})) for one in container["Mounts"]
         },
-        "Networks": {name: _endpoint(one) for name, one in container["NetworkSettings"]["Networks"].items()},
+        "Networks": {
+            name: _endpoint(one, config["Hostname"]) for name, one in container["NetworkSettings"]["Networks"].items()
+        },
     }
 
 
@@ -83,8 +85,9 @@ def _mount(mount: Json, request: Json) -> Json:
     }
 
 
-def _endpoint(endpoint: Json) -> Json:
-    aliases = dict.fromkeys(endpoint["Aliases"] or (), True)
+def _endpoint(endpoint: Json, hostname: str) -> Json:
+    # The host name always resolves, but newer engines do not always list it.
+    aliases = dict.fromkeys((hostname, *(endpoint["Aliases"] or ())), True)
     return {"Joined": True, "Aliases": aliases, **{field: endpoint.get(field) for field in _ENDPOINT_FIELDS}}
 
 
