@@ -197,7 +197,7 @@ def _fold(heard: _Heard, objects: Records | None, judgement: Judgement) -> Clust
         quorum=judgement.quorum,
         stale=objects is None or objects.stale,
         nodes=tuple(row(node) for node in manifest.nodes),
-        services=tuple(_service(service, tasks, down) for service in sorted(services, key=lambda one: one.name)),
+        services=tuple(service_status(service, tasks, down) for service in sorted(services, key=lambda one: one.name)),
         tasks=task_counts(tasks, down),
         faults=tuple(fault.text for fault in host.faults) if host is not None else (),
         ports=tuple(_port_trouble(port) for port in host.published if port.trouble) if host is not None else (),
@@ -245,7 +245,7 @@ def _state(
     return "unknown"
 
 
-def _service(service: Service, tasks: list[Task], down: Collection[str]) -> ServiceStatus:
+def service_status(service: Service, tasks: Collection[Task], down: Collection[str]) -> ServiceStatus:
     own = [task for task in tasks if task.service_id == service.id]
     if service.is_job:
         run, counts = run_of(service, own), replica_counts(service, own, down)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.framework.command import YES, Arguments, Context
-from swarmtui.commands.framework.effects import View, standing
+from swarmtui.commands.framework.command import YES, Arguments, Context, QuorumEffect
+from swarmtui.commands.framework.effects import Effect, View, standing
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.util.screen_text import one_line
 
@@ -39,3 +39,17 @@ async def confirm(
             raise CommandFailed("nothing was changed")
         agreed = question
     context.interrupted = interrupted
+
+
+def with_effect(effect: QuorumEffect, arguments: Arguments) -> Callable[[View], list[str]]:
+    """Returns the `effects` of a change that may stop a whole service but leaves the managers alone."""
+
+    def effects(view: View) -> list[str]:
+        return [stopped_services(effect(view, arguments)), *quorum_unchanged(view)]
+
+    return effects
+
+
+def stopped_services(effect: Effect) -> str:
+    """Gives no count of tasks, which on a busy swarm would change before every answer."""
+    return f"this stops every running task of {', '.join(effect.last_replicas)}" if effect.last_replicas else ""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Sequence
 
@@ -15,8 +16,15 @@ def docker_line(context_name: str, words: str) -> str:
     return f"docker --context {shlex.quote(context_name)} {words}"
 
 
-async def run_docker(context: Context, words: Sequence[str], *, stdin: bytes = b"", quiet: bool = False) -> None:
-    """Shows the command's warnings and, unless `quiet`, its output. Raises CommandFailed with Docker's error."""
+async def run_docker(
+    context: Context,
+    words: Sequence[str],
+    *,
+    stdin: bytes = b"",
+    quiet: bool = False,
+    ignore: re.Pattern[str] | None = None,
+) -> None:
+    """Shows the command's warnings, except `ignore`, and, unless `quiet`, its output. Raises CommandFailed with Docker's error."""
     argv, environment = await context.swarm.docker_command(*words)
     done = await docker_command.run_docker(
         environment,
@@ -28,7 +36,8 @@ async def run_docker(context: Context, words: Sequence[str], *, stdin: bytes = b
     )
     for line in () if quiet else done.stdout.decode(errors="replace").splitlines():
         context.out.show(Line(line))
-    errors = done.stderr.decode(errors="replace").strip()
+    errors = done.stderr.decode(errors="replace")
+    errors = (ignore.sub("", errors) if ignore else errors).strip()
     if done.returncode:
         raise CommandFailed(errors or f"docker exited with code {done.returncode}")
     for line in filter(None, errors.splitlines()):

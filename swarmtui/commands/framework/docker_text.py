@@ -74,3 +74,11 @@ def port_words(endpoint: EndpointSpec, default_address: str = "*") -> str:
         host = f"[{address}]" if ":" in address else address or default_address
         words += [f"{host}:{published}->{target}/{protocol}" for published, target in pairs]
     return ", ".join(words)
+
+
+def promoted_text(node: str, changed: bool) -> str:
+    return f"Node {node} promoted to a manager in the swarm." if changed else f"Node {node} is already a manager."
+
+
+def demoted_text(node: str, changed: bool) -> str:
+    return f"Manager {node} demoted in the swarm." if changed else f"Node {node} is already a worker."

@@ -114,6 +114,17 @@ def leaving(view: View, names: Collection[str]) -> Effect:
     return Effect(f"{leads}managers {len(voters)} -> {after}; {needed} needed: {spare}")
 
 
+def joining(view: View, names: Collection[str]) -> Effect:
+    """What it would do if these running nodes became managers."""
+    voters = {node.name for node in view.status.nodes if node.role == "manager"}
+    new = set(names) - voters
+    if not new:
+        return Effect()
+    after = len(voters | new)
+    spare = _spare_sentence(len(_voters_up(view) | new) - majority(after))
+    return Effect(f"managers {len(voters)} -> {after}; {majority(after)} needed: {spare}")
+
+
 def removing(view: View, names: Collection[str]) -> Effect:
     """What it would do if these nodes were in the swarm no more: as `leaving`, and their tasks end."""
     effect = leaving(view, names)

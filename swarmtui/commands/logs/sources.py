@@ -57,14 +57,6 @@ def as_sources(
     tasks: Iterable[Task], names: Mapping[str, str], arguments: Arguments, since: float = 0.0
 ) -> list[Source]:
     """Those of these tasks that ran since then or run, oldest first. `names` of nodes, by id."""
-    shown_names = {} if arguments.flag("no_resolve") else names
-    with_id = arguments.flag("no_trunc") and not arguments.flag("no_task_ids")
-
-    def source(task: Task) -> Source:
-        name = shown_name(task, shown_names) + (f".{task.id}" if with_id else "")
-        prefix = f"{name}@{shown_names.get(task.node_id, task.node_id)}"
-        return Source(task, shown_name(task, names), names.get(task.node_id, task.node_id), prefix, since)
-
     ran = {
         task.id: task
         for task in tasks
@@ -72,4 +64,12 @@ def as_sources(
         and task.status.state >= TaskState.STARTING
         and not (task.status.state.is_terminal and task.status.timestamp < since)
     }
-    return sorted(map(source, ran.values()), key=_age)
+    return sorted((source_of(task, names, arguments, since) for task in ran.values()), key=_age)
+
+
+def source_of(task: Task, names: Mapping[str, str], arguments: Arguments, since: float = 0.0) -> Source:
+    shown_names = {} if arguments.flag("no_resolve") else names
+    with_id = arguments.flag("no_trunc") and not arguments.flag("no_task_ids")
+    name = shown_name(task, shown_names) + (f".{task.id}" if with_id else "")
+    prefix = f"{name}@{shown_names.get(task.node_id, task.node_id)}"
+    return Source(task, shown_name(task, names), names.get(task.node_id, task.node_id), prefix, since)

@@ -10,7 +10,6 @@ from __future__ import annotations
 import math
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Collection, Sequence
-from datetime import UTC, datetime
 
 import attrs
 import trio
@@ -18,13 +17,14 @@ import trio
 from swarmtui.commands.framework.command import Arguments, Context, flag, option
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, exit_code_of
-from swarmtui.commands.framework.output import Document, Note
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.logs.lines import LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import Live, Past, Show
 from swarmtui.commands.logs.sources import Source, as_sources, sources_of
 from swarmtui.commands.options.compose import NO_COLOR
 from swarmtui.commands.query.listing_options import NO_RESOLVE
 from swarmtui.commands.query.targets import EVERY_KIND, Kind
-from swarmtui.commands.query.time_span import SINCE, UNTIL, Span, asked_span
+from swarmtui.commands.query.time_span import SINCE, UNTIL
 from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
 
@@ -33,8 +33,6 @@ PAST_PATIENCE_S = 2.0  # for what was written before to come from every node; a 
 FOLLOWED_PATIENCE_S = 0.5  # the same where it is shown later if it comes later
 LATE_S = 0.25  # for a line that was written before --until to arrive
 RETRY_S = 0.5  # after the connection to a node has ended
-PREVIEW_S = 0.25  # how long an unfinished line must stay unchanged before `-f` shows it
-JOINED_CHARACTERS_MAX = 1024 * 1024  # of a long line, whose pieces are shown as one
 
 
 def parse_tail(text: str) -> int:
@@ -78,8 +76,8 @@ async def show_logs(
 ) -> None:
     """Shows the output of these targets since the last start of the cluster, once or following it. `as_docker`: all that there is,
     and what was written to standard error on standard error."""
-    wanted = _Wanted.of(arguments, context.wall(), as_docker)
-    lines = _Lines(context, wanted)
+    wanted = LogRequest.of(arguments, context.wall(), as_docker)
+    lines = LinePrinter(context, wanted)
     is_all = as_docker or arguments.flag("all") or wanted.span.since is not None
     started_at = 0.0 if is_all else await _started_at(context)
 
@@ -112,7 +110,7 @@ async def _started_at(context: Context) -> float:
     return started_at if started_at <= context.wall() else 0.0
 
 
-async def _show_once(context: Context, wanted: _Wanted, sources: Sequence[Source], show: Show) -> None:
+async def _show_once(context: Context, wanted: LogRequest, sources: Sequence[Source], show: Show) -> None:
     paused = await paused_nodes(context.cluster)
     skipped = {source.prefix: source.node_name for source in sources if source.task.node_id in paused}
     sources = [source for source in sources if source.task.node_id not in paused]
@@ -141,43 +139,13 @@ async def _show_once(context: Context, wanted: _Wanted, sources: Sequence[Source
         nursery.cancel_scope.cancel()
 
 
-@attrs.frozen
-class _Wanted:
-    """Which lines, and how they are shown."""
-
-    span: Span
-    tail: int
-    follow: bool
-    with_time: bool
-    raw: bool
-    apart: bool  # the two streams of a task
-
-    @classmethod
-    def of(cls, arguments: Arguments, now: float, apart: bool) -> _Wanted:
-        span = asked_span(arguments, now)
-        tail = arguments.get("tail")
-        return cls(
-            span,
-            OUTPUT_TAIL_MAX if tail in (None, "all") else int(tail),
-            arguments.flag("follow") and (span.until is None or span.until > now),
-            arguments.flag("timestamps"),
-            arguments.flag("raw"),
-            apart,
-        )
-
-    @property
-    def last_before_end(self) -> bool:
-        """The last lines before an end that is over: not those that the node holds last."""
-        return not self.follow and self.span.until is not None and self.tail < OUTPUT_TAIL_MAX
-
-
 async def _follow(
     context: Context,
-    wanted: _Wanted,
+    wanted: LogRequest,
     view: View,
     sources: Sequence[Source],
     find: Callable[[View], list[Source]],
-    lines: _Lines,
+    lines: LinePrinter,
 ) -> None:
     seen = {source.task.id for source in sources}
     past, live, notes = Past(lines.show, sources), Live(lines.show), _Notes(context)
@@ -281,7 +249,7 @@ class _Notes:
         return {task.id: task.status.error for task in tables.tasks}
 
 
-async def _answers(context: Context, notes: _Notes, wanted: _Wanted, source: Source) -> AsyncIterator[OutputLines]:
+async def _answers(context: Context, notes: _Notes, wanted: LogRequest, source: Source) -> AsyncIterator[OutputLines]:
     """What one task wrote, with the lines that are wanted; what is missing becomes one note. Where a connection ends while a
     task is followed, the next goes on behind the last line that came."""
     place = _Place(source.since if wanted.span.since is None else wanted.span.since)
@@ -337,78 +305,3 @@ class _Place:
             self.time = line.time
             fresh.append(line)
         return fresh
-
-
-@attrs.define
-class _Lines:
-    """Shows lines, and the pieces of a long one to people as one."""
-
-    _context: Context
-    _wanted: _Wanted
-    _begun: dict[tuple[str, str], tuple[Source, OutputLine]] = attrs.field(factory=dict)  # by task and stream
-    _previewed: dict[tuple[str, str], int] = attrs.field(factory=dict)  # characters of `_begun`
-    _shades: dict[str, int] = attrs.field(factory=dict)  # by service
-    any: bool = False
-
-    def show(self, source: Source, line: OutputLine) -> None:
-        self.any = True
-        key = (source.task.id, line.stream)
-        _, before = self._begun.pop(key, (source, None))
-        whole = line if before is None else _joined(before, line)
-        goes_on = line.partial and len(whole.text) < JOINED_CHARACTERS_MAX
-        if goes_on:
-            self._begun[key] = (source, whole)
-        else:
-            self._previewed.pop(key, None)
-        shade = self._shades.setdefault(source.task.service_id, len(self._shades))
-        shown = _document(source, line, whole, self._wanted, goes_on=goes_on)
-        self._context.out.show(attrs.evolve(shown, shade=shade))
-
-    async def preview(self) -> None:
-        """Shows people what is new in unfinished lines, such as a prompt. The whole line still follows when it ends."""
-        while True:
-            before = dict(self._begun)
-            await trio.sleep(PREVIEW_S)
-            for key, (source, line) in before.items():
-                if self._begun.get(key) is before[key] and (new := line.text[self._previewed.get(key, 0) :]):
-                    self._previewed[key] = len(line.text)
-                    shown = _document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._wanted)
-                    self._context.out.show(attrs.evolve(shown, value={}, shade=self._shades[source.task.service_id]))
-
-    def finish(self) -> None:
-        """What never came to its end."""
-        for source, line in self._begun.values():
-            known = _document(source, line, line, self._wanted)
-            self._context.out.show(attrs.evolve(known, value={}))  # programs have read its pieces
-        self._begun.clear()
-
-
-def _joined(before: OutputLine, line: OutputLine) -> OutputLine:
-    raw = before.written + line.written if before.raw or line.raw else b""
-    return attrs.evolve(line, text=before.text + line.text, raw=raw)
-
-
-def _document(
-    source: Source, line: OutputLine, whole: OutputLine, wanted: _Wanted, *, goes_on: bool = False
-) -> Document:
-    head = "" if wanted.raw else f"{source.prefix}    | "
-    if wanted.with_time:
-        moment = datetime.fromtimestamp(line.time, UTC).isoformat(timespec="microseconds").replace("+00:00", "Z")
-        head = f"{moment} {head}"
-    value = {
-        "time": line.time,
-        "task": source.name,
-        "task_id": source.task.id,
-        "node": source.node_name,
-        "stream": line.stream,
-        "text": line.text,
-        "partial": line.partial,
-    }
-    return Document(
-        value,
-        head + whole.text,
-        data=head.encode() + whole.raw + b"\n" if whole.raw else None,
-        own=len(head),
-        to_error=wanted.apart and line.stream == "stderr",
-        goes_on=goes_on,
-    )

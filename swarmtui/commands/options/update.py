@@ -5,6 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.commands.framework.command import Arguments, Parameter, option
+from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.objects.notations import parse_replicas
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import ServiceSpec, UpdateConfig
@@ -99,3 +100,17 @@ def with_policies(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
 def _written(config: UpdateConfig, arguments: Arguments, of: str) -> UpdateConfig:
     written = {field: arguments.get(f"{of}_{name}") for field, name in _FIELDS.items()}
     return attrs.evolve(config, **{field: value for field, value in written.items() if value is not None})
+
+
+def changed_options(arguments: Arguments) -> list[str]:
+    """Returns the names of the given options of `service update` that change the spec."""
+    others = {"rollback", "service", "detach", "quiet", "yes"}
+    values = {name: arguments.get(name) for name in arguments.values if name not in others}
+    return [name for name, value in values.items() if value is not None and value is not False]
+
+
+def refuse_besides_rollback(arguments: Arguments) -> None:
+    """A rollback restores a whole spec, which would overwrite any other change."""
+    if others := changed_options(arguments):
+        option = "the command" if others[0] == "command" else f"--{others[0].replace('_', '-')}"
+        raise WrongUsage(f"--rollback cannot be combined with other changes: leave out {option}")

@@ -61,6 +61,12 @@ class Shown:
     now: float
     no_trunc: bool = False
     stale: bool = False
+    on_docker: bool = False
+
+    def image(self, name: str) -> str:
+        """Docker pins the digest of every tagged image, and hides it unless --no-trunc is given."""
+        tagged = name.partition("@")[0]
+        return tagged if self.on_docker and not self.no_trunc and ":" in tagged.rpartition("/")[2] else name
 
     @property
     def marks(self) -> Mapping[str, Any]:
@@ -109,7 +115,7 @@ def service_listing(services: Iterable[Service], tasks: Sequence[Task], nodes: I
             "Name": service.name,
             "Mode": service.mode.WORD,
             "Replicas": replicas_words(service, own, down),
-            "Image": service.spec.task_template.container_spec.image,
+            "Image": shown.image(service.spec.task_template.container_spec.image),
             "Ports": port_words(service.spec.endpoint_spec),
             **shown.marks,
         }
@@ -157,12 +163,14 @@ def task_listing(
         values = {
             "ID": short_id(task.id, shown.no_trunc),
             "Name": f"{name}.{task.id}" if shown.no_trunc else name,
-            "Image": task.spec.container_spec.image,
+            "Image": shown.image(task.spec.container_spec.image),
             "Node": node_names.get(task.node_id, task.node_id) if resolve else task.node_id,
             "DesiredState": task.desired_state.word,
             "CurrentState": state,
             "Error": f'"{task.status.error}"' if task.status.error else "",
-            "Ports": _task_ports(task) if task.status.state is TaskState.RUNNING and task.node_id not in down else "",
+            "Ports": _task_ports(task, shown)
+            if task.status.state is TaskState.RUNNING and task.node_id not in down
+            else "",
             "NodeID": task.node_id,
             "PID": task.status.pid if runs else None,
             **shown.marks,
@@ -187,7 +195,9 @@ def natural(text: str) -> list[tuple[int, int, str]]:
     ]
 
 
-def _task_ports(task: Task) -> str:
+def _task_ports(task: Task, shown: Shown) -> str:
+    if shown.on_docker:
+        return port_words(EndpointSpec(task.status.ports))
     if task.spec.is_container:
         return port_words(EndpointSpec(task.ports), "127.0.0.1")
     return f"127.0.0.1:{task.status.port}/tcp" if task.status.port and task.status.pid > 0 else ""

@@ -51,7 +51,7 @@ class Tables:
         return found
 
     def shown(self, context: Context, arguments: Arguments) -> Shown:
-        return Shown(context.wall(), arguments.flag("no_trunc"), self.stale)
+        return Shown(context.wall(), arguments.flag("no_trunc"), self.stale, context.place.docker is not None)
 
 
 async def show_tables(context: Context, arguments: Arguments, *tables: str) -> Tables:

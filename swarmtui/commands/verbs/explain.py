@@ -14,9 +14,9 @@ from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Document
+from swarmtui.commands.query.event_lines import event_line
 from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, TaskTarget, node_names, resolve
 from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.commands.verbs.events import event_line
 from swarmtui.explain.cluster import explain_cluster
 from swarmtui.explain.elections import explain_term
 from swarmtui.explain.entries import Copy, explain_entry

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, docker_handler, flag, positional
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 
 
@@ -21,6 +21,7 @@ COMMANDS: tuple[Command, ...] = (
             positional("targets", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),
         ),
         run=run_logs,
+        on_docker=docker_handler("logs.show"),
         brief=True,
         foreign=LOG_FOREIGN,
         examples=("logs -f web", "logs web.2 ticker"),

@@ -15,10 +15,12 @@ from swarmtui.commands.framework.command import (
     Completes,
     Context,
     Risk,
+    docker_handler,
     flag,
     option,
     positional,
 )
+from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.for_each import for_each
@@ -54,8 +56,7 @@ async def run_promote(context: Context, arguments: Arguments) -> None:
     async def promote(word: str) -> None:
         target = resolve_node(word, view)
         changed = await context.cluster.nodes.promote(target.id, timeout_s=_patience_s(arguments), say=notes(context))
-        done = f"Node {target.name} promoted to a manager in the swarm."
-        context.out.show(Line(done if changed else f"Node {target.name} is already a manager."))
+        context.out.show(Line(promoted_text(target.name, changed)))
 
     await for_each(context, arguments.texts("nodes"), promote)
 
@@ -66,8 +67,7 @@ async def run_demote(context: Context, arguments: Arguments) -> None:
     async def demote(word: str) -> None:
         target = resolve_node(word, view)
         changed = await context.cluster.nodes.demote(target.id, timeout_s=_patience_s(arguments), say=notes(context))
-        done = f"Manager {target.name} demoted in the swarm."
-        context.out.show(Line(done if changed else f"Node {target.name} is already a worker."))
+        context.out.show(Line(demoted_text(target.name, changed)))
 
     await for_each(context, arguments.texts("nodes"), demote)
 
@@ -158,8 +158,9 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("node", "promote"),
         summary="Promote nodes to managers; their tasks keep running",
-        parameters=(DETACH, TIMEOUT, NODES),
+        parameters=(DETACH, TIMEOUT, YES, NODES),
         run=run_promote,
+        on_docker=docker_handler("nodes.promote"),
         risk=Risk.CHANGE,
         undo="node demote NODE",
     ),
@@ -170,6 +171,7 @@ COMMANDS: tuple[Command, ...] = (
         "promoted again, it joins as a new Raft member.",
         parameters=(DETACH, TIMEOUT, YES, NODES),
         run=run_demote,
+        on_docker=docker_handler("nodes.demote"),
         risk=Risk.CHANGE,
         undo="node promote NODE",
         effect=demote_effect,

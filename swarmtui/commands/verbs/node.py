@@ -13,6 +13,7 @@ from swarmtui.commands.framework.command import (
     Completes,
     Context,
     Risk,
+    docker_handler,
     flag,
     option,
     positional,
@@ -23,6 +24,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.options.service import choice, parse_label
+from swarmtui.commands.query.drain_losses import losses_by_drain
 from swarmtui.commands.query.filters import NODE_FILTERS, filtered
 from swarmtui.commands.query.inspect_json import to_engine
 from swarmtui.commands.query.listing_options import (
@@ -41,7 +43,7 @@ from swarmtui.commands.query.target_effects import drain_effect, node_update_eff
 from swarmtui.commands.query.targets import find_node, resolve_node
 from swarmtui.commands.query.views import Tables, fetch, fetch_view, show_tables
 from swarmtui.commands.verbs.members import DETACH, notes, parse_address
-from swarmtui.commands.verbs.rebalance import TABLES, TIMEOUT, await_drain, losses_by_drain
+from swarmtui.commands.verbs.rebalance import TABLES, TIMEOUT, await_drain
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import NodeSpec, with_availability
 from swarmtui.objects.states import Availability, NodeRole, UpdateOrder
@@ -191,6 +193,7 @@ COMMANDS: tuple[Command, ...] = (
         detail="`self` is the responding manager, which `node ls` marks with an asterisk.",
         parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, NODES),
         run=run_inspect,
+        on_docker=docker_handler("inspection.nodes"),
         brief=True,
     ),
     Command(
@@ -231,6 +234,7 @@ COMMANDS: tuple[Command, ...] = (
             NODE,
         ),
         run=run_update,
+        on_docker=docker_handler("nodes.update"),
         risk=Risk.CHANGE,
         undo="node update with the previous values",
         effect=node_update_effect,
@@ -255,6 +259,7 @@ COMMANDS: tuple[Command, ...] = (
         ),
         examples=("drain n3", "drain --order start-first n3"),
         run=run_drain,
+        on_docker=docker_handler("nodes.drain"),
         risk=Risk.CHANGE,
         undo="activate NODE",
         effect=drain_effect,
@@ -262,8 +267,9 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("activate",),
         summary="Make nodes available for tasks again",
-        parameters=(NODES,),
+        parameters=(YES, NODES),
         run=run_activate,
+        on_docker=docker_handler("nodes.activate"),
         risk=Risk.CHANGE,
         undo="drain NODE",
     ),

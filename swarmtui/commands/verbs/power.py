@@ -20,6 +20,7 @@ from swarmtui.commands.framework.command import (
     Context,
     Parameter,
     Risk,
+    docker_handler,
     flag,
     positional,
 )
@@ -203,6 +204,7 @@ def _power_command(action: str, summary: str, risk: Risk, undo: str, *, takes_fo
         + (" Default: all services." if action in _FOR_ALL else ""),
         parameters=(*((FOR,) if takes_for else ()), *((YES,) if effect else ()), *_FOR_ALL.get(action, (TARGETS,))),
         run=_switcher(action),
+        on_docker=docker_handler("services.restart") if action == "restart" else None,
         risk=risk,
         undo=undo,
         effect=effect,

@@ -22,7 +22,7 @@ from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.quantities import SECOND_NS, parse_duration_s
 from swarmtui.objects.records import Move, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
-from swarmtui.objects.states import Availability, RestartCondition, TaskState
+from swarmtui.objects.states import Availability, TaskState
 from swarmtui.placement.rebalance import MOVES_MAX, plan_moves, why_no_rebalance
 
 EXIT_UNKNOWN = 3
@@ -87,27 +87,6 @@ def _move_rows(service: Service, moves: Sequence[Move], tables: Tables) -> list[
         rows.append(Row({"Name": task.name, "ID": task.id, "From": source, "To": target, "Why": why}))
         held.update({source: -1, target: 1})
     return rows
-
-
-async def losses_by_drain(context: Context, node_id: str) -> list[Note]:
-    """A plain drain replaces no task whose restart condition is none, which is the default of a Compose file."""
-    before = await fetch(context, "service", "task", node_id=node_id)
-    replicated = {service.id for service in before.services if isinstance(service.mode, ReplicatedMode)}
-    lost = Counter(
-        task.service_name
-        for task in before.tasks
-        if task.node_id == node_id
-        and task.service_id in replicated
-        and task.desired_state is TaskState.RUNNING
-        and task.spec.restart_policy.condition is RestartCondition.NONE
-    )
-    return [
-        Note(
-            f"{name} loses {counted(count, 'task')} because it is set not to restart; start it again with: "
-            f"swarmtui restart {name}"
-        )
-        for name, count in sorted(lost.items())
-    ]
 
 
 async def await_drain(context: Context, arguments: Arguments, before: Tables, node_ids: Collection[str]) -> None:

@@ -14,7 +14,7 @@ from swarmtui.commands.framework.errors import TryLater, WrongUsage
 from swarmtui.commands.framework.follow_ups import MakeDockerRecording, MakeRecording, OpenReplay
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.options.share import SHARE_OPTIONS, share_address
-from swarmtui.commands.verbs.events import event_line
+from swarmtui.commands.query.event_lines import event_line
 from swarmtui.objects.events import Event
 from swarmtui.objects.quantities import parse_duration_s
 

@@ -13,16 +13,18 @@ from swarmtui.commands.framework.command import (
     Context,
     Parameter,
     Risk,
+    docker_handler,
     flag,
     positional,
 )
-from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 from swarmtui.commands.options.secrets import binding
 from swarmtui.commands.options.service import CREATE, UPDATE, created_spec, scaled_spec, updated_spec
 from swarmtui.commands.options.unsupported import FOREIGN
+from swarmtui.commands.options.update import refuse_besides_rollback
 from swarmtui.commands.query.filters import SERVICE_FILTERS, filtered
 from swarmtui.commands.query.inspect_json import to_engine, with_defaults
 from swarmtui.commands.query.listing_options import (
@@ -127,7 +129,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     from swarmtui.client.changes import resume
 
     if arguments.flag("rollback"):
-        _refuse_besides_rollback(arguments)
+        refuse_besides_rollback(arguments)
         await run_rollback(context, arguments)
         return
     word = arguments.text("service")
@@ -144,18 +146,6 @@ async def _request_new_containers(context: Context, word: str) -> None:
     service = find_service(word, (await fetch(context, "service")).services)
     if follows_compose(service.spec.task_template):
         request_recreate(context.cluster.directory, service.name)
-
-
-def _refuse_besides_rollback(arguments: Arguments) -> None:
-    """A whole spec comes back: what else is written would have to be written to it."""
-    goes_with = {"rollback", "service", "detach", "quiet", "yes"}
-    others = [name for name in arguments.values if name not in goes_with and arguments.get(name)]
-    if others:
-        raise WrongUsage(f"--rollback cannot be combined with other changes: {_option(others[0])}")
-
-
-def _option(name: str) -> str:
-    return "leave out the command" if name == "command" else f"leave out --{name.replace('_', '-')}"
 
 
 async def run_rollback(context: Context, arguments: Arguments) -> None:
@@ -255,6 +245,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Show detailed information on one or more services",
         parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, SERVICES),
         run=run_inspect,
+        on_docker=docker_handler("inspection.services"),
         brief=True,
     ),
     Command(
@@ -262,6 +253,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Show the logs of a service's tasks",
         parameters=(*LOG_OPTIONS, SERVICE),
         run=run_logs,
+        on_docker=docker_handler("logs.show_service"),
         brief=True,
         foreign=LOG_FOREIGN,
     ),
@@ -275,6 +267,7 @@ COMMANDS: tuple[Command, ...] = (
             Parameter(name="command", rest=True, required=False, metavar="New command", help="A new program"),
         ),
         run=run_update,
+        on_docker=docker_handler("services.update"),
         foreign=FOREIGN,
         risk=Risk.CHANGE,
         undo="service rollback SERVICE",
@@ -287,6 +280,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Revert the last change to a service; repeat to reapply it",
         parameters=(DETACH, flag("-q --quiet", "Suppress progress output"), YES, SERVICE),
         run=run_rollback,
+        on_docker=docker_handler("services.rollback"),
         risk=Risk.CHANGE,
         undo="service rollback SERVICE",
         effect=rollback_effect,
@@ -303,6 +297,7 @@ COMMANDS: tuple[Command, ...] = (
             ),
         ),
         run=run_scale,
+        on_docker=docker_handler("services.scale"),
         risk=Risk.CHANGE,
         effect=scale_effect,
         undo="service scale with the previous count",
@@ -314,6 +309,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Remove services and their tasks",
         parameters=(YES, SERVICES),
         run=run_rm,
+        on_docker=docker_handler("removal.remove_services"),
         risk=Risk.DESTROYS,
         effect=removal_effect,
     ),

@@ -111,7 +111,8 @@ COMMANDS: tuple[Command, ...] = (
         name=("stack", "deploy"),
         summary="Deploy a new stack or update an existing one",
         detail="The stack's services, secrets, configs and volumes are named STACK_NAME. Without STACK, the file is "
-        "applied to the project's own services, as with `up`. With --docker, the command waits unless --detach is given.",
+        "applied to the project's own services, as with `up`. With --docker, STACK defaults to the project "
+        "name and the command waits unless --detach is given.",
         parameters=(
             FILES,
             PROFILE,
@@ -120,14 +121,19 @@ COMMANDS: tuple[Command, ...] = (
                 flag("-d --detach", "Return immediately; --detach=false waits for the services"), default=True
             ),
             flag("-q --quiet", "Suppress progress output"),
-            flag("--with-registry-auth", "Send your registry logins to a Docker swarm; local nodes always use them"),
+            flag("--with-registry-auth", "Ignored; nodes always use your registry logins"),
             option(
                 "--resolve-image",
                 "With --docker: when to pin an image's digest",
                 metavar="|".join(RESOLVE_IMAGE),
                 reader=_parse_resolve_image,
             ),
-            option("--timeout", "With --docker: maximum time to wait", metavar="DURATION", reader=parse_duration_s),
+            option(
+                "--timeout",
+                "With --docker: maximum time to wait (default: 10m)",
+                metavar="DURATION",
+                reader=parse_duration_s,
+            ),
             YES,
             attrs.evolve(STACK, required=False),
         ),
@@ -178,6 +184,7 @@ COMMANDS: tuple[Command, ...] = (
             attrs.evolve(STACK, name="stacks", repeated=True),
         ),
         run=run_rm,
+        on_docker=docker_handler("removal.remove_stacks"),
         risk=Risk.DESTROYS,
         effect=removal_effect,
     ),

@@ -38,11 +38,18 @@ async def wait_for_services(
     Raises CommandFailed as soon as tasks have failed that are not restarted, or fail again and again, when an update has paused or
     was rolled back, and when nothing moves any more."""
     for service_id in service_ids:
-        await _wait_for_one(context, service_id, quiet, until_updated)
+        await wait_for_service(context, service_id, UpdateVerdict(), quiet=quiet, until_updated=until_updated)
 
 
-async def _wait_for_one(context: Context, service_id: str, quiet: bool, until_updated: bool) -> None:
-    verdict = UpdateVerdict()
+async def wait_for_service(
+    context: Context,
+    service_id: str,
+    verdict: UpdateVerdict,
+    *,
+    quiet: bool,
+    until_updated: bool,
+    still_s: float = STILL_S,
+) -> None:
     steady_since: float | None = None
     began = trio.current_time()
     ended_before: set[str] | None = None
@@ -93,7 +100,7 @@ async def _wait_for_one(context: Context, service_id: str, quiet: bool, until_up
         if reached and is_watched and not standing.wanted and poller.has_stalled(STUCK_S):
             raise CommandFailed(f"{service.name}: the update is waiting for an available node; see: swarmtui node ls")
         placeable_at = placeable_at if standing.stuck and standing.is_settled else now
-        if not reached and (now - placeable_at >= STUCK_S or poller.has_stalled(STILL_S)):
+        if not reached and (now - placeable_at >= STUCK_S or poller.has_stalled(still_s)):
             why = "; ".join(standing.stuck) or progress.text or "no progress"
             count = f"{standing.running} of {standing.wanted} tasks running"
             if standing.serving > standing.running:

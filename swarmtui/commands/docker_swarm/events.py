@@ -1,0 +1,69 @@
+"""`events` on a Docker swarm. New events are the differences between polls. Past ones are Docker's own, which omit tasks."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+
+import attrs
+import trio
+
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.commands.framework.output import Document, Note
+from swarmtui.commands.query.event_lines import event_filter, event_line
+from swarmtui.commands.query.filters import any_of
+from swarmtui.commands.query.time_span import asked_span
+from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.poller import Link, Poller, Update
+from swarmtui.objects.events import Event
+from swarmtui.objects.quantities import SECOND_NS
+
+
+async def show(context: Context, arguments: Arguments) -> None:
+    is_wanted, now = event_filter(arguments), context.wall()
+    if any_of(arguments.get("filter") or (), "node"):
+        raise WrongUsage("the events of a Docker swarm do not come from single nodes; filter by text=NODE instead")
+    span = asked_span(arguments, now)
+    end = min(now if arguments.flag("no_follow") else math.inf, math.inf if span.until is None else span.until)
+
+    def show_event(event: Event) -> None:
+        if is_wanted(event) and event.time in span:
+            context.out.show(Document({**attrs.asdict(event), "term": None, "index": None}, event_line(event)))
+
+    if span.since is not None or end < math.inf:
+        context.out.show(Note("Docker keeps only recent events of services and nodes, and none of tasks"))
+        for number, event in enumerate(await context.swarm.past_events(span.since or 1.0, min(now, end)), 1):
+            show_event(_event(Fields(event), context.swarm.context, number))
+    if end > now:
+        with trio.move_on_after(end - now):
+            await _follow(context, show_event)
+
+
+async def _follow(context: Context, show_event: Callable[[Event], None]) -> None:
+    state: Link | None = None
+
+    def report(update: Update) -> None:
+        nonlocal state
+        if update.state is not state:
+            state = update.state
+            context.out.show(Note(update.reason or f"polling {context.swarm.context}; brief states may be missed"))
+        for event in update.events:
+            show_event(event)
+
+    await Poller(context.swarm).run(report)
+
+
+def _event(event: Fields, source: str, number: int) -> Event:
+    """Returns, for example, `service web updated: replicas 2 -> 5`."""
+    kind, actor = event.text("Type"), event["Actor"]
+    attributes = actor["Attributes"]
+    keys = sorted(key.removesuffix(".new") for key in attributes.json if key.endswith(".new"))
+    changes = ", ".join(
+        f"{key} {attributes.text(f'{key}.old') or 'none'} -> {attributes.text(f'{key}.new')}" for key in keys
+    )
+    name = attributes.text("name") or actor.text("ID")
+    text = f"{kind} {name} {event.text('Action')}d" + (f": {changes}" if changes else "")
+    return Event(
+        event.get("timeNano", 0) / SECOND_NS, source, number, kind, text, object=actor.text("ID"), data=attributes.json
+    )

@@ -1,0 +1,41 @@
+"""`service inspect` and `node inspect` on a Docker swarm: Docker's own JSON, with environment values hidden."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.commands.docker_swarm.reader import read_view
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.output import Inspection
+from swarmtui.commands.query.listing_options import fail_for, look_up
+from swarmtui.commands.query.listings import manager_status
+from swarmtui.commands.query.pretty import pretty_node, pretty_service
+from swarmtui.commands.query.targets import find_node, find_service, resolve_node
+from swarmtui.commands.query.views import fetch
+from swarmtui.docker_swarm.specs import read_service_spec
+from swarmtui.objects.records import Node
+
+
+async def services(context: Context, arguments: Arguments) -> None:
+    tables = await fetch(context, "service")
+    found, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
+    objects = [await context.swarm.get(f"/services/{one.id}", {"insertDefaults": "true"}) for one in found]
+    pretty = (
+        pretty_service(attrs.evolve(one, spec=read_service_spec(raw["Spec"])))
+        for one, raw in zip(found, objects, strict=True)
+    )
+    context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.flag("pretty") else ""))
+    fail_for(context, missing)
+
+
+async def nodes(context: Context, arguments: Arguments) -> None:
+    view = await read_view(context.swarm, tasks=False)
+
+    def find(word: str) -> Node:
+        return find_node(context.swarm.node_id if word == "self" else resolve_node(word, view).id, view.nodes)
+
+    found, missing = look_up(arguments.texts("nodes"), find)
+    objects = [await context.swarm.get(f"/nodes/{node.id}") for node in found]
+    pretty = (pretty_node(node, manager_status(node, view.status)) for node in found)
+    context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.flag("pretty") else ""))
+    fail_for(context, missing)

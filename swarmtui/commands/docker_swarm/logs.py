@@ -1,0 +1,153 @@
+"""`logs` and `service logs` on a Docker swarm. Docker sends one stream per service, in no particular order."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict, deque
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+
+import trio
+
+from swarmtui.commands.docker_swarm.reader import read_view
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.logs.lines import LinePrinter, LogRequest
+from swarmtui.commands.logs.merging import Live
+from swarmtui.commands.logs.sources import Source, source_of
+from swarmtui.commands.logs.task_output import LATE_S
+from swarmtui.commands.query.targets import EVERY_KIND, Kind, node_names, resolve
+from swarmtui.commands.query.views import fetch
+from swarmtui.docker_swarm.errors import SwarmError
+from swarmtui.docker_swarm.logs import STDOUT, LogGap, LogLine, follow_logs, open_logs
+from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.records import Service, Task
+from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine
+
+FOLLOWED_MAX = 8  # each service takes a connection, and sshd starts to refuse logins at 10
+SORTED_LINES_MAX = 100_000  # longer output is sorted in parts of this size
+SILENCE_S = 10.0  # Docker keeps the stream open while it waits for a node that has just failed
+
+
+async def show(context: Context, arguments: Arguments) -> None:
+    await _show(context, arguments, arguments.texts("targets"), EVERY_KIND, apart=False)
+
+
+async def show_service(context: Context, arguments: Arguments) -> None:
+    await _show(context, arguments, (arguments.text("service"),), (Kind.TASK, Kind.SERVICE), apart=True)
+
+
+async def _show(
+    context: Context, arguments: Arguments, words: Sequence[str], kinds: Collection[Kind], *, apart: bool
+) -> None:
+    request = LogRequest.of(arguments, context.wall(), apart)
+    view = await read_view(context.swarm, tasks=True)
+    targets = {resolve(word, view, kinds).id for word in words} or {service.id for service in view.services}
+    ids = targets | {task.service_id for task in view.tasks if targets & {task.id, task.node_id}}
+    services = [service for service in view.services if service.id in ids]
+    reader = _LogReader(context, arguments, request, view, targets)
+    await (reader.follow(services) if request.follow else reader.read(services))
+
+
+class _LogReader:
+    """`targets` are the IDs of the services, nodes and tasks whose lines are shown."""
+
+    def __init__(
+        self, context: Context, arguments: Arguments, request: LogRequest, view: View, targets: set[str]
+    ) -> None:
+        self._context, self._arguments, self._request, self._targets = context, arguments, request, targets
+        self._view, self._node_names = view, node_names(view)
+        self._tasks = {task.id: task for task in view.tasks}
+        self._printer = LinePrinter(context, request)
+        self._tail = None if request.last_before_end or request.tail == OUTPUT_TAIL_MAX else request.tail
+        self._since = request.span.since or 0.0
+        self._held: list[tuple[Source, OutputLine]] = []
+
+    async def read(self, services: Sequence[Service]) -> None:
+        by_id = {service.id: service for service in services}
+        try:
+            await for_each(self._context, list(by_id), lambda id: self._read_one(by_id[id]))
+        finally:
+            self._flush()
+
+    async def _read_one(self, service: Service) -> None:
+        last: defaultdict[str, deque[tuple[Source, OutputLine]]] = defaultdict(lambda: deque(maxlen=self._request.tail))
+        swarm, tty = self._context.swarm, service.spec.task_template.container_spec.tty
+        with trio.move_on_after(SILENCE_S) as silence:
+            async with open_logs(swarm, "service", service.id, tty=tty, tail=self._tail, since=self._since) as lines:
+                async for line in lines:
+                    silence.deadline = math.inf  # printing may block, as in a pipe to a pager
+                    if found := await self._accept(service, line):
+                        (last[found[0].task.id] if self._request.last_before_end else self._held).append(found)
+                    if len(self._held) >= SORTED_LINES_MAX:
+                        self._flush()
+                    silence.deadline = trio.current_time() + SILENCE_S
+        self._held += (found for kept in last.values() for found in kept)
+        if silence.cancelled_caught:
+            self._context.out.show(
+                Note(f"{service.name}: Docker sent nothing for {SILENCE_S:g} s, so lines may be missing")
+            )
+
+    def _flush(self) -> None:
+        held, self._held = self._held, []
+        for source, line in sorted(held, key=lambda found: found[1].time):
+            self._printer.show(source, line)
+
+    async def follow(self, services: Sequence[Service]) -> None:
+        if len(services) > FOLLOWED_MAX:
+            raise WrongUsage(f"cannot follow {len(services)} services of a Docker swarm; name at most {FOLLOWED_MAX}")
+        live, until = Live(self._printer.show), self._request.span.until
+        with trio.move_on_after(math.inf if until is None else max(0.0, until - self._context.wall()) + LATE_S):
+            async with trio.open_nursery() as printing:
+                printing.start_soon(live.run)
+                async with trio.open_nursery() as nursery:
+                    for service in services:
+                        nursery.start_soon(self._follow_one, service, live)
+                printing.cancel_scope.cancel()
+
+    async def _follow_one(self, service: Service, live: Live) -> None:
+        async def report(line: LogLine | LogGap) -> None:
+            if found := await self._accept(service, line):
+                live.hold(found[0], [found[1]])
+
+        # Docker reports missing nodes only when a stream ends.
+        used = {task.node_id for task in self._view.tasks if task.service_id == service.id}
+        if down := used & down_nodes(self._view.nodes):
+            await report(LogGap("", tuple(down)))
+        tty = service.spec.task_template.container_spec.tty
+        await follow_logs(
+            self._context.swarm, "service", service.id, report, tty=tty, tail=self._tail, since=self._since
+        )
+        self._context.out.show(Note(f"{service.name} was removed"))
+
+    async def _accept(self, service: Service, line: LogLine | LogGap) -> tuple[Source, OutputLine] | None:
+        """Returns the line if it is wanted. A gap is shown as a note."""
+        if isinstance(line, LogGap):
+            nodes = ", ".join(sorted({self._node_names.get(id, id) for id in line.node_ids}))
+            self._context.out.show(
+                Note(f"{service.name}: " + (f"cannot read the logs on {nodes}" if nodes else line.text))
+            )
+            return None
+        if line.time not in self._request.span or not self._targets & {service.id, line.node_id, line.task_id}:
+            return None
+        if line.task_id not in self._tasks:
+            await self._look_up(service, line)
+        source = source_of(self._tasks[line.task_id], self._node_names, self._arguments)
+        return source, OutputLine(line.time, "stdout" if line.stream == STDOUT else "stderr", line.text)
+
+    async def _look_up(self, service: Service, line: LogLine) -> None:
+        """A task that Docker has already deleted has no slot number, and is named after its node."""
+        self._tasks[line.task_id] = Task(
+            id=line.task_id,
+            service_id=service.id,
+            service_name=service.name,
+            node_id=line.node_id,
+            spec=service.spec.task_template,
+        )
+        with suppress(SwarmError):
+            tables = await fetch(self._context, "node", "task", service_id=service.id)
+            self._tasks |= {task.id: task for task in tables.tasks}
+            self._node_names |= tables.node_names

@@ -1,0 +1,134 @@
+"""`drain`, `activate` and `node promote | demote | update` on a Docker swarm."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+
+import trio
+
+from swarmtui.commands.docker_swarm.confirmation import confirm, quorum_unchanged, stopped_services
+from swarmtui.commands.docker_swarm.patching import with_labels, write
+from swarmtui.commands.docker_swarm.reader import read_view
+from swarmtui.commands.docker_swarm.waiting import wait_until
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
+from swarmtui.commands.framework.effects import View, draining, joining, leaving, losing_nodes
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.output import Line
+from swarmtui.commands.query.drain_losses import losses_by_drain
+from swarmtui.commands.query.targets import resolve_node
+from swarmtui.docker_swarm.changes import Change, Field, begin_change
+from swarmtui.docker_swarm.errors import OutcomeUnknown, Refused
+from swarmtui.objects.records import Node
+from swarmtui.objects.states import Availability, NodeRole, NodeState, UpdateOrder
+
+ROLE, AVAILABILITY = ("Role",), ("Availability",)
+NOT_A_MANAGER = 503
+ROLE_TIMEOUT_S = 30.0  # for `node update`, which has no --timeout
+
+Values = Mapping[Field, str]
+
+
+async def drain(context: Context, arguments: Arguments) -> None:
+    if arguments.get("order") is UpdateOrder.START_FIRST:
+        raise CommandFailed("--order start-first is not available on a Docker swarm, where a drain stops tasks first")
+    await _change(context, arguments, "drain", {AVAILABILITY: Availability.DRAIN})
+
+
+async def activate(context: Context, arguments: Arguments) -> None:
+    await _change(context, arguments, "activate", {AVAILABILITY: Availability.ACTIVE})
+
+
+async def promote(context: Context, arguments: Arguments) -> None:
+    await _change(context, arguments, "promote", {ROLE: NodeRole.MANAGER}, promoted_text)
+
+
+async def demote(context: Context, arguments: Arguments) -> None:
+    await _change(context, arguments, "demote", {ROLE: NodeRole.WORKER}, demoted_text)
+
+
+async def update(context: Context, arguments: Arguments) -> None:
+    if arguments.get("address") is not None:
+        raise CommandFailed("--address is not available on a Docker swarm, where a node must leave and join again")
+    values: Values = {field: value for field in (ROLE, AVAILABILITY) if (value := arguments.get(field[0].lower()))}
+    await _change(context, arguments, "update", values)
+
+
+async def _change(
+    context: Context,
+    arguments: Arguments,
+    verb: str,
+    values: Values,
+    result: Callable[[str, bool], str] = lambda name, changed: name,
+) -> None:
+    view = await read_view(context.swarm, tasks=False)
+    nodes = [resolve_node(word, view) for word in arguments.texts("nodes") or (arguments.text("node"),)]
+    changes = {}
+    # The node that we are connected to goes last: once demoted, it takes no more changes.
+    for node in sorted(nodes, key=lambda node: node.id == context.swarm.node_id):
+        change = await begin_change(context.swarm, Node.TABLE, node.id, node.name)
+        changes[node.name] = with_labels(change.setting(values), arguments)
+    names = [name for name, change in changes.items() if change.is_needed]
+    drained = nodes if values.get(AVAILABILITY) is Availability.DRAIN else ()
+    losses = [loss for node in drained for loss in await losses_by_drain(context, node.id)]
+    if names:
+        _check_role(values, names, view)
+        details = [f"{name}: {line}" for name in names for line in changes[name].describe()]
+        details += [loss.text.partition(";")[0] for loss in losses]
+        if values.get(ROLE) is NodeRole.WORKER and any(node.id == context.swarm.node_id for node in nodes):
+            details.append(
+                f"the context {context.swarm.context} will stop working, because it points to a demoted node"
+            )
+        await confirm(context, arguments, f"{verb} {', '.join(names)}", details, partial(_effects, values, names))
+
+    async def change_one(name: str) -> None:
+        change = changes[name]
+        if change.is_needed:
+            await write(context, change)
+        if ROLE in values and not arguments.flag("detach"):
+            await _wait_for_role(context, change, arguments.values.get("timeout", ROLE_TIMEOUT_S))
+        context.out.show(Line(result(name, change.is_needed)))
+
+    await for_each(context, list(changes), change_one)
+    for loss in losses:
+        context.out.show(loss)
+
+
+def _check_role(values: Values, names: Sequence[str], view: View) -> None:
+    if values.get(ROLE) is NodeRole.WORKER and (effect := leaving(view, names)).loses_quorum:
+        raise CommandFailed(f"cannot demote {', '.join(names)}: {effect.text}")
+    for node in view.nodes if values.get(ROLE) is NodeRole.MANAGER else ():
+        if node.name in names and node.role is NodeRole.WORKER and node.status.state is not NodeState.READY:
+            raise CommandFailed(f"cannot promote {node.name} while its status is {node.status.state}")
+
+
+def _effects(values: Values, names: Sequence[str], view: View) -> list[str]:
+    _check_role(values, names, view)  # a manager may have failed while the question was open
+    lines = []
+    if values.get(AVAILABILITY) is Availability.DRAIN:
+        lines = [draining(view, names).text, stopped_services(losing_nodes(view, names))]
+    if ROLE in values and (text := (joining if values[ROLE] is NodeRole.MANAGER else leaving)(view, names).text):
+        return [*lines, text]
+    return [*lines, *quorum_unchanged(view)]
+
+
+async def _wait_for_role(context: Context, change: Change, timeout_s: float) -> None:
+    role = change.values[ROLE]
+
+    async def has_role() -> bool:
+        try:
+            status = (await context.swarm.get(change.path)).get("ManagerStatus")
+        except Refused as error:
+            if error.status == NOT_A_MANAGER and role is NodeRole.WORKER and change.seen["ID"] == context.swarm.node_id:
+                return True
+            raise
+        return not status if role is NodeRole.WORKER else bool(status and status["Reachability"] == "reachable")
+
+    with trio.move_on_after(timeout_s) as limit:
+        await wait_until(context, has_role)
+    if limit.cancelled_caught and timeout_s:
+        raise OutcomeUnknown(
+            f"{change.name} is not a {role} yet, and Docker keeps trying; check with: swarmtui node ls"
+        )

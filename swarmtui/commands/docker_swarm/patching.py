@@ -1,0 +1,22 @@
+"""The steps that the changes to services and nodes share."""
+
+from __future__ import annotations
+
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
+from swarmtui.docker_swarm.changes import Change, apply_change
+
+
+def with_labels(change: Change, arguments: Arguments) -> Change:
+    """Adds what --label-rm and --label-add ask for."""
+    for key in arguments.texts("label_rm"):
+        if change.before(("Labels", key)) is None:
+            raise CommandFailed(f"{change.name} has no label {key!r} to remove")
+    labels = dict.fromkeys(arguments.texts("label_rm")) | dict(arguments.get("label_add") or ())
+    return change.setting({("Labels", key): value for key, value in labels.items()})
+
+
+async def write(context: Context, change: Change) -> None:
+    for warning in await apply_change(context.swarm, change):
+        context.out.show(Note(warning))

@@ -1,0 +1,104 @@
+"""`service rm` and `stack rm` on a Docker swarm."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Any
+
+import trio
+
+from swarmtui.commands.deploy.stack_removal import nothing_in
+from swarmtui.commands.docker_swarm.confirmation import confirm
+from swarmtui.commands.docker_swarm.waiting import wait_until
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.output import Line
+from swarmtui.commands.query.targets import find_service
+from swarmtui.commands.query.views import fetch
+from swarmtui.docker_swarm.client import filters
+from swarmtui.docker_swarm.errors import Refused
+from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.stacks import STACK_LABEL
+
+KINDS = ("service", "secret", "config", "network")  # each after those that use it
+STOP_TIMEOUT_S = 120.0
+PERMANENT = "all their tasks stop, and this cannot be undone"
+NOT_FOUND = 404
+
+Contents = dict[str, dict[str, str]]
+"""For each kind of object in a stack, the IDs by name."""
+
+
+async def remove_services(context: Context, arguments: Arguments) -> None:
+    services = (await fetch(context, "service")).services
+    found = {word: find_service(word, services) for word in arguments.texts("services")}
+    await confirm(context, arguments, f"remove {', '.join(one.name for one in found.values())}", [PERMANENT])
+
+    async def remove(word: str) -> None:
+        await context.swarm.delete(f"/services/{found[word].id}")
+        context.out.show(Line(word))
+
+    await for_each(context, list(found), remove)
+
+
+async def remove_stacks(context: Context, arguments: Arguments) -> None:
+    """Removes exactly the objects that the question named."""
+    stacks = {stack: await _contents(context, stack) for stack in arguments.texts("stacks")}
+    details = [f"{kind}s: {', '.join(ids)}" for contents in stacks.values() for kind, ids in contents.items() if ids]
+    await confirm(context, arguments, f"remove stack {', '.join(stacks)}", [*details, PERMANENT])
+
+    async def remove(stack: str) -> None:
+        await _remove_stack(context, stack, stacks[stack], detach=arguments.flag("detach"))
+
+    await for_each(context, list(stacks), remove)
+
+
+async def _list(context: Context, kind: str, stack: str) -> Any:
+    return await context.swarm.get(f"/{kind}s", filters(label=[f"{STACK_LABEL}={stack}"])) or []
+
+
+async def _contents(context: Context, stack: str) -> Contents:
+    contents = {}
+    for kind in KINDS:
+        found = await _list(context, kind, stack)
+        contents[kind] = dict(sorted((one.get("Spec", one)["Name"], one.get("ID") or one["Id"]) for one in found))
+    if not any(contents.values()):
+        raise nothing_in(stack)
+    return contents
+
+
+async def _remove_stack(context: Context, stack: str, contents: Contents, *, detach: bool) -> None:
+    refused: list[str] = []
+    for kind, ids in contents.items():
+        if kind == "network" and not detach and not refused:  # Docker keeps a network that a task still uses
+            await _wait(context, stack, partial(_have_stopped, context, stack))
+        for name, id in ids.items():
+            try:
+                await context.swarm.delete(f"/{kind}s/{id}")
+            except Refused as error:
+                if error.status != NOT_FOUND:
+                    refused.append(f"cannot remove {kind} {name}: {error}")
+                    continue
+            context.out.show(Line(f"removed {name}" if kind == "service" else f"removed {kind} {name}"))
+    if refused:
+        raise CommandFailed("; ".join(refused))
+
+    async def networks_are_gone() -> bool:
+        return not await _list(context, "network", stack)
+
+    if not detach:  # a deployment would reuse a network that is about to disappear
+        await _wait(context, stack, networks_are_gone)
+
+
+async def _have_stopped(context: Context, stack: str) -> bool:
+    """Docker deletes a removed service's tasks once they have stopped, which a node that is down never reports."""
+    down = down_nodes((await fetch(context, "node")).nodes)
+    return all(task.get("NodeID") in down for task in await _list(context, "task", stack))
+
+
+async def _wait(context: Context, stack: str, condition: Callable[[], Awaitable[bool]]) -> None:
+    with trio.move_on_after(STOP_TIMEOUT_S):
+        return await wait_until(context, condition)
+    raise CommandFailed(f"timed out waiting for {stack} to stop; try again with: swarmtui --write stack rm {stack}")

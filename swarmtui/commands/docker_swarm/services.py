@@ -1,0 +1,168 @@
+"""`service scale | update | rollback` and `restart` on a Docker swarm.
+
+All targets are checked before the question is asked, so one wrong name changes nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import attrs
+
+from swarmtui.commands.docker_swarm.confirmation import confirm, with_effect
+from swarmtui.commands.docker_swarm.docker_cli import docker_line, run_docker
+from swarmtui.commands.docker_swarm.patching import with_labels, write
+from swarmtui.commands.docker_swarm.reader import read_view
+from swarmtui.commands.docker_swarm.waiting import wait_until_converged
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.for_each import for_each
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.options.update import changed_options, refuse_besides_rollback
+from swarmtui.commands.query.target_effects import rollback_effect, scale_effect, update_effect
+from swarmtui.commands.query.targets import ServiceTarget, find_service, resolve
+from swarmtui.commands.query.views import fetch
+from swarmtui.docker_swarm.changes import Change, begin_change
+from swarmtui.objects.records import Service
+
+FORCE_UPDATE = ("TaskTemplate", "ForceUpdate")
+REPLICA_FIELDS = (("Mode", "Replicated", "Replicas"), ("Mode", "ReplicatedJob", "TotalCompletions"))
+PATCHED = {"replicas", "force", "label_add", "label_rm"}
+HANDED_OVER = {"image", "env_add", "env_rm", "container_label_add", "container_label_rm"}
+"""The other options of `service update` whose values reach the docker command exactly as they were typed."""
+
+
+async def scale(context: Context, arguments: Arguments) -> None:
+    services = (await fetch(context, "service")).services
+    counts = dict(arguments.values["services"])
+    changes = {word: _scaled(await _begin(context, find_service(word, services)), counts[word]) for word in counts}
+    if needed := [change for change in changes.values() if change.is_needed]:
+        steps = (f"{one.name} from {one.before(key)} to {new}" for one in needed for key, new in one.values.items())
+        await confirm(
+            context, arguments, f"scale {', '.join(steps)}", _warnings(needed), with_effect(scale_effect, arguments)
+        )
+    scaled: list[str] = []
+
+    async def scale_one(word: str) -> None:
+        if changes[word].is_needed:  # Docker would overwrite the spec that a rollback returns to
+            await write(context, changes[word])
+        context.out.show(Line(f"{word} scaled to {counts[word]}"))
+        scaled.append(changes[word].seen["ID"])
+
+    await for_each(
+        context, list(changes), scale_one, before_raising=lambda: wait_until_converged(context, arguments, scaled)
+    )
+
+
+async def restart(context: Context, arguments: Arguments) -> None:
+    if not arguments.texts("targets"):
+        raise WrongUsage("on a Docker swarm, name the services to restart")
+    view = await read_view(context.swarm, tasks=True)
+    changes = {}
+    for word in arguments.texts("targets"):
+        target = resolve(word, view)
+        if not isinstance(target, ServiceTarget):
+            raise CommandFailed(f"only services can be restarted on a Docker swarm; {target.name} is a {target.kind}")
+        changes[target.name] = _forced(await _begin(context, target.service))
+    details = ["every task is replaced in a rolling update", *_warnings(list(changes.values()))]
+    await confirm(context, arguments, f"restart {', '.join(changes)}", details)
+
+    async def restart_one(name: str) -> None:
+        await write(context, changes[name])
+        context.out.show(Line(name))
+
+    await for_each(context, list(changes), restart_one)
+
+
+async def rollback(context: Context, arguments: Arguments) -> None:
+    service = await _named(context, arguments)
+    change = attrs.evolve(await _begin(context, service), is_rollback=True)
+    if not change.seen.get("PreviousSpec"):
+        raise CommandFailed(f"service {service.name} has no previous spec to roll back to")
+    details = change.describe() or ["the previous spec is the same as the current one"]
+    await confirm(context, arguments, f"roll back {service.name}", details, with_effect(rollback_effect, arguments))
+    await write(context, change)
+    context.out.show(Line(arguments.text("service")))
+    for line in () if arguments.flag("quiet") else details:
+        context.out.show(Note(line))
+    await wait_until_converged(context, arguments, [service.id], until_updated=True, is_rollback=True)
+
+
+async def update(context: Context, arguments: Arguments) -> None:
+    if arguments.flag("rollback"):
+        refuse_besides_rollback(arguments)
+        await rollback(context, arguments)
+        return
+    options = changed_options(arguments)
+    if others := [name for name in options if name not in PATCHED | HANDED_OVER]:
+        flag = _flag("args" if others[0] == "command" else others[0])
+        instead = docker_line(context.swarm.context, f"service update {flag}")
+        raise CommandFailed(f"service update {flag} is not available with --docker; use: {instead}")
+    service = await _named(context, arguments)
+    change = with_labels(await _begin(context, service), arguments)
+    if (replicas := arguments.get("replicas")) is not None:
+        change = _scaled(change, replicas)
+    if arguments.flag("force"):
+        change = _forced(change)
+    handed_over = _docker_options(arguments, [name for name in options if name in HANDED_OVER], hide_values=True)
+    is_needed = bool(handed_over) or change.is_needed or _is_paused(change)
+    if is_needed:
+        if handed_over and (warning := await context.swarm.client_warning()):
+            context.out.show(Note(warning))
+        details = [*change.describe(), *handed_over, *_warnings([change])]
+        await confirm(context, arguments, f"update {service.name}", details, with_effect(update_effect, arguments))
+        if handed_over:
+            words = ("service", "update", "--detach", *_docker_options(arguments, options), service.id)
+            await run_docker(context, words, quiet=True)
+        else:
+            await write(context, change)
+    context.out.show(Line(arguments.text("service")))
+    await wait_until_converged(context, arguments, [service.id], until_updated=is_needed)
+
+
+def _docker_options(arguments: Arguments, names: Sequence[str], *, hide_values: bool = False) -> list[str]:
+    words = []
+    for name in names:
+        values = arguments.get(name)
+        for value in values if isinstance(values, tuple) else (values,):
+            text = "=".join(value) if isinstance(value, tuple) else str(value)
+            words.append(f"{_flag(name)}={text.partition('=')[0] if hide_values and name.startswith('env') else text}")
+    return words
+
+
+def _flag(name: str) -> str:
+    return f"--{name.replace('_', '-')}"
+
+
+async def _named(context: Context, arguments: Arguments) -> Service:
+    return find_service(arguments.text("service"), (await fetch(context, "service")).services)
+
+
+async def _begin(context: Context, service: Service) -> Change:
+    return await begin_change(context.swarm, Service.TABLE, service.id, service.name)
+
+
+def _scaled(change: Change, replicas: int) -> Change:
+    for field in REPLICA_FIELDS:
+        if change.before(field[:-1]) is not None:
+            return change.setting({field: replicas})
+    raise CommandFailed(f"{change.name}: scale can only be used with replicated mode; it runs one task on every node")
+
+
+def _forced(change: Change) -> Change:
+    return change.setting({FORCE_UPDATE: (change.before(FORCE_UPDATE) or 0) + 1})
+
+
+def _is_paused(change: Change) -> bool:
+    return (change.seen.get("UpdateStatus") or {}).get("State") in ("paused", "rollback_paused")
+
+
+def _warnings(changes: Sequence[Change]) -> list[str]:
+    """Returns the side effects that any write has on these services."""
+    lines = []
+    for change in changes:
+        if _is_paused(change):
+            lines.append(f"this resumes the paused update of {change.name}, which can then not be rolled back")
+        if any(mode.endswith("Job") for mode in change.before(("Mode",))):
+            lines.append(f"this runs the job {change.name} again")
+    return lines

@@ -1,0 +1,38 @@
+"""`status` on a Docker swarm. The term, the log positions and the PIDs are null in JSON and left out of the text."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.client.quorum import Quorum
+from swarmtui.client.status import service_status
+from swarmtui.commands.docker_swarm.dispatch import with_context
+from swarmtui.commands.docker_swarm.reader import read_view, swarm_status
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.output import Document
+from swarmtui.commands.query.service_health import standings_of, troubles_of
+from swarmtui.commands.query.status_text import status_values, text_of_status
+from swarmtui.docker_swarm.errors import NoLeader
+from swarmtui.objects.counting import down_nodes, task_counts
+
+
+async def show(context: Context, arguments: Arguments) -> None:
+    try:
+        view = await read_view(context.swarm, tasks=True)
+    except NoLeader as error:
+        values = status_values(swarm_status(context.swarm, Quorum(0, 0, 0, held=False, known=False)))
+        values["quorum"] |= dict.fromkeys(("voters", "needed", "reachable"))
+        text = (
+            f"{context.swarm.context}: NO LEADER\n{error}\nDocker lists no nodes or services until a leader is elected"
+        )
+    else:
+        down = down_nodes(view.nodes)
+        standings = standings_of(sorted(view.services, key=lambda one: one.name), view.tasks, view.nodes)
+        services = tuple(service_status(service, own, down) for service, own, _ in standings)
+        status = attrs.evolve(view.status, services=services, tasks=task_counts(view.tasks, down))
+        troubles = [
+            attrs.evolve(one, see=with_context(one.see, status.name))
+            for one in troubles_of(standings, None, context.wall())
+        ]
+        values, text = status_values(status, troubles), text_of_status(status, troubles=troubles, is_local=False)
+    context.out.show(Document({**values, "term": None}, text))

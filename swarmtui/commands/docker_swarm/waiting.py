@@ -1,0 +1,89 @@
+"""Waits for a change that Docker has accepted, through elections and broken connections."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
+
+import trio
+
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.query.convergence import Convergence
+from swarmtui.commands.waiting.services import UpdateVerdict, wait_for_service
+from swarmtui.docker_swarm.errors import NoLeader, OutcomeUnknown, Unreachable
+from swarmtui.objects.records import Service, Task
+
+POLL_S = 0.5
+OUTAGE_MAX_S = 60.0  # Docker needs 10 to 30 s for an election
+STILL_S = 600.0  # Docker reports no progress while it pulls an image
+
+
+async def through_outages(context: Context, wait: Callable[[], Awaitable[None]]) -> None:
+    """Runs `wait`, and starts it again after each outage. Raises OutcomeUnknown if one lasts too long."""
+    while True:
+        try:
+            return await wait()
+        except (NoLeader, Unreachable) as error:
+            context.out.show(Note(f"{error}; still waiting"))
+            if not await _comes_back(context):
+                raise OutcomeUnknown(f"the change was accepted, but its result is unknown: {error}") from None
+
+
+async def wait_until(context: Context, condition: Callable[[], Awaitable[bool]]) -> None:
+    async def poll() -> None:
+        while not await condition():  # noqa: ASYNC110  (the state is on another machine)
+            await trio.sleep(POLL_S)
+
+    await through_outages(context, poll)
+
+
+async def _comes_back(context: Context) -> bool:
+    with trio.move_on_after(OUTAGE_MAX_S):
+        while True:
+            await trio.sleep(POLL_S)
+            try:
+                await context.swarm.snapshot(tasks=False)
+            except (NoLeader, Unreachable):
+                continue
+            return True
+    return False
+
+
+async def wait_until_converged(
+    context: Context,
+    arguments: Arguments,
+    ids: Sequence[str],
+    *,
+    until_updated: bool = False,
+    is_rollback: bool = False,
+) -> None:
+    """Returns at once with --detach."""
+    if arguments.flag("detach"):
+        return
+    for id in ids:
+        verdict = DockerVerdict(fails_on_rollback=until_updated and not is_rollback)
+        wait = partial(
+            wait_for_service,
+            context,
+            id,
+            verdict,
+            quiet=arguments.flag("quiet"),
+            until_updated=until_updated,
+            still_s=STILL_S,
+        )
+        await through_outages(context, wait)
+
+
+class DockerVerdict(UpdateVerdict):
+    """Docker's status does not say who began a rollback, but every write clears it: one that we see began after our write."""
+
+    def __init__(self, *, fails_on_rollback: bool) -> None:
+        super().__init__()
+        self._fails_on_rollback = fails_on_rollback
+
+    def look(self, service: Service, own: Sequence[Task], standing: Convergence) -> None:
+        super().look(service, own, standing)
+        status = service.update_status
+        has_failed = self._fails_on_rollback and status is not None and status.state.is_rollback
+        self.rolled_back = "the update failed and was rolled back" if has_failed else ""

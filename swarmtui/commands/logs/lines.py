@@ -1,0 +1,122 @@
+"""Reads the options of `logs` and prints lines with their prefixes."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+
+import attrs
+import trio
+
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.output import Document
+from swarmtui.commands.logs.sources import Source
+from swarmtui.commands.query.time_span import Span, asked_span
+from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine
+
+PREVIEW_S = 0.25  # how long an unfinished line must stay unchanged before `-f` shows it
+JOINED_CHARACTERS_MAX = 1024 * 1024  # of a long line, whose pieces are shown as one
+
+
+@attrs.frozen
+class LogRequest:
+    """Which lines, and how they are shown."""
+
+    span: Span
+    tail: int
+    follow: bool
+    with_time: bool
+    raw: bool
+    apart: bool  # the two streams of a task
+
+    @classmethod
+    def of(cls, arguments: Arguments, now: float, apart: bool) -> LogRequest:
+        span = asked_span(arguments, now)
+        tail = arguments.get("tail")
+        return cls(
+            span,
+            OUTPUT_TAIL_MAX if tail in (None, "all") else int(tail),
+            arguments.flag("follow") and (span.until is None or span.until > now),
+            arguments.flag("timestamps"),
+            arguments.flag("raw"),
+            apart,
+        )
+
+    @property
+    def last_before_end(self) -> bool:
+        """The last lines before an end that is over: not those that the node holds last."""
+        return not self.follow and self.span.until is not None and self.tail < OUTPUT_TAIL_MAX
+
+
+@attrs.define
+class LinePrinter:
+    """Shows lines, and the pieces of a long one to people as one."""
+
+    _context: Context
+    _wanted: LogRequest
+    _begun: dict[tuple[str, str], tuple[Source, OutputLine]] = attrs.field(factory=dict)  # by task and stream
+    _previewed: dict[tuple[str, str], int] = attrs.field(factory=dict)  # characters of `_begun`
+    _shades: dict[str, int] = attrs.field(factory=dict)  # by service
+    any: bool = False
+
+    def show(self, source: Source, line: OutputLine) -> None:
+        self.any = True
+        key = (source.task.id, line.stream)
+        _, before = self._begun.pop(key, (source, None))
+        whole = line if before is None else _joined(before, line)
+        goes_on = line.partial and len(whole.text) < JOINED_CHARACTERS_MAX
+        if goes_on:
+            self._begun[key] = (source, whole)
+        else:
+            self._previewed.pop(key, None)
+        shade = self._shades.setdefault(source.task.service_id, len(self._shades))
+        shown = _document(source, line, whole, self._wanted, goes_on=goes_on)
+        self._context.out.show(attrs.evolve(shown, shade=shade))
+
+    async def preview(self) -> None:
+        """Shows people what is new in unfinished lines, such as a prompt. The whole line still follows when it ends."""
+        while True:
+            before = dict(self._begun)
+            await trio.sleep(PREVIEW_S)
+            for key, (source, line) in before.items():
+                if self._begun.get(key) is before[key] and (new := line.text[self._previewed.get(key, 0) :]):
+                    self._previewed[key] = len(line.text)
+                    shown = _document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._wanted)
+                    self._context.out.show(attrs.evolve(shown, value={}, shade=self._shades[source.task.service_id]))
+
+    def finish(self) -> None:
+        """What never came to its end."""
+        for source, line in self._begun.values():
+            known = _document(source, line, line, self._wanted)
+            self._context.out.show(attrs.evolve(known, value={}))  # programs have read its pieces
+        self._begun.clear()
+
+
+def _joined(before: OutputLine, line: OutputLine) -> OutputLine:
+    raw = before.written + line.written if before.raw or line.raw else b""
+    return attrs.evolve(line, text=before.text + line.text, raw=raw)
+
+
+def _document(
+    source: Source, line: OutputLine, whole: OutputLine, wanted: LogRequest, *, goes_on: bool = False
+) -> Document:
+    head = "" if wanted.raw else f"{source.prefix}    | "
+    if wanted.with_time:
+        moment = datetime.fromtimestamp(line.time, UTC).isoformat(timespec="microseconds").replace("+00:00", "Z")
+        head = f"{moment} {head}"
+    value = {
+        "time": line.time,
+        "task": source.name,
+        "task_id": source.task.id,
+        "node": source.node_name,
+        "stream": line.stream,
+        "text": line.text,
+        "partial": line.partial,
+    }
+    return Document(
+        value,
+        head + whole.text,
+        data=head.encode() + whole.raw + b"\n" if whole.raw else None,
+        own=len(head),
+        to_error=wanted.apart and line.stream == "stderr",
+        goes_on=goes_on,
+    )

@@ -1,0 +1,33 @@
+"""Warns about the tasks that a drain stops without replacing them."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.docker_text import counted
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.query.views import fetch
+from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.objects.states import RestartCondition, TaskState
+
+
+async def losses_by_drain(context: Context, node_id: str) -> list[Note]:
+    """A plain drain replaces no task whose restart condition is none, which is the default of a Compose file."""
+    before = await fetch(context, "service", "task", node_id=node_id)
+    replicated = {service.id for service in before.services if isinstance(service.mode, ReplicatedMode)}
+    lost = Counter(
+        task.service_name
+        for task in before.tasks
+        if task.node_id == node_id
+        and task.service_id in replicated
+        and task.desired_state is TaskState.RUNNING
+        and task.spec.restart_policy.condition is RestartCondition.NONE
+    )
+    return [
+        Note(
+            f"{name} loses {counted(count, 'task')} because it is set not to restart; start it again with: "
+            f"swarmtui restart {name}"
+        )
+        for name, count in sorted(lost.items())
+    ]

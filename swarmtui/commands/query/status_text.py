@@ -1,0 +1,114 @@
+"""Formats the output of `status` as text and JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import compress
+from typing import TYPE_CHECKING, Any
+
+import attrs
+
+from swarmtui.commands.framework.quorum import Health, quorum_of
+from swarmtui.commands.query.headline import Replicas, headline
+from swarmtui.commands.query.service_health import Trouble
+
+if TYPE_CHECKING:
+    from swarmtui.client.status import ClusterStatus, NodeStatus, ServiceStatus
+
+HEADINGS = ("NODE", "ROLE", "STATE", "TERM", "COMMIT", "LAST", "AVAILABILITY", "STATUS", "PID")
+LOCAL_HEADINGS = ("TERM", "COMMIT", "LAST", "PID")  # Docker does not report these
+
+
+def status_values(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> dict[str, Any]:
+    """The JSON object that scripts read: its fields are a contract. `trouble` of a service is "" where all is well."""
+    values: dict[str, Any] = attrs.asdict(status)
+    for service in values["services"]:
+        service["trouble"] = "; ".join(one.text for one in troubles if one.service == service["name"])
+    return values
+
+
+def health_words(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> str:
+    """The headline, which the console shows as its badge."""
+    quorum = quorum_of(status)
+    if quorum.health is Health.UNKNOWN:
+        return "NOT KNOWN"  # scripts know this spelling
+    replicas = (Replicas(one.name, one.running, one.wanted, one.completed, bool(one.job)) for one in status.services)
+    return str(headline(quorum, troubles, replicas))
+
+
+def text_of_status(
+    status: ClusterStatus,
+    way: str = "",
+    troubles: Sequence[Trouble] = (),
+    waiting: Sequence[str] = (),
+    *,
+    is_local: bool = True,
+) -> str:
+    """`way`: to a quorum, if there is none. `waiting`: a sentence for each service that is on its way."""
+    quorum = status.quorum
+    leader = f", leader {status.leader}" if status.leader else ", no leader" if quorum.known else ""
+    term = f", term {status.term}" if is_local else ""
+    lines = [
+        f"{status.name}: {health_words(status, troubles)}{leader}{term}",
+        f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_consequence(status)}",
+    ]
+    if status.stale:
+        lines.append("stale: showing the last known state, which may be out of date")
+    lines += [f"NOTE: {node.disk}" for node in status.nodes if node.disk]
+    told = {trouble.text for trouble in troubles}
+    lines += [f"NOTE: {text}" for text in status.ports if text not in told]
+    if not way:  # which says the same, and what to do about it
+        lines += [f"NOTE: {node.name}: {node.why}" for node in status.nodes if node.why]
+    shown = [is_local or heading not in LOCAL_HEADINGS for heading in HEADINGS]
+    rows = [list(compress(row, shown)) for row in (HEADINGS, *map(_row, status.nodes))]
+    widths = [max(len(row[column]) for row in rows) for column in range(sum(shown))]
+    lines.append("")
+    lines += ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
+    lines.append("")
+    tasks = ", ".join(f"{count} {state}" for state, count in status.tasks.items()) or "none"
+    if status.services:
+        words = ", ".join(map(_service_words, status.services))
+        lines.append(f"services: {words}")
+    lines += [f"  {line}" for line in (*troubles, *waiting)]
+    lines.append(f"tasks: {tasks}")
+    lines += [f"fault: {fault}" for fault in status.faults]
+    if way:
+        lines.append(way)
+    elif status.faults:
+        lines.append("heal them with: swarmtui heal")
+    return "\n".join(lines)
+
+
+def _service_words(service: ServiceStatus) -> str:
+    if service.job and not service.stopped:
+        word = f"({service.job})"
+    elif service.running:
+        word = f"{service.running}/{service.wanted}"
+    elif service.stopped:
+        word = "stopped"
+    else:
+        word = "complete" if 0 < service.wanted <= service.completed else f"0/{service.wanted}"
+    return f"{service.name} {word}"
+
+
+def _consequence(status: ClusterStatus) -> str:
+    quorum = quorum_of(status)
+    if quorum.health is Health.NO_QUORUM:
+        return "no writes until more are reachable"
+    if quorum.health.stops_writes:
+        return "no writes until a leader is elected"
+    if quorum.health is Health.UNKNOWN:
+        return "quorum unknown; try again"
+    return f"{quorum.may_fail} may fail" if quorum.may_fail else "one more failure stops writes"
+
+
+def _row(node: NodeStatus) -> tuple[str, ...]:
+    return (
+        node.name,
+        node.role,
+        node.state,
+        *(("-" if value is None else str(value)) for value in (node.term, node.commit, node.last)),
+        node.availability,
+        node.status,
+        str(node.pid or "-"),
+    )

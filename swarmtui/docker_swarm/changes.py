@@ -1,0 +1,133 @@
+"""Changes the spec of a service or node by patching Docker's own JSON.
+
+A spec is never rebuilt from our records, which would lose the fields we do not know. It is read without Docker's defaults,
+because writing those back replaces every task. Docker rejects a write whose version is out of date; it is repeated only if
+nobody else changed the same fields. A write that times out is never repeated.
+"""
+
+from __future__ import annotations
+
+import copy
+import json
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+import attrs
+
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.errors import Refused, SwarmError
+from swarmtui.docker_swarm.redaction import redacted
+
+ATTEMPTS_MAX = 5
+OUT_OF_SEQUENCE = "update out of sequence"
+
+Field = tuple[str, ...]
+"""The keys that lead to a value in a spec."""
+
+
+class Conflict(SwarmError):
+    """Somebody else changed the same object first."""
+
+
+@attrs.frozen
+class Change:
+    """A change to the object at `path`, which was `seen` when the change was planned. A value of None removes its field."""
+
+    path: str
+    name: str
+    seen: Mapping[str, Any] = attrs.field(repr=False)  # holds environment values
+    values: Mapping[Field, Any] = attrs.field(factory=dict, repr=False)
+    is_rollback: bool = False
+
+    def before(self, field: Field) -> Any:
+        return _value_at(self.seen["Spec"], field)
+
+    @property
+    def is_needed(self) -> bool:
+        return self.is_rollback or any(self.before(field) != value for field, value in self.values.items())
+
+    def setting(self, values: Mapping[Field, Any]) -> Change:
+        return attrs.evolve(self, values={**self.values, **values})
+
+    def describe(self) -> list[str]:
+        """Returns a line for each field that changes. Environment values are left out."""
+        spec = self.seen["Spec"]
+        after = self.seen["PreviousSpec"] if self.is_rollback else _patched(spec, self.values)
+        old, new = dict(_leaves(spec)), dict(_leaves(after))
+        shown_old, shown_new = dict(_leaves(redacted(spec))), dict(_leaves(redacted(after)))
+        lines = []
+        for field in sorted(old.keys() | new.keys()):
+            if old.get(field) == new.get(field):
+                continue
+            name = ".".join(field).removeprefix("TaskTemplate.").removeprefix("ContainerSpec.")
+            if name.startswith("Env."):
+                lines.append(f"{name}: {'added' if field not in old else 'changed' if field in new else 'removed'}")
+            else:
+                lines.append(f"{name}: {_text(shown_old.get(field))} -> {_text(shown_new.get(field))}")
+        return lines
+
+
+async def begin_change(swarm: DockerSwarm, table: str, id: str, name: str) -> Change:
+    """Reads a service or node and returns an empty change to it."""
+    path = f"/{table}s/{id}"
+    return Change(path, name, await swarm.get_for_update(path))
+
+
+async def apply_change(swarm: DockerSwarm, change: Change) -> list[str]:
+    """Writes the change and returns Docker's warnings. Raises Conflict."""
+    current = change.seen
+    for _ in range(ATTEMPTS_MAX):
+        query = {"version": str(current["Version"]["Index"])} | ({"rollback": "previous"} if change.is_rollback else {})
+        try:
+            answer = await swarm.post(f"{change.path}/update", query, _patched(current["Spec"], change.values))
+        except Refused as error:
+            if OUT_OF_SEQUENCE not in str(error):
+                raise
+        else:
+            return list((answer or {}).get("Warnings") or ())
+        current = await swarm.get_for_update(change.path)
+        if _conflicts(change, current):
+            break
+    raise Conflict(f"{change.name} was changed by someone else in the meantime; check it and try again")
+
+
+def _conflicts(change: Change, current: Mapping[str, Any]) -> bool:
+    if change.is_rollback:
+        return any(current.get(key) != change.seen[key] for key in ("Spec", "PreviousSpec"))
+    return any(_value_at(current["Spec"], field) != change.before(field) for field in change.values)
+
+
+def _value_at(value: Any, field: Field) -> Any:
+    for key in field:
+        value = (value or {}).get(key)
+    return value
+
+
+def _patched(spec: dict[str, Any], values: Mapping[Field, Any]) -> dict[str, Any]:
+    spec = copy.deepcopy(spec)
+    for (*parents, last), value in values.items():
+        parent = spec
+        for key in parents:
+            parent[key] = parent.get(key) or {}
+            parent = parent[key]
+        if value is None:
+            parent.pop(last, None)
+        else:
+            parent[last] = value
+    return spec
+
+
+def _leaves(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
+    if isinstance(value, list) and field[-1] == "Env":
+        value = dict(entry.partition("=")[::2] for entry in value)
+    if isinstance(value, dict):
+        for key, inner in value.items():
+            yield from _leaves(inner, (*field, key))
+    else:
+        yield field, value
+
+
+def _text(value: Any) -> str:
+    if value is None:
+        return "(none)"
+    return value if value and isinstance(value, str) else json.dumps(value, ensure_ascii=False)
