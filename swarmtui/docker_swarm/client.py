@@ -38,7 +38,8 @@ from swarmtui.util.screen_text import one_line
 
 API_VERSION_MIN = (1, 41)
 RESPONSE_LIMIT_S = 30.0  # longer than the 20 s after which Docker reports that it has no leader
-FIRST_RESPONSE_LIMIT_S = 60.0  # the user may have to type a passphrase
+SLOW_RESPONSE_LIMIT_S = 60.0  # for a registry, and for the first connection, which may prompt
+REGISTRY_ROUTE = "/distribution/"
 RESPONSE_BYTES_MAX = 256 * 1024 * 1024
 REQUEST_CONNECTIONS_MAX = 2
 STREAMS_MAX = 32
@@ -261,14 +262,16 @@ class DockerSwarm:
         url = f"http://docker{prefix}{quote(path, safe='/:@', errors='replace')}" + (
             f"?{urlencode(query)}" if query else ""
         )
-        limit_s = RESPONSE_LIMIT_S if self._dialer.dials else FIRST_RESPONSE_LIMIT_S
+        limit_s = (
+            SLOW_RESPONSE_LIMIT_S if path.startswith(REGISTRY_ROUTE) or not self._dialer.dials else RESPONSE_LIMIT_S
+        )
         limits = {"write": limit_s, "pool": limit_s, "read": None if is_stream else limit_s}
         try:
             with self._connection_errors():
                 async with (self._streams if is_stream else self._requests).stream(
                     method,
                     url,
-                    headers={"Content-Type": "application/json", **(headers or {})},
+                    headers=[("Content-Type", "application/json"), *(headers or {}).items()],
                     content=None if body is None else json.dumps(body).encode(),
                     extensions={"timeout": limits},
                 ) as response:
@@ -305,7 +308,7 @@ class DockerSwarm:
 
     def _error(self, path: str, status: int, response: bytearray, request: Any) -> SwarmError:
         text = Fields(as_object(bytes(response))).text("message") or f"{self.context} returned HTTP status {status}"
-        if status >= 500 and _NO_LEADER.search(text) and not path.startswith("/distribution/"):
+        if status >= 500 and _NO_LEADER.search(text) and not path.startswith(REGISTRY_ROUTE):
             return self._no_leader()
         variables = Fields(request)["TaskTemplate"]["ContainerSpec"].texts("Env")
         return Refused(status, one_line(redacted_error(_RPC_PREFIX.sub("", text), variables)))

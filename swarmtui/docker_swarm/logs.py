@@ -6,6 +6,7 @@ into several messages, and only the last ends in a newline. Messages of differen
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import aclosing, asynccontextmanager
@@ -24,7 +25,8 @@ from swarmtui.util.screen_text import one_line
 RETRY_S = 1.0
 RETRY_MAX_S = 30.0
 OVERLAP_S = 10.0  # read again after a break, because the clocks of the nodes differ
-STDOUT = 1
+SILENCE_LIMIT_S = 15.0
+STDOUT, DOCKER_ERRORS = 1, 3
 
 _HEADER = re.compile(
     rb"(\d{4}-\d\d-\d\dT[\d:.]+Z) \S*?com\.docker\.swarm\.node\.id=(\w*),"
@@ -59,12 +61,14 @@ class LogGap:
 class LogParser:
     """Turns the bytes of a response into whole lines."""
 
-    def __init__(self, tty: bool) -> None:
-        self._tty = tty
+    def __init__(self) -> None:
+        self._tty: bool | None = None
         self._buffer = b""
         self._partial: dict[tuple[str, int], tuple[LogLine, bytes]] = {}
 
     def feed(self, data: bytes) -> Iterator[LogLine | LogGap]:
+        if self._tty is None and data:  # a frame starts with its stream number, and a bare message with text
+            self._tty = data[0] > DOCKER_ERRORS
         self._buffer += data
         return self._unframed() if self._tty else self._framed()
 
@@ -129,7 +133,6 @@ async def open_logs(
     kind: Kind,
     id: str,
     *,
-    tty: bool = False,
     follow: bool = False,
     tail: int | None = None,
     since: float = 0.0,
@@ -139,17 +142,25 @@ async def open_logs(
     query |= {"follow": str(int(follow)), "tail": "all" if tail is None else str(tail)}
     if since:
         query["since"] = f"{since:.9f}"
-    async with swarm.stream(f"/{kind}s/{id}/logs", query) as chunks, aclosing(_lines(chunks, tty)) as lines:
+    async with swarm.stream(f"/{kind}s/{id}/logs", query) as chunks, aclosing(_lines(chunks, follow)) as lines:
         yield lines
 
 
-async def _lines(chunks: AsyncIterator[bytes], tty: bool) -> AsyncGenerator[LogLine | LogGap, None]:
-    parser = LogParser(tty)
-    async for chunk in chunks:
+async def _lines(chunks: AsyncIterator[bytes], follow: bool) -> AsyncGenerator[LogLine | LogGap, None]:
+    """Even without `follow`, Docker keeps waiting for a node that has just died."""
+    parser = LogParser()
+    while True:
+        chunk = None
+        with trio.move_on_after(math.inf if follow else SILENCE_LIMIT_S) as silence:
+            chunk = await anext(chunks, None)
+        if chunk is None:
+            break
         for line in parser.feed(chunk):
             yield line
     for line in parser.finish():
         yield line
+    if silence.cancelled_caught:
+        yield LogGap(f"the logs may be incomplete: Docker sent nothing for {SILENCE_LIMIT_S:g} s")
 
 
 async def follow_logs(
@@ -158,7 +169,6 @@ async def follow_logs(
     id: str,
     report: Callable[[LogLine | LogGap], Awaitable[object]],
     *,
-    tty: bool = False,
     tail: int | None = None,
     since: float = 0.0,
 ) -> None:
@@ -168,7 +178,7 @@ async def follow_logs(
     while True:
         reported = dict(newest)
         try:
-            async with open_logs(swarm, kind, id, tty=tty, follow=True, tail=tail, since=since) as lines:
+            async with open_logs(swarm, kind, id, follow=True, tail=tail, since=since) as lines:
                 async for line in lines:
                     if isinstance(line, LogGap):
                         if line != last_gap:

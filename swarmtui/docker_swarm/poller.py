@@ -55,8 +55,9 @@ class PollTiming:
     active_s: float = 10.0  # how long a service's tasks are polled after a change; longer than Docker's restart delay
     all_tasks_min_s: float = 2.0
     all_tasks_factor: float = 20.0  # the pause after listing all tasks, as a multiple of the time it took
-    overdue_s: float = 1.25  # how much longer than last time a request may take before the snapshot counts as stale
-    ping_s: float = 1.0
+    overdue_s: float = 0.5  # a request is overdue after this plus twice its previous duration
+    probe_s: float = 1.0
+    slow_s: float = 5.0  # after this, an overdue request makes the snapshot stale even if the probes succeed
 
 
 class Poller:
@@ -72,7 +73,7 @@ class Poller:
         self._focus: frozenset[str] = frozenset()
         self._active_until: dict[str, float] = {}
         self._all_tasks_due = -math.inf
-        self._took_s: dict[str, float] = {"nodes": 0.0}
+        self._took_s: dict[str, float] = {"nodes": 0.0, "info": 0.0}
 
     def focus(self, service_ids: Iterable[str]) -> None:
         """Includes the tasks of these services in every poll."""
@@ -88,7 +89,7 @@ class Poller:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._follow_events)
             while True:
-                self._wake = trio.Event()
+                self._wake, started = trio.Event(), trio.current_time()
                 try:
                     self._report_snapshot(await self._poll())
                 except SwarmError as error:
@@ -96,7 +97,7 @@ class Poller:
                     self._report_failure(error)
                 is_unreachable = self._last.state is Link.UNREACHABLE
                 with trio.move_on_after(pause_s if is_unreachable else timing.interval_s):
-                    await trio.sleep(timing.interval_min_s)
+                    await trio.sleep(max(timing.interval_min_s, trio.current_time() - started))
                     await self._wake.wait()
                 pause_s = min(2 * pause_s, timing.retry_max_s) if is_unreachable else timing.interval_s
 
@@ -120,37 +121,30 @@ class Poller:
         return builder.build(swarm.cluster)
 
     async def _watched(self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
-        """Awaits a request, and reports if it is overdue. Without a leader, Docker takes 20 s to return an error."""
-        started = trio.current_time()
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._report_overdue, self._timing.overdue_s + 2 * self._took_s.get(name, math.inf))
-            try:
-                result: T | SwarmError = await request
-            except SwarmError as error:
-                result = error  # raised below, so that the nursery does not wrap it in a group
-            nursery.cancel_scope.cancel()
-        if isinstance(result, SwarmError):
-            raise result
-        if is_typical:
-            self._took_s[name] = trio.current_time() - started
+        """Awaits a request, and diagnoses it if it is overdue. Without a leader, Docker takes 20 s to return an error."""
+        started, limit_s = trio.current_time(), self._timing.overdue_s + 2 * self._took_s.get(name, math.inf)
+        result = await _if_late(request, limit_s, self._diagnose)
+        if is_typical:  # capped, so that one outage does not delay later polls
+            self._took_s[name] = min(trio.current_time() - started, limit_s)
         return result
 
-    async def _report_overdue(self, after_s: float) -> None:
-        await trio.sleep(after_s)
-        context = self._swarm.context
+    async def _diagnose(self) -> None:
+        """Uses a second connection to tell a silent engine and a silent leader from a slow response."""
+        swarm = self._swarm
+        suspected: SwarmError = Unreachable(f"{swarm.context} does not respond")
 
-        async def report_silence() -> None:
-            await trio.sleep(self._timing.ping_s)
-            self._report_failure(Unreachable(f"{context} does not respond"))
+        async def report() -> None:
+            self._report_failure(suspected)
 
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(report_silence)
-            try:
-                await self._swarm.ping()
-                self._report_failure(NoLeader(f"{context} responds, but the swarm's leader does not"))
-            except SwarmError as error:
-                self._report_failure(error)
-            nursery.cancel_scope.cancel()
+        try:
+            await _if_late(swarm.ping(), self._timing.probe_s, report)
+            suspected = NoLeader(f"{swarm.context} responds, but the swarm's leader does not")
+            await _if_late(swarm.get(f"/nodes/{swarm.node_id}"), self._timing.probe_s, report)
+            await trio.sleep(self._timing.slow_s)
+            suspected = Unreachable(f"{swarm.context} is slow to respond")
+        except SwarmError as error:
+            suspected = error
+        await report()
 
     def _report_snapshot(self, snapshot: Snapshot) -> None:
         found = Differences(self._last.snapshot, snapshot)
@@ -176,3 +170,22 @@ class Poller:
                         async for _ in chunks:
                             self.hurry()
             await trio.sleep(pause_s)
+
+
+async def _if_late(request: Awaitable[T], limit_s: float, action: Callable[[], Awaitable[None]]) -> T:
+    """Runs `action` beside a request that takes too long. Cancelling the request instead would close its connection."""
+
+    async def wait_and_act() -> None:
+        await trio.sleep(limit_s)
+        await action()
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(wait_and_act)
+        try:
+            result: T | SwarmError = await request
+        except SwarmError as error:
+            result = error  # raised below, so that the nursery does not wrap it in a group
+        nursery.cancel_scope.cancel()
+    if isinstance(result, SwarmError):
+        raise result
+    return result
