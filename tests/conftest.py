@@ -17,7 +17,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-pytest_plugins = ["tests.required", "tests.docker_swarm.real_swarm"]
+pytest_plugins = ["tests.required", "tests.docker_swarm.fake_engine", "tests.docker_swarm.real_swarm"]
 
 WAITING = ("machines", "promises", "host", "console", "agent", "commands", "cli", "cluster", "client")
 COMPUTING = ("sim", "manager", "fuzz", "store", "objects")

@@ -71,10 +71,9 @@ def busybox_archive() -> bytes:
 
 
 class OwnEngine:
-    """`address` is its DOCKER_HOST. One that is `apart` has a network namespace with nothing but loopback, and may be a swarm."""
+    """`address` is its DOCKER_HOST."""
 
-    def __init__(self, directory: Path, proxy: str, apart: bool = False) -> None:
-        self._apart = apart
+    def __init__(self, directory: Path, proxy: str) -> None:
         self.directory, self._proxy = directory, proxy
         self.socket = directory / "d.sock"
         self.address = f"unix://{self.socket}"
@@ -98,7 +97,6 @@ class OwnEngine:
     def start(self) -> None:
         own = dict.fromkeys(("HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"), self._proxy)
         command = [
-            *(("unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh") if self._apart else ()),
             *("dockerd", "--data-root", self.directory / "data", "--exec-root", self.directory / "exec"),
             *("--pidfile", self.directory / "pid", "--host", self.address, "--group", "root"),
             *(
@@ -107,7 +105,7 @@ class OwnEngine:
                 "--ip-forward=false",
                 "--storage-driver=vfs",
                 "--bridge",
-                "none" if self._apart else self._bridge,
+                self._bridge,
             ),
             *("--default-address-pool", f"base={self._addresses}.128/25,size=28"),
         ]
@@ -165,8 +163,7 @@ class OwnEngine:
         for process in below:
             if process.is_running():
                 process.kill()
-        if not self._apart:
-            subprocess.run(["ip", "link", "delete", self._bridge], check=True)
+        subprocess.run(["ip", "link", "delete", self._bridge], check=True)
         for line in reversed(Path("/proc/mounts").read_text().splitlines()):  # an engine that was killed leaves its own
             if (place := line.split()[1]).startswith(f"{self.directory}/"):
                 subprocess.run(["umount", place], check=True)
@@ -184,14 +181,13 @@ class _Refuser(http.server.BaseHTTPRequestHandler):
 
 
 @contextmanager
-def own_engine(*, apart: bool = False) -> Iterator[OwnEngine]:
+def own_engine() -> Iterator[OwnEngine]:
     """With its one image. Its directory is short, for sockets have short names."""
     refuser = http.server.ThreadingHTTPServer(("127.0.0.1", 0), _Refuser)
     threading.Thread(target=refuser.serve_forever, daemon=True).start()
     directory = Path(tempfile.mkdtemp(prefix="engine-", dir="/var/tmp"))
-    engine = OwnEngine(directory, f"http://127.0.0.1:{refuser.server_address[1]}", apart)
-    if not apart:
-        engine.make_bridge()
+    engine = OwnEngine(directory, f"http://127.0.0.1:{refuser.server_address[1]}")
+    engine.make_bridge()
     try:
         engine.start()
         engine.make_image()

@@ -35,7 +35,7 @@ from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.yaml import YAML_BYTES_MAX
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile
 from swarmtui.project.compose.secrets import in_namespace
-from swarmtui.project.export.stack_file import as_yaml, swarm_file
+from swarmtui.project.export.stack_file import SwarmFile, as_yaml, swarm_file
 
 PIPED_NAME = "(standard input).yaml"
 
@@ -100,17 +100,27 @@ def _as_stack(file: ClusterFile, stack: str) -> ClusterFile:
 
 def show_for_docker(context: Context, arguments: Arguments) -> None:
     """The file on standard output, the notes beside it."""
+    made = translate_project(context, arguments)
+    context.out.show(Document(made.tables, text=as_yaml(made.tables).rstrip("\n"), escapable=True))
+    for note in made.notes:
+        context.out.show(Note(note))
+
+
+def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> SwarmFile:
     paths, choice = _chosen(context, arguments)
     directory, texts = paths[0].parent, project_texts(paths, choice, context.place.start, context.place.environment)
     try:
         made = swarm_file(
-            texts.files, texts.surroundings, name=name_of(directory), directory=str(directory), profiles=texts.profiles
+            texts.files,
+            texts.surroundings,
+            name=name_of(directory),
+            directory=str(directory),
+            profiles=texts.profiles,
+            to_deploy=to_deploy,
         )
     except InvalidClusterFile as error:
         raise texts.refusal(error) from None
-    context.out.show(Document(made.tables, text=as_yaml(made.tables).rstrip("\n"), escapable=True))
-    for note in (*texts.notes, *made.notes):
-        context.out.show(Note(note))
+    return attrs.evolve(made, notes=(*texts.notes, *made.notes))
 
 
 def _chosen(context: Context, arguments: Arguments) -> tuple[tuple[Path, ...], Choice]:

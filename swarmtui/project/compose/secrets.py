@@ -52,7 +52,7 @@ def read_sources(top: Table, environment: Mapping[str, str]) -> tuple[ValueSourc
             if not isinstance(value, dict):  # it may be the secret itself, so it is not quoted
                 value = {}
             table = Table(value, f"{kind}s.{key}", (*origins, "name", "labels"), top.problems, _NOT_HERE)
-            source = _source(kind, key, table, environment)
+            source = read_source(kind, key, table, environment)
             if sum(map(bool, (source.file, source.variable, source.external, "content" in table))) != 1:
                 top.problems.add(table.path, f"needs exactly one of {', '.join(origins)}")
             if any((one.kind, one.name.lower()) == (kind, source.name.lower()) for one in sources):
@@ -61,7 +61,7 @@ def read_sources(top: Table, environment: Mapping[str, str]) -> tuple[ValueSourc
     return tuple(sources)
 
 
-def _source(kind: str, key: str, table: Table, environment: Mapping[str, str]) -> ValueSource:
+def read_source(kind: str, key: str, table: Table, environment: Mapping[str, str]) -> ValueSource:
     is_old_form = isinstance(table.raw("external"), dict)  # external: {name: NAME}
     name = (table.table("external", ("name",)) if is_old_form else table).text("name", "")
     try:

@@ -72,8 +72,16 @@ def _build_comment(name: str, build: Build) -> str:
 
 def escaped(value: Any) -> Any:
     """As it has to be written to be read as it is."""
+    return _replaced(value, "$", "$$")
+
+
+def unescaped(value: Any) -> Any:
+    return _replaced(value, "$$", "$")
+
+
+def _replaced(value: Any, old: str, new: str) -> Any:
     if isinstance(value, Mapping):
-        return {key: escaped(item) for key, item in value.items()}
+        return {key: _replaced(item, old, new) for key, item in value.items()}
     if isinstance(value, list):
-        return [escaped(item) for item in value]
-    return value.replace("$", "$$") if isinstance(value, str) else value
+        return [_replaced(item, old, new) for item in value]
+    return value.replace(old, new) if isinstance(value, str) else value

@@ -15,9 +15,10 @@ import attrs
 
 from swarmtui.objects.states import Runtime
 from swarmtui.parsing.located import Source, Written
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, shown
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, shown
 from swarmtui.project.cluster_file import all_of
 from swarmtui.project.compose.build import default_image
+from swarmtui.project.compose.secrets import ValueSource, read_source
 from swarmtui.project.compose.service import Surroundings
 from swarmtui.project.compose.volumes import is_path
 from swarmtui.project.export.cluster_toml import escaped
@@ -40,26 +41,50 @@ _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*"
 
 @attrs.frozen
 class SwarmFile:
-    """`notes` name all that was left out or means something else there, each a sentence."""
+    """`notes` name all that was left out or means something else there, each a sentence. In `tables`, `$` is escaped.
+
+    `left_out` are the services that are not in `tables`, and `built` those whose image the project builds."""
 
     tables: Mapping[str, Any]
     notes: tuple[str, ...]
+    project: str
+    left_out: frozenset[str]
+    built: frozenset[str]
+    sources: tuple[ValueSource, ...]
 
 
 def swarm_file(
-    files: Sequence[FileText], surroundings: Surroundings, *, name: str, directory: str, profiles: Collection[str] = ()
+    files: Sequence[FileText],
+    surroundings: Surroundings,
+    *,
+    name: str,
+    directory: str,
+    profiles: Collection[str] = (),
+    to_deploy: bool = False,
 ) -> SwarmFile:
-    """`name` is the project's where the files give none. Raises InvalidClusterFile."""
+    """`name` is the project's where the files give none. Raises InvalidClusterFile.
+
+    With `to_deploy`, the caller stores the secrets and configs in `sources`, checks the images, and reports on both."""
     problems = Problems()
     reader = ProjectReader(surroundings.environment, surroundings.read_file, problems)
     root, made = Written({}, Source("")), None
     with problems.collecting():
         root = reader.read(files)
         variables = [one.value for secret in _part(root, "secrets").values() if (one := secret.get("environment"))]
-        how = Translation(reader, problems, surroundings, directory, set(_awaited(root)), set(map(str, variables)))
+        how = Translation(
+            reader, problems, surroundings, directory, set(_awaited(root)), set(map(str, variables)), to_deploy
+        )
         own_name = root.place_of("cluster.name").value
-        tables = _tables(root, own_name if isinstance(own_name, str) else name, profiles, how)
-        made = SwarmFile(escaped(tables), (*reader.notes, *surroundings.notes, *how.notes))
+        project, services = own_name if isinstance(own_name, str) else name, _part(root, "services")
+        tables = _tables(root, project, profiles, how)
+        made = SwarmFile(
+            escaped(tables),
+            (*reader.notes, *surroundings.notes, *how.notes),
+            project,
+            left_out=frozenset(services.keys() - tables["services"].keys()),
+            built=frozenset(key for key, service in services.items() if service.get("build")),
+            sources=tuple(how.sources),
+        )
     if made is None or problems.found:
         raise all_of(problems.once_each(), root, len(reader.names) > 1)
     return made
@@ -102,8 +127,12 @@ def _tables(root: Written, project: str, profiles: Collection[str], how: Transla
     return tables
 
 
+def is_refused_name(name: str) -> bool:
+    return "." in name or not name[-1:].isalnum()
+
+
 def _note_refused_name(name: str, how: Translation) -> None:
-    if "." in name or not name[-1:].isalnum():
+    if is_refused_name(name):
         how.notes.append(f"{name}: rename it; Docker Swarm rejects names that contain a dot or end in - or _")
 
 
@@ -135,17 +164,28 @@ def _declared(kind: str, name: str, root: Written, how: Translation) -> Written:
     if kind == "networks" and (driver := one.get("driver")) and driver.value == "bridge":
         how.notes.append(f"networks.{name}: changed from bridge to overlay, because a bridge network cannot span nodes")
         return one.without("driver_opts").with_keys(driver="overlay")
-    if kind in ("networks", "volumes") or one.get("external") or one.get("driver"):
+    if kind in ("networks", "volumes") or _is_external(one) or one.get("driver"):
         return one
-    if path := one.get("file"):
-        return one.with_keys(file=how.path(str(path.value), path))
-    variable = one.get("environment")
-    if variable is None and one.get("content") is None:
+    path, variable = one.get("file"), one.get("environment")
+    if path is None and variable is None and one.get("content") is None:
         raise how.reader.refusal(one, f"{kind}.{name}", "needs one of file, environment, external")
+    if path:
+        one = one.with_keys(file=how.path(str(path.value), path))
+    if how.to_deploy:
+        table = Table(one.plain(), f"{kind}.{name}", tuple(one.table()), how.problems)
+        how.sources.append(read_source(kind.removesuffix("s"), name, table, how.surroundings.environment))
+        return one.without("environment", "content")
+    if path:
+        return one
     create = f"docker {kind.removesuffix('s')} create {shlex.quote(str(one.plain().get('name', name)))}"
     way = f'printf %s "${variable.value}" | {create} -' if variable else f"{create} FILE"
     how.notes.append(f"{kind}.{name} is marked external, because Docker Swarm reads only files; create it first: {way}")
     return one.without("environment", "content", "labels").with_keys(external=True)
+
+
+def _is_external(one: Written) -> bool:
+    external = one.get("external")
+    return external is not None and str(external.value).lower() not in ("false", "no")
 
 
 def _cut(one: Written, shape: Shape, key: str, how: Translation) -> Any:

@@ -18,6 +18,7 @@ from swarmtui.parsing.tables import Problems, Table, as_scalar_text
 from swarmtui.project.compose.deploy import read_condition, read_restart
 from swarmtui.project.compose.keys import MEANINGLESS, NOT_HERE, SERVICE_KEYS
 from swarmtui.project.compose.ports import with_published_port
+from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.project.compose.service import Surroundings, read_env_files
 from swarmtui.project.compose.volumes import is_path
 from swarmtui.project.loader import ProjectReader
@@ -45,6 +46,8 @@ class Translation:
     directory: str
     awaited: Collection[str]
     secret_variables: Collection[str]
+    to_deploy: bool
+    sources: list[ValueSource] = attrs.field(factory=list)
     notes: list[str] = attrs.field(factory=list)
     published: set[str] = attrs.field(factory=set)  # by the services translated so far
 
@@ -73,7 +76,7 @@ def swarm_service(name: str, service: Written, how: Translation) -> Written:
         service = service.without("healthcheck")
     if any("{{." in str(table.raw(word, "")) for word in ("command", "entrypoint", "working_dir")):
         said.append("Docker expands templates such as {{.Task.Slot}} in environment, but not in a command")
-    if service.get("build"):
+    if service.get("build") and not how.to_deploy:
         said.append(
             f"Docker Swarm does not build images: push {table.raw('image')} to a registry that all nodes can reach"
         )

@@ -1,0 +1,168 @@
+"""Decides from the Engine's JSON whether a deployed service is healthy, still starting, or has failed. No I/O.
+
+Our records lack fields that make Docker replace a task, so Docker itself is asked which tasks are up to date.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+import attrs
+
+from swarmtui.commands.framework.output import SlotMark, SlotProgress
+
+STEADY_MIN_S, STEADY_MAX_S = 1.0, 5.0  # the same tasks must run for the service's `monitor`, within these limits
+STUCK_S = 15.0  # longer than a removed service normally takes to free its ports and reservations
+CRASH_LOOP_EXITS = 3
+
+_FAILED = ("failed", "rejected")
+_ENDED = (*_FAILED, "complete", "shutdown", "orphaned", "remove")
+
+
+@attrs.frozen
+class TaskReport:
+    id: str
+    slot: str
+    state: str
+    desired: str
+    error: str
+    job_iteration: int
+    is_current: bool
+
+    @classmethod
+    def read(cls, task: Mapping[str, Any], service: Mapping[str, Any], is_current: bool) -> TaskReport:
+        is_global = any(mode.startswith("Global") for mode in service["Spec"]["Mode"])
+        return cls(
+            task["ID"],
+            str(task.get("NodeID") if is_global else task.get("Slot", 0)),
+            task["Status"]["State"],
+            task["DesiredState"],
+            task["Status"].get("Err", ""),
+            task.get("JobIteration", {}).get("Index", 0),
+            is_current,
+        )
+
+    @property
+    def is_live(self) -> bool:
+        return self.state not in _ENDED and self.desired not in ("shutdown", "remove")
+
+    @property
+    def is_unplaceable(self) -> bool:
+        return self.is_live and self.state == "pending" and bool(self.error)
+
+
+def has_ended(task: Mapping[str, Any]) -> bool:
+    return task["Status"]["State"] in _ENDED
+
+
+@attrs.frozen
+class _Count:
+    """One poll of one service. `obstacle` says why it cannot get further, if nothing is starting or stopping."""
+
+    ready: frozenset[str]
+    wanted: int
+    is_reached: bool
+    word: str
+    activity: str
+    obstacle: str
+
+
+def _count(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Count:
+    ((mode, sizes),) = service["Spec"]["Mode"].items()
+    is_job = mode.endswith("Job")
+    restarts = (service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}).get("Condition") or "any"
+    live = [task for task in tasks if task.is_live]
+    last = {task.slot: task for task in (*tasks, *live) if task.desired != "remove"}.values()
+    current = [task for task in last if task.is_current]
+    ended = [task for task in current if task.state in (*_FAILED, "complete")]
+    completed = [task for task in ended if task.state == "complete" and (is_job or restarts != "any")]
+    running = [task for task in current if task.state == task.desired == "running"]
+    wanted = sizes.get("Replicas", sizes.get("TotalCompletions", len({task.slot for task in (*live, *ended)})))
+    ready = frozenset(task.id for task in (*running, *completed))
+
+    activity = [task.state for task in live if not task.is_unplaceable and not task.state == task.desired == "running"]
+    activity += ["stopping" for task in tasks if task.state == "running" and not task.is_live]
+    obstacles = [task.error for task in current if task.is_unplaceable]
+    obstacles += [f"not restarted after: {task.error or 'exit code 0'}" for task in ended if task not in completed]
+    has_no_node = mode.startswith("Global") and not wanted
+    obstacles += ["no node is eligible"] if has_no_node else []
+    return _Count(
+        ready,
+        wanted,
+        is_reached=len(running) == len(live) <= wanted <= len(ready) and not activity and not has_no_node,
+        word="completed" if is_job or (completed and not running) else "running",
+        activity=", ".join(f"{number} {state}" for state, number in sorted(Counter(activity).items())),
+        obstacle="" if activity else "; ".join(dict.fromkeys(obstacles)),
+    )
+
+
+class ServiceHealth:
+    """Follows one service over several polls. `old_exits` are the IDs of tasks that had ended before the deploy."""
+
+    def __init__(self, name: str, old_exits: Collection[str]) -> None:
+        self.name = name
+        self.healthy_at: float | None = None
+        self._seen_exits = set(old_exits)
+        self._exits = Counter[str]()  # by slot; counted here because Docker deletes old tasks
+        self._last_exit_at, self._last_error = -math.inf, ""
+        self._count: _Count | None = None
+        self._unchanged_since = 0.0
+
+    def restart_timers(self) -> None:
+        """Time without a leader shows neither that the service is stable nor that it is stuck."""
+        self._count = None
+
+    def observe(
+        self, service: Mapping[str, Any], tasks: Sequence[TaskReport], now: float, others_healthy_at: float = -math.inf
+    ) -> SlotProgress:
+        """`tasks` are oldest first. The mark is RUNNING if the service is healthy, and FAILED if waiting will not help.
+
+        Swarm has no `depends_on`, so a service may crash until its database is up. It is in a crash loop only if it also
+        exited after `others_healthy_at`."""
+        if job := service.get("JobStatus"):
+            tasks = [task for task in tasks if task.job_iteration == job["JobIteration"].get("Index", 0)]
+        count = _count(service, tasks)
+        if count != self._count:
+            self._count, self._unchanged_since = count, now
+        self._record_exits(tasks, count, now)
+        mark, reason = self._judge(service, count, now - self._unchanged_since, others_healthy_at)
+        if mark is SlotMark.RUNNING and self.healthy_at is None:
+            self.healthy_at = now
+        text = f"{len(count.ready)}/{count.wanted} {count.word}" + (f"; {reason}" if reason else "")
+        return SlotProgress(self.name, mark, text)
+
+    def _record_exits(self, tasks: Sequence[TaskReport], count: _Count, now: float) -> None:
+        for task in tasks:
+            is_restarted = task.state == "complete" and task.is_current and task.id not in count.ready
+            if (task.state in _FAILED or is_restarted) and task.id not in self._seen_exits:
+                self._seen_exits.add(task.id)
+                self._exits[task.slot] += task.is_current
+                self._last_exit_at, self._last_error = now, task.error or "exit code 0"
+
+    def _judge(
+        self, service: Mapping[str, Any], count: _Count, unchanged_s: float, others_healthy_at: float
+    ) -> tuple[SlotMark, str]:
+        update = service.get("UpdateStatus") or {}
+        state, error = update.get("State"), f": {self._last_error}" if self._last_error else ""
+        if state == "paused" and count.is_reached and count.word == "completed":
+            state = "completed"  # Docker also pauses an update when a one-off task succeeds quickly
+        if state in ("paused", "rollback_paused", "rollback_completed"):
+            return SlotMark.FAILED, f"{update.get('Message', state)}{error}"
+        if count.obstacle and not count.is_reached:
+            return SlotMark.FAILED if unchanged_s >= STUCK_S else SlotMark.WAITING, count.obstacle
+        if state == "rollback_started":
+            return SlotMark.MOVING, f"rolling back{error}"
+        if count.is_reached and unchanged_s >= _steady_s(service):
+            return (SlotMark.MOVING, "update in progress") if state == "updating" else (SlotMark.RUNNING, "")
+        if max(self._exits.values(), default=0) >= CRASH_LOOP_EXITS and self._last_exit_at > others_healthy_at:
+            return SlotMark.FAILED, f"keeps failing{error}"
+        activity = "verifying" if count.is_reached else count.activity or "waiting for Docker"
+        return SlotMark.MOVING, activity + (f"; last exit{error}" if error else "")
+
+
+def _steady_s(service: Mapping[str, Any]) -> float:
+    monitor_ns: int = (service["Spec"].get("UpdateConfig") or {}).get("Monitor", 0)
+    return min(max(monitor_ns / 1e9, STEADY_MIN_S), STEADY_MAX_S) if monitor_ns else STEADY_MAX_S

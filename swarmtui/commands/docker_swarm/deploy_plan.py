@@ -1,0 +1,153 @@
+"""Compares a translated project with what a Docker swarm has. No I/O.
+
+`docker stack deploy` stops at the first service that Docker refuses and leaves the stack half updated, so the common causes
+are found here first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+import attrs
+
+from swarmtui.objects.stacks import prefix_of, stack_of
+from swarmtui.project.compose.volumes import is_path
+from swarmtui.project.export.stack_file import SwarmFile, is_refused_name
+
+NAME_LENGTH_MAX = 63
+PORT_DIGITS_MAX = 5
+BUILT_IN_NETWORKS = ("host", "bridge", "none")
+
+
+@attrs.define
+class Plan:
+    """`tables` are the stack file, without escapes. `existing` is the swarm's JSON by kind (`services`) and name.
+
+    `changes` and `warnings` are shown before the question. Any of `errors` prevents the deploy."""
+
+    stack: str
+    tables: dict[str, Any] = attrs.field(repr=False)
+    existing: Mapping[str, Mapping[str, Any]]
+    changes: list[str] = attrs.field(factory=list)
+    warnings: list[str] = attrs.field(factory=list)
+    errors: list[str] = attrs.field(factory=list)
+    removals: list[tuple[str, Mapping[str, Any]]] = attrs.field(factory=list)  # kind and JSON
+
+    def name_of(self, key: str) -> str:
+        return prefix_of(self.stack) + key
+
+    def in_stack(self, kind: str) -> dict[str, Any]:
+        return {name: one for name, one in self.existing[kind].items() if stack_of(labels_of(one)) == self.stack}
+
+    def remove(self, kind: str, one: Mapping[str, Any]) -> None:
+        self.removals.append((kind, one))
+        self.changes.append(f"remove {kind} {one['Spec']['Name']}")
+
+
+def labels_of(one: Mapping[str, Any]) -> Mapping[str, str]:
+    return one["Spec"].get("Labels") or {}
+
+
+def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
+    deployed = plan.in_stack("services")
+    # Docker's own --prune would also remove the services of an inactive profile.
+    for name in sorted(deployed.keys() - map(plan.name_of, (*plan.tables["services"], *file.left_out))):
+        if prune:
+            plan.remove("service", deployed[name])
+        else:
+            plan.warnings.append(f"{name} is not in the file and keeps running; remove it with --prune")
+    for key, service in plan.tables["services"].items():
+        name = plan.name_of(key)
+        plan.changes.append(f"{'update' if name in deployed else 'create'} service {name}")
+        if name in deployed:
+            _check_mode(plan, key, service.get("deploy", {}), deployed[name])
+        elif name in plan.existing["services"]:
+            plan.errors.append(f"{key}: a service named {name} exists outside this stack")
+        elif len(name) > NAME_LENGTH_MAX or is_refused_name(name):
+            rule = f"use at most {NAME_LENGTH_MAX} characters and no dot, and end with a letter or digit"
+            plan.errors.append(f"{key}: invalid service name {name!r}: {rule}")
+        plan.warnings += [f"{key}: {text}" for text in _mount_warnings(plan, service, deployed.get(name))]
+    _check_ports(plan)
+    _check_external(plan)
+
+
+def _check_mode(plan: Plan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:
+    ((old, sizes),) = deployed["Spec"]["Mode"].items()
+    mode, replicas = deploy.get("mode", "replicated"), deploy.get("replicas", 1)
+    if mode.replace("-", "") != old.lower():
+        plan.errors.append(f"{key}: Docker cannot change a service's mode to {mode}; remove {plan.name_of(key)} first")
+    elif mode.endswith("job"):
+        plan.warnings.append(f"{key}: Docker runs a job again at every deploy")
+    elif sizes.get("Replicas", replicas) != replicas:
+        plan.changes.append(f"scale {plan.name_of(key)} from {sizes['Replicas']} to {replicas}")
+
+
+def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[str, Any] | None) -> Iterator[str]:
+    container = deployed["Spec"]["TaskTemplate"]["ContainerSpec"] if deployed else {}
+    mounted = {mount.get("Source") for mount in container.get("Mounts", ())}
+    for mount in service.get("volumes", ()):
+        source = mount.get("source", "") if isinstance(mount, dict) else mount.split(":")[0] if ":" in mount else ""
+        if is_path(source):
+            yield f"bind mount {source} is not copied; it must exist on every node that runs the service"
+        elif source:
+            volume = plan.tables["volumes"][source]
+            name = external_name(source, volume) or volume.get("name") or plan.name_of(source)
+            if name not in mounted:
+                yield f"the data in volume {source} stays on this machine"
+            is_local = volume.get("driver", "local") == "local" and not volume.get("driver_opts")
+            if is_local and not service.get("deploy", {}).get("placement", {}).get("constraints"):
+                yield f"each node has its own volume {name}, empty at first; add a placement constraint to stay on one"
+
+
+def _check_ports(plan: Plan) -> None:
+    names = set(map(plan.name_of, plan.tables["services"]))
+    owners = {
+        (port.get("PublishedPort"), port.get("Protocol")): name
+        for name, one in plan.existing["services"].items()
+        if name not in names and ("service", one) not in plan.removals
+        for port in one.get("Endpoint", {}).get("Ports", ())
+        if port.get("PublishMode") == "ingress"
+    }
+    for key, service in plan.tables["services"].items():
+        for port in service.get("ports", ()):
+            published, protocol, mode = _read_port(port)
+            what = f"port {published}/{protocol}" if published else "a port that Docker chooses"
+            nodes = "the nodes that run it" if mode == "host" else "every node"
+            plan.warnings.append(f"{key}: {what} is public on all addresses of {nodes}")
+            wanted = [(number, protocol) for number in _port_numbers(published)]
+            for owner in sorted({owners[one] for one in wanted if one in owners}):
+                plan.errors.append(f"{key}: {what} is already published by {owner}")
+            if mode != "host":
+                owners |= dict.fromkeys(wanted, plan.name_of(key))
+
+
+def _read_port(port: str | Mapping[str, Any]) -> tuple[str, str, str]:
+    """Returns the published port or range, the protocol and the mode."""
+    if isinstance(port, str):
+        numbers, _, protocol = port.partition("/")
+        return numbers.rpartition(":")[0], protocol or "tcp", "ingress"
+    return str(port.get("published") or ""), port.get("protocol", "tcp"), port.get("mode", "ingress")
+
+
+def _port_numbers(published: str) -> range:
+    ends = published.split("-")
+    is_valid = all(end.isdecimal() and len(end) <= PORT_DIGITS_MAX for end in ends)
+    return range(int(ends[0]), int(ends[-1]) + 1) if is_valid else range(0)
+
+
+def _check_external(plan: Plan) -> None:
+    for kind in ("network", "secret", "config"):
+        for key, declared in plan.tables.get(f"{kind}s", {}).items():
+            name = external_name(key, declared)
+            if name and name not in plan.existing[f"{kind}s"] and not (kind == "network" and name in BUILT_IN_NETWORKS):
+                create = f"--driver overlay {name}" if kind == "network" else f"{name} FILE"
+                plan.errors.append(
+                    f"external {kind} {name} is not in the swarm; on a manager, run: docker {kind} create {create}"
+                )
+
+
+def external_name(key: str, declared: Mapping[str, Any]) -> str:
+    """Empty if the stack creates it."""
+    external = declared.get("external")
+    return str((external if isinstance(external, dict) else declared).get("name", key)) if external else ""

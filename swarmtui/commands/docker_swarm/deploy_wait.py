@@ -1,0 +1,106 @@
+"""Follows a stack on a Docker swarm until each of its services is healthy or has failed."""
+
+from __future__ import annotations
+
+import json
+import math
+from collections.abc import Collection, Sequence
+
+import trio
+
+from swarmtui.commands.docker_swarm.deploy_health import ServiceHealth, TaskReport, has_ended
+from swarmtui.commands.framework.errors import CommandFailed, TryLater
+from swarmtui.commands.framework.output import Failure, Line, Note, Output, SlotMark, SlotProgress
+from swarmtui.docker_swarm.client import DockerSwarm, filters
+from swarmtui.docker_swarm.errors import SwarmError
+from swarmtui.objects.stacks import STACK_LABEL
+
+POLL_S = 0.5
+OUTAGE_MAX_S = 120.0  # an election takes Docker up to a minute
+
+
+class StackWatch:
+    """`remember_exits` is called before the deploy, so that earlier failures are not blamed on it."""
+
+    def __init__(self, swarm: DockerSwarm, stack: str, out: Output, *, quiet: bool) -> None:
+        self._swarm, self._stack, self._out, self._quiet = swarm, stack, out, quiet
+        self._label = [f"{STACK_LABEL}={stack}"]
+        self._old_exits: set[str] = set()
+        self._states: list[SlotProgress] = []
+        self._outage = ""
+
+    async def remember_exits(self) -> None:
+        tasks = await self._swarm.get("/tasks", filters(label=self._label))
+        self._old_exits = {task["ID"] for task in tasks if has_ended(task)}
+
+    async def wait(self, names: Collection[str], limit_s: float) -> None:
+        """Raises CommandFailed unless all become healthy, and TryLater if the swarm has stopped answering."""
+        with trio.move_on_after(limit_s) as timeout:
+            await self._follow([ServiceHealth(name, self._old_exits) for name in names])
+        see = f"see: swarmtui stack ps --no-trunc {self._stack}"
+        if self._outage:
+            raise TryLater(f"stack {self._stack} was deployed, but its state is unknown: {self._outage}")
+        unhealthy = [state for state in self._states if state.mark is not SlotMark.RUNNING]
+        for state in unhealthy:
+            self._out.show(Failure(f"{state.name}: {state.text}"))
+        if timeout.cancelled_caught:
+            raise CommandFailed(f"stack {self._stack} is not healthy after {limit_s:g} s, and Docker continues; {see}")
+        if unhealthy:
+            raise CommandFailed(f"the deploy of stack {self._stack} failed; {see}")
+        self._out.show(Line(f"stack {self._stack} is healthy"))
+
+    async def _follow(self, services: Sequence[ServiceHealth]) -> None:
+        answered_at = trio.current_time()
+        while trio.current_time() - answered_at < OUTAGE_MAX_S:
+            try:
+                states = await self._poll(services)
+            except SwarmError as error:
+                if not self._outage:
+                    self._out.show(Note(f"{error}; still waiting"))
+                self._outage = str(error)
+                for service in services:
+                    service.restart_timers()
+            else:
+                for state in states:
+                    if not self._quiet and state not in self._states and state.mark is not SlotMark.FAILED:
+                        self._out.show(Line(f"{state.name}: {state.text}"))
+                marks = {state.mark for state in states}
+                # A failure must hold for two polls: a service that has just become healthy may be its cure.
+                has_failed = marks <= {SlotMark.RUNNING, SlotMark.FAILED} and states == self._states
+                self._states, self._outage, answered_at = states, "", trio.current_time()
+                if has_failed or marks == {SlotMark.RUNNING}:
+                    return
+            await trio.sleep(POLL_S)
+
+    async def _poll(self, services: Sequence[ServiceHealth]) -> list[SlotProgress]:
+        # Services are read last: after a rollback the old tasks are up to date again, and only the service says why.
+        tasks = await self._swarm.get("/tasks", filters(label=self._label))
+        up_to_date = await self._swarm.get(
+            "/tasks", {"filters": json.dumps({"label": self._label, "_up-to-date": ["true"]})}
+        )
+        nodes = {node["ID"]: node["Status"]["State"] for node in await self._swarm.get("/nodes")}
+        found = {one["Spec"]["Name"]: one for one in await self._swarm.get("/services", filters(label=self._label))}
+
+        current, states = {task["ID"] for task in up_to_date}, []
+        # A task on a lost node is reported as running until that node returns.
+        tasks = [
+            task for task in tasks if has_ended(task) or not task.get("NodeID") or nodes.get(task["NodeID"]) == "ready"
+        ]
+        tasks.sort(key=lambda task: task["CreatedAt"])
+        for health in services:
+            if (service := found.get(health.name)) is None:
+                states.append(SlotProgress(health.name, SlotMark.FAILED, "the service was removed"))
+                continue
+            if "unknown" in nodes.values():  # a new leader has not heard from every node yet
+                health.restart_timers()
+            own = [
+                TaskReport.read(one, service, one["ID"] in current)
+                for one in tasks
+                if one["ServiceID"] == service["ID"]
+            ]
+            states.append(health.observe(service, own, trio.current_time(), _last_healthy_at(services)))
+        return states
+
+
+def _last_healthy_at(services: Sequence[ServiceHealth]) -> float:
+    return max((one.healthy_at for one in services if one.healthy_at is not None), default=-math.inf)

@@ -1,0 +1,291 @@
+"""`stack deploy` and `stack rm` with `--docker`, on real swarms."""
+
+from __future__ import annotations
+
+import json
+import os
+import pty
+import shutil
+import signal
+import subprocess
+from contextlib import contextmanager
+
+import pytest
+
+from tests.cluster.conftest import RealCluster
+from tests.container_engine import IMAGE, why_none
+from tests.docker_swarm.real_swarm import BRIDGE_ADDRESS, real_swarm, wait_until
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+
+REGISTRY = f"{BRIDGE_ADDRESS}:5000"
+PASSWORD, PASSWORD_HASH = "test-password", "$2b$04$prSReMR.SrMhgSLtpHafjeApQQfioDHoA94a6bXUDlezZDSV73ykC"
+QUICK = {"update_config": {"monitor": "1s"}, "restart_policy": {"delay": "100ms"}}
+
+
+def box(command="exec sleep 1000", deploy=None, **keys):
+    common = {"image": IMAGE, "stop_grace_period": "0s", "networks": ["host"]}
+    return common | {"command": ["sh", "-c", command], "deploy": QUICK | (deploy or {})} | keys
+
+
+class Project(RealCluster):
+    def __init__(self, directory, swarm, context="n1"):
+        super().__init__(directory)
+        self.swarm, self.options = swarm, ("--docker", context, "--write")
+        self.environment |= swarm.environment
+
+    def write(self, services, **tables):
+        file = {"name": "app", "services": services, "networks": {"host": {"external": True}}} | tables
+        (self.directory / "compose.yaml").write_text(json.dumps(file))
+
+    def deploy(self, *words, expect=0):
+        done = self.run(*self.options, "stack", "deploy", *words, expect=expect)
+        return done.stdout + done.stderr
+
+    @contextmanager
+    def deploying(self, **streams):
+        streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT} | streams
+        command = [*self.command, *self.options, "stack", "deploy"]
+        with subprocess.Popen(command, cwd=self.directory, env=self.environment, text=True, **streams) as process:
+            try:
+                yield process
+            finally:
+                process.kill()
+
+    def names(self, kind):
+        return sorted(self.swarm.docker(kind, "ls", "--format", "{{.Name}}").split())
+
+
+@pytest.fixture
+def project(tmp_path, one_node_swarm):
+    return Project(tmp_path, one_node_swarm)
+
+
+@contextmanager
+def private_registry(swarm):
+    """Listens in the swarm's own network, and requires a login."""
+    if not shutil.which("docker-registry"):
+        pytest.skip("docker-registry is not installed")
+    config, users, log = (swarm.directory / f"registry.{suffix}" for suffix in ("yml", "users", "log"))
+    users.write_text(f"tester:{PASSWORD_HASH}\n")
+    settings = {"version": "0.1", "storage": {"inmemory": {}}, "http": {"addr": REGISTRY}}
+    config.write_text(json.dumps(settings | {"auth": {"htpasswd": {"realm": "test", "path": str(users)}}}))
+    inside = ("nsenter", "--net", f"--target={swarm.bridge_pid}", "setpriv", "--pdeathsig=KILL")
+    with (
+        log.open("w") as out,
+        subprocess.Popen([*inside, "docker-registry", "serve", config], stdout=out, stderr=out) as server,
+    ):
+        try:
+            wait_until("the registry", lambda: "listening on" in log.read_text())
+            yield
+        finally:
+            server.kill()
+
+
+def test_only_a_changed_secret_replaces_tasks_and_values_arrive_as_written(project, tmp_path):
+    out = tmp_path / "o$ut"
+    out.mkdir()
+    (tmp_path / "key").write_text("from a file\n")
+    command = 'echo "$$(cat /run/secrets/key /run/secrets/token /motd) $$PRICE" > /out/seen; exec sleep 1000'
+    files = {"secrets": ["token", "key"], "configs": ["motd"], "volumes": ["./o$$ut:/out"]}
+    project.write(
+        {"web": box(command, environment={"PRICE": "$PRICE"}, **files), "db": box(networks=["default"])},
+        secrets={"token": {"environment": "TOKEN"}, "key": {"file": "key", "external": False}},
+        configs={"motd": {"content": " $$HOME"}},
+    )
+    project.environment |= {"TOKEN": "pa$$word1", "PRICE": "$5 ${HOME} $$"}
+    said = project.deploy()
+    assert "stack app is healthy" in said
+    assert (out / "seen").read_text() == "from a file\npa$$word1 $HOME $5 ${HOME} $$\n"
+    before = {name: project.swarm.running_tasks(name) for name in ("app_web", "app_db")}
+
+    assert "Creating" not in project.deploy()
+    assert {name: project.swarm.running_tasks(name) for name in before} == before
+
+    project.environment["TOKEN"] = "pa$$word2"
+    said += project.deploy()
+    assert "pa$$word2" in (out / "seen").read_text()
+    assert project.swarm.running_tasks("app_db") == before["app_db"]
+    assert project.names("secret") == ["app_key", "app_token", "app_token.v2"]
+    assert not any(text in said for text in ("pa$", "from a file", "$5", "--detach", "could not be accessed"))
+
+    project.run(*project.options, "stack", "rm", "app")
+    assert project.names("service") == project.names("secret") == project.names("config") == []
+    assert "app_default" not in project.names("network")
+
+
+def test_every_problem_is_named_before_anything_changes(project):
+    project.swarm.create_service("app_taken", "--replicas=0")
+    services = {
+        "process": {"command": "serve"},
+        "web": box(ports=["8000-8001:80-81"], volumes=["./site:/site", "data:/data"], depends_on=["nightly"]),
+        "twin": box(
+            ports=[{"target": 80, "published": 8001}], networks=["edge"], secrets=["good", "gone", "unset", "empty"]
+        ),
+        "nightly": box() | {"x-swarmtui": {"schedule": "0 3 * * *"}},
+        "built": box(image=f"{REGISTRY}/built", build="."),
+        "absent": box(image=f"{REGISTRY}/absent"),
+        "taken": box(),
+        "a.b": box(),
+    }
+    secrets = {name: {"environment": name.upper()} for name in ("good", "unset", "empty")}
+    external = {"external": True}
+    project.write(services, secrets=secrets | {"gone": external}, networks={"host": external, "edge": external})
+    project.environment |= {"GOOD": "value", "EMPTY": ""}
+    said = project.deploy(expect=1)
+    for text in (
+        "process is left out: it is a process",
+        "web: port 8000-8001/tcp is public",
+        "/site is not copied",
+        "the data in volume data stays on this machine",
+        "each node has its own volume app_data",
+        "depends_on is left out",
+        "Docker has no schedules",
+        "twin: port 8001/tcp is already published by app_web",
+        "external network edge is not in the swarm",
+        "external secret gone is not in the swarm",
+        "the variable UNSET is not set",
+        "secret empty: Docker requires at least 1 byte",
+        "then run: swarmtui build --push",
+        f"absent: the swarm cannot pull {REGISTRY}/absent",
+        "the manager has a copy",
+        "app_taken exists outside this stack",
+        "invalid service name 'app_a.b'",
+        "nothing was changed",
+    ):
+        assert text in said
+    assert (project.names("service"), project.names("secret")) == (["app_taken"], [])
+
+
+def test_prune_keeps_inactive_profiles_and_the_secret_of_a_rollback(project):
+    idle = box(deploy={"replicas": 0})
+    services = {"web": idle | {"secrets": ["token"]}, "debug": idle | {"profiles": ["debug"]}}
+    for number, words in enumerate((["--profile=debug"], [], [], ["--prune"])):
+        project.write(services if number else services | {"old": idle}, secrets={"token": {"environment": "TOKEN"}})
+        project.environment["TOKEN"] = str(number)
+        assert ("app_old is not in the file" in project.deploy("-d", *words)) == (not words)
+    assert project.names("service") == ["app_debug", "app_web"]
+    assert project.names("secret") == ["app_token.v2", "app_token.v3", "app_token.v4"]
+    project.write({"web": box(deploy={"mode": "global"})})
+    assert "cannot change a service's mode" in project.deploy(expect=1)
+
+
+def test_a_terminal_is_asked_and_no_changes_nothing(project):
+    (project.directory / "cluster.toml").write_text(
+        f'[cluster]\nname = "app"\n[services.web]\nruntime = "container"\nimage = "{IMAGE}"\n'
+    )
+    ours, theirs = pty.openpty()
+    with open(ours, "r+b", 0) as terminal, project.deploying(stdin=theirs, stdout=theirs, stderr=theirs) as process:
+        os.close(theirs)
+        question = b""
+        while b"Continue?" not in question:
+            question += terminal.read(4096)
+        terminal.write(b"n\n")
+        assert process.wait() == 1
+    assert b"n1: deploy stack app" in question
+    assert b"create service app_web" in question
+    assert project.names("service") == []
+
+
+def test_a_timeout_and_ctrl_c_leave_the_deploy_to_docker(project):
+    project.write({"web": box(deploy={"placement": {"constraints": ["node.labels.gpu==yes"]}})})
+    with project.deploying() as process:
+        assert any("no suitable node" in line for line in process.stdout)
+        process.send_signal(signal.SIGINT)
+        assert "Docker continues the deploy" in process.stdout.read()
+        assert process.wait() in (130, -signal.SIGINT)
+    assert "not healthy after 1 s" in project.deploy("--timeout=1s", expect=1)
+    assert project.names("service") == ["app_web"]
+
+
+def test_a_crash_loop_fails_the_deploy(project):
+    project.write({"web": box("exit 3", {"update_config": {}})})
+    assert "keeps failing: task: non-zero exit (3)" in project.deploy(expect=1)
+
+
+@pytest.mark.soak
+def test_each_failure_is_reported_in_dockers_words(project):
+    nowhere, slow = (
+        {"placement": {"constraints": ["node.labels.gpu==yes"]}},
+        {"restart_policy": {}, "update_config": {}},
+    )
+    cases = {
+        "image": (box(deploy=slow, image=f"{REGISTRY}/absent"), f"{REGISTRY}/absent"),
+        "node": (box(deploy=nowhere), "no suitable node"),
+        "global": (box(deploy=nowhere | {"mode": "global"}), "no node is eligible"),
+        "sick": (
+            box(deploy=slow, healthcheck={"test": "false", "interval": "1s", "retries": 1}),
+            "unhealthy container",
+        ),
+        "quits": (box("true", slow), "keeps failing: exit code 0"),
+        "once": (box("exit 4", slow | {"restart_policy": {"condition": "none"}}), "non-zero exit (4)"),
+        "job": (box("exit 5") | {"deploy": {"mode": "replicated-job"}}, "non-zero exit (5)"),
+    }
+    project.write({name: service for name, (service, _) in cases.items()} | {"fine": box()})
+    lines = project.deploy("--quiet", "--resolve-image=never", expect=1).splitlines()
+    for name, (_, text) in cases.items():
+        assert any(f"app_{name}: " in line and text in line for line in lines), lines
+    assert not any("app_fine" in line for line in lines)
+
+
+@pytest.mark.soak
+def test_a_failed_update_is_reported_and_the_next_deploy_repairs_it(project):
+    def deploy(command, expect):
+        actions = ("pause", "rollback")
+        project.write(
+            {one: box(command, {"update_config": {"failure_action": one}, "restart_policy": {}}) for one in actions}
+        )
+        return project.deploy(expect=expect)
+
+    deploy("sleep 1000", 0)
+    said = deploy("exit 7", 1)
+    assert "rollback completed: task: non-zero exit (7)" in said
+    assert "update paused due to failure" in said
+    assert "keeps failing" in deploy("exit 7", 1)
+    deploy("sleep 2000", 0)
+
+
+@pytest.mark.soak
+def test_jobs_and_one_off_services_complete_at_every_deploy(project):
+    for version in "12":
+        services = {
+            "job": box(f"sleep 2; echo {version} >> /out/runs", volumes=[".:/out"])
+            | {"deploy": {"mode": "replicated-job", "replicas": 2}},
+            "each": box("true") | {"deploy": {"mode": "global-job"}},
+            "migrate": box(f"echo {version}", {"update_config": {}}),
+            "web": box(depends_on={"migrate": {"condition": "service_completed_successfully"}}),
+        }
+        project.write(services)
+        said = project.deploy()
+        assert (project.directory / "runs").read_text().count(version) == 2
+        assert "app_migrate: 1/1 completed\n" in said
+    assert "job: Docker runs a job again" in said
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(400)
+def test_three_nodes_pull_a_private_image_and_the_deploy_survives_its_leader(tmp_path):
+    with real_swarm(managers=3) as swarm:
+        project, image = Project(tmp_path, swarm, "n2"), f"{REGISTRY}/web"
+        web = box(deploy={"replicas": 3}, image=image)
+        project.write({"web": web})
+        with private_registry(swarm):
+            assert "cannot pull" in project.deploy(expect=1)
+            swarm.docker("login", "--username=tester", "--password-stdin", REGISTRY, stdin=PASSWORD.encode())
+            swarm.docker("tag", IMAGE, image)
+            swarm.docker("push", image)
+            assert "cannot pull" not in project.deploy()
+        assert sorted(swarm.docker("service", "ps", "--format={{.Node}}", "app_web").split()) == ["n1", "n2", "n3"]
+        tasks = swarm.running_tasks("app_web")
+        assert "keeps the image it has" in project.deploy()
+        assert swarm.running_tasks("app_web") == tasks
+
+        project.write({"web": web | {"environment": {"VERSION": "2"}}})
+        with project.deploying() as process:
+            assert any("1/3 running" in line for line in process.stdout)
+            swarm.nodes[0].kill()
+            said = process.stdout.read()
+            assert process.wait() == 0, said
+        assert "still waiting" in said
+        nodes = swarm.nodes[1].docker("service", "ps", "-f", "desired-state=running", "--format={{.Node}}", "app_web")
+        assert set(nodes.split()) == {"n2", "n3"}
