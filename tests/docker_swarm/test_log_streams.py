@@ -1,0 +1,69 @@
+"""Parsing and following the logs of a Docker service."""
+
+import pytest
+
+from swarmtui.docker_swarm import logs
+from swarmtui.docker_swarm.client import connect
+from swarmtui.docker_swarm.logs import LogGap, LogLine, LogParser, open_logs
+from swarmtui.engine.responses import LINE_BYTES_MAX
+from tests.docker_swarm.observing import observing
+
+
+def message(task, text, tty):
+    details = f"a=1,com.docker.swarm.node.id=n,com.docker.swarm.service.id=s,com.docker.swarm.task.id={task},z=2"
+    data = f"2026-01-02T03:04:05.123456789Z {details} ".encode() + text
+    return data if tty else b"\1\0\0\0" + len(data).to_bytes(4) + data
+
+
+@pytest.mark.parametrize("tty", [False, True])
+@pytest.mark.parametrize("size", [1, 7, 10_000])
+def test_partial_lines_are_joined_per_task(tty, size):
+    parts = [("a", b"caf\xc3"), ("b", b" \x1b[31mred\r\n"), ("a", b"\xa9\n"), ("b", b"\n"), ("a", b"last")]
+    data, parser = b"".join(message(task, text, tty) for task, text in parts), LogParser()
+    lines = [line for start in range(0, len(data), size) for line in parser.feed(data[start : start + size])]
+    assert [(line.task_id, line.text) for line in (*lines, *parser.finish())] == [
+        ("b", " \x1b[31mred"),
+        ("a", "café"),
+        ("b", ""),
+        ("a", "last"),
+    ]
+
+
+@pytest.mark.parametrize("tty", [False, True])
+def test_an_endless_line_is_split_without_loss(tty):
+    parser = LogParser()
+    lines = [line for _ in range(12) for line in parser.feed(message("a", b"x" * (LINE_BYTES_MAX // 4), tty))]
+    assert lines
+    assert sum(len(line.text) for line in (*lines, *parser.finish())) == 3 * LINE_BYTES_MAX
+
+
+async def test_a_dead_or_silent_node_leaves_a_gap(fake_swarm, monkeypatch):
+    fake_swarm.add_service("web", 2)
+    alive, dead = fake_swarm.tasks_of("web")
+    fake_swarm.log(alive, "join SWMTKN-1-abc-def", stream=2)
+    fake_swarm.kill_node("n2")
+    async with connect("prod") as swarm:
+        async with open_logs(swarm, "service", "web") as lines:
+            line, gap = [one async for one in lines]
+        assert (line.stream, line.text[:12], gap.node_ids) == (2, "join <hidden", (dead["NodeID"],))
+        monkeypatch.setattr(logs, "SILENCE_LIMIT_S", 0.01)
+        fake_swarm.intercept = lambda _: (200, lambda: b"")
+        async with open_logs(swarm, "service", "web") as lines:
+            assert ["may be incomplete" in one.text async for one in lines] == [True]
+
+
+async def test_following_resumes_without_losing_or_repeating_lines(fake_swarm, monkeypatch):
+    monkeypatch.setattr(logs, "RETRY_S", 0.01)
+    fake_swarm.add_service("web")
+    (task,) = fake_swarm.tasks_of("web")
+    fake_swarm.log(task, "before")
+    async with observing("prod") as seen:
+        lines = seen.follow("web")
+        await lines.next()
+        fake_swarm.disconnect()
+        fake_swarm.log(task, "during")
+        assert isinstance(await lines.next(), LogGap)
+        fake_swarm.recover()
+        fake_swarm.log(task, "after")
+        await lines.next(lambda line: line.text == "after")
+    assert [line.text for line in lines if isinstance(line, LogLine)] == ["before", "during", "after"]

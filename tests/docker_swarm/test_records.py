@@ -1,0 +1,112 @@
+"""Converting Engine JSON to specs, records and the quorum."""
+
+import msgspec
+import pytest
+
+from swarmtui.docker_swarm.snapshot import SnapshotBuilder
+from swarmtui.docker_swarm.specs import read_service_spec
+from swarmtui.objects.counting import down_nodes, replica_counts
+from swarmtui.objects.jobs import run_of
+from swarmtui.objects.matching import is_clean
+from swarmtui.objects.records import Cluster
+from tests.docker_swarm.fake_state import FakeState
+
+
+async def snapshot_of(state):
+    nodes, services, tasks = (
+        [msgspec.Raw(msgspec.json.encode(one)) for one in table.values()]
+        for table in (state.nodes, state.services, state.tasks)
+    )
+    builder = SnapshotBuilder()
+    builder.set_nodes(nodes)
+    builder.set_services(services)
+    await builder.set_tasks(tasks)
+    return builder.build(Cluster(id="c", name="prod"))
+
+
+def places(value):
+    for key, item in list(value.items()):
+        yield value, key, item
+        if isinstance(item, dict):
+            yield from places(item)
+
+
+async def test_any_field_may_be_missing_or_of_an_unknown_kind():
+    state = FakeState()
+    service = state.add_service("web", env=["A=b"])
+    for one in (state.find("nodes", "n1"), service, *state.tasks.values()):
+        for owner, key, original in places(one):
+            for owner[key] in (None, "new", [1], {"New": 1}):
+                snapshot = await snapshot_of(state)
+                assert (len(snapshot.nodes), len(snapshot.services)) == (3, 1)
+            owner[key] = original
+
+
+async def test_plugin_tasks_are_shown_and_attachments_are_not():
+    state = FakeState()
+    state.add_service("plugin")
+    state.tasks_of("plugin")[0]["Spec"] = {"Runtime": "plugin", "PluginSpec": {"Remote": "sshfs:1"}}
+    state.tasks["a"] = {"ID": "a", "Spec": {"Runtime": "attachment", "NetworkAttachmentSpec": {"ContainerID": "c"}}}
+    assert [task.spec.container_spec.image for task in (await snapshot_of(state)).tasks] == ["sshfs:1"]
+
+
+async def test_repeated_host_names_become_unique():
+    state = FakeState()
+    twins = state.find("nodes", "n1"), state.add_node("n1")
+    assert {node.name for node in (await snapshot_of(state)).nodes} == {
+        "n2",
+        "n3",
+        *(f"n1-{one['ID'][:6]}" for one in twins),
+    }
+
+
+@pytest.mark.parametrize(("mode", "counts"), [("replicated", (4, 4)), ("global", (2, 2))])
+async def test_tasks_of_a_dead_node_are_not_counted(mode, counts):
+    state = FakeState()
+    state.add_service("web", 4, mode=mode)
+    state.kill_node("n3")
+    snapshot = await snapshot_of(state)
+    assert replica_counts(snapshot.services[0], snapshot.tasks, down_nodes(snapshot.nodes)) == counts
+
+
+async def test_a_changed_value_makes_tasks_outdated():
+    state = FakeState()
+    service = state.add_service("web", env=["A=1"])
+    for value, is_current in (("A=1", True), ("A=2", False)):
+        service["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] = [value]
+        snapshot = await snapshot_of(state)
+        assert is_clean(snapshot.tasks[0], snapshot.services[0]) is is_current
+
+
+@pytest.mark.parametrize("mode", ["replicated-job", "global-job"])
+async def test_job_progress(mode):
+    state = FakeState()
+    state.add_service("job", 3, mode=mode)
+    for done, task in enumerate(state.tasks_of("job"), 1):
+        state.set_task(task, "complete")
+        snapshot = await snapshot_of(state)
+        run = run_of(snapshot.services[0], snapshot.tasks)
+        assert (str(run), run.is_complete) == (f"{done}/3 completed", done == 3)
+
+
+async def test_quorum():
+    state = FakeState()
+    state.add_node("w1")
+    assert (await snapshot_of(state)).quorum.may_fail == 1
+    state.kill_node("n1")
+    snapshot = await snapshot_of(state)
+    quorum, (dead, leader, _, worker) = snapshot.quorum, snapshot.nodes
+    assert (quorum.total, quorum.reachable, quorum.needed, quorum.may_fail, quorum.leader.name) == (3, 2, 2, 0, "n2")
+    assert quorum.without(dead.id).held
+    assert not quorum.without(leader.id).held
+    assert quorum.with_manager(worker).may_fail == 0
+    assert quorum.without(dead.id).with_manager(worker).may_fail == 1
+    assert quorum.with_manager(leader) == quorum
+
+
+def test_strict_reading_ignores_case_and_names_an_invalid_field():
+    assert read_service_spec({"mode": {"replicated": {"replicas": 0}}}, strict=True).mode.replicas == 0
+    with pytest.raises(ValueError, match=r"invalid Mode\.Replicated\.Replicas: expected an integer"):
+        read_service_spec({"Mode": {"Replicated": {"Replicas": True}}}, strict=True)
+    with pytest.raises(ValueError, match="Order: expected one of stop-first, start-first"):
+        read_service_spec({"UpdateConfig": {"Order": "random"}}, strict=True)
