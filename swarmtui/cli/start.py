@@ -16,14 +16,15 @@ from swarmtui.platforms import IS_LINUX
 
 COMPLETE = "__complete"  # how the shells ask, at every press of Tab (`commands.verbs.completion`)
 # No warm process is woken to decline these.
-LASTING = ("up", "down", "console", "run", "exec", "attach", "watch", "docker", "--docker", "--write")
+LASTING = ("up", "down", "console", "run", "exec", "attach", "watch", "docker")
+ON_DOCKER = ("--docker", "--write")
 UP_COLLECTS_AFTER = 100_000  # new objects: it goes on importing until the cluster runs
 
 
 def main() -> int:
     """The console script and `python -m swarmtui`: see `main.main`."""
     words = sys.argv[1:]
-    if IS_LINUX and words and words[0] not in LASTING:
+    if IS_LINUX and words and words[0] not in (*LASTING, *ON_DOCKER):
         from swarmtui.cli.handover import hand_over
 
         status = hand_over(words)

@@ -4,5 +4,6 @@ dispatch                          refuses what cannot run, connects, and calls `
 reader                            presents the swarm to the listing and waiting code of local clusters
 status, inspection, logs, events  the reading commands that need a handler of their own
 services, nodes, removal, deploy  the changes
-confirmation, docker_cli          the question before a change; changes that the docker command makes
+confirmation, waiting             the question before a change, and the wait after it
+patching, docker_cli              writing a change ourselves, or through the docker command
 """

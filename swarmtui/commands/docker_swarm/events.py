@@ -16,7 +16,7 @@ from swarmtui.commands.query.filters import any_of
 from swarmtui.commands.query.time_span import asked_span
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.poller import Link, Poller, Update
-from swarmtui.objects.events import Event
+from swarmtui.objects.events import EVENT_KINDS, Event
 from swarmtui.objects.quantities import SECOND_NS
 
 
@@ -34,7 +34,8 @@ async def show(context: Context, arguments: Arguments) -> None:
     if span.since is not None or end < math.inf:
         context.out.show(Note("Docker keeps only recent events of services and nodes, and none of tasks"))
         for number, event in enumerate(await context.swarm.past_events(span.since or 1.0, min(now, end)), 1):
-            show_event(_event(Fields(event), context.swarm.context, number))
+            if event.get("Type") in EVENT_KINDS:
+                show_event(_event(Fields(event), context.swarm.context, number))
     if end > now:
         with trio.move_on_after(end - now):
             await _follow(context, show_event)

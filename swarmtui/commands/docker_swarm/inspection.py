@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import attrs
 
 from swarmtui.commands.docker_swarm.reader import read_view
@@ -12,8 +14,10 @@ from swarmtui.commands.query.listings import manager_status
 from swarmtui.commands.query.pretty import pretty_node, pretty_service
 from swarmtui.commands.query.targets import find_node, find_service, resolve_node
 from swarmtui.commands.query.views import fetch
+from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.objects.records import Node
+from swarmtui.objects.specs import ServiceSpec
 
 
 async def services(context: Context, arguments: Arguments) -> None:
@@ -21,11 +25,19 @@ async def services(context: Context, arguments: Arguments) -> None:
     found, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
     objects = [await context.swarm.get(f"/services/{one.id}", {"insertDefaults": "true"}) for one in found]
     pretty = (
-        pretty_service(attrs.evolve(one, spec=read_service_spec(raw["Spec"])))
+        pretty_service(attrs.evolve(one, spec=_shown_spec(raw["Spec"])))
         for one, raw in zip(found, objects, strict=True)
     )
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.flag("pretty") else ""))
     fail_for(context, missing)
+
+
+def _shown_spec(raw: dict[str, Any]) -> ServiceSpec:
+    """Without a stop signal in the spec, Docker uses the image's, which we do not know."""
+    spec = read_service_spec(raw)
+    signal = Fields(raw)["TaskTemplate"]["ContainerSpec"].text("StopSignal")
+    container = attrs.evolve(spec.task_template.container_spec, stop_signal=signal)
+    return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, container_spec=container))
 
 
 async def nodes(context: Context, arguments: Arguments) -> None:

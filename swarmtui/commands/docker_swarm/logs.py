@@ -75,9 +75,9 @@ class _LogReader:
 
     async def _read_one(self, service: Service) -> None:
         last: defaultdict[str, deque[tuple[Source, OutputLine]]] = defaultdict(lambda: deque(maxlen=self._request.tail))
-        swarm, tty = self._context.swarm, service.spec.task_template.container_spec.tty
+        swarm = self._context.swarm
         with trio.move_on_after(SILENCE_S) as silence:
-            async with open_logs(swarm, "service", service.id, tty=tty, tail=self._tail, since=self._since) as lines:
+            async with open_logs(swarm, "service", service.id, tail=self._tail, since=self._since) as lines:
                 async for line in lines:
                     silence.deadline = math.inf  # printing may block, as in a pipe to a pager
                     if found := await self._accept(service, line):
@@ -117,10 +117,7 @@ class _LogReader:
         used = {task.node_id for task in self._view.tasks if task.service_id == service.id}
         if down := used & down_nodes(self._view.nodes):
             await report(LogGap("", tuple(down)))
-        tty = service.spec.task_template.container_spec.tty
-        await follow_logs(
-            self._context.swarm, "service", service.id, report, tty=tty, tail=self._tail, since=self._since
-        )
+        await follow_logs(self._context.swarm, "service", service.id, report, tail=self._tail, since=self._since)
         self._context.out.show(Note(f"{service.name} was removed"))
 
     async def _accept(self, service: Service, line: LogLine | LogGap) -> tuple[Source, OutputLine] | None:

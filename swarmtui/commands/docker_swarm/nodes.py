@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
+from http import HTTPStatus
 
 import trio
 
@@ -25,7 +26,6 @@ from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole, NodeState, UpdateOrder
 
 ROLE, AVAILABILITY = ("Role",), ("Availability",)
-NOT_A_MANAGER = 503
 ROLE_TIMEOUT_S = 30.0  # for `node update`, which has no --timeout
 
 Values = Mapping[Field, str]
@@ -121,9 +121,11 @@ async def _wait_for_role(context: Context, change: Change, timeout_s: float) -> 
         try:
             status = (await context.swarm.get(change.path)).get("ManagerStatus")
         except Refused as error:
-            if error.status == NOT_A_MANAGER and role is NodeRole.WORKER and change.seen["ID"] == context.swarm.node_id:
-                return True
-            raise
+            if error.status < HTTPStatus.INTERNAL_SERVER_ERROR:
+                raise
+            # A manager that is being demoted returns various errors, and finally that it is not a manager.
+            is_own_demotion = role is NodeRole.WORKER and change.seen["ID"] == context.swarm.node_id
+            return is_own_demotion and error.status == HTTPStatus.SERVICE_UNAVAILABLE
         return not status if role is NodeRole.WORKER else bool(status and status["Reachability"] == "reachable")
 
     with trio.move_on_after(timeout_s) as limit:

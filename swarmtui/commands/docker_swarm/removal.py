@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 from functools import partial
+from http import HTTPStatus
 from typing import Any
 
 import trio
@@ -25,7 +26,6 @@ from swarmtui.objects.stacks import STACK_LABEL
 KINDS = ("service", "secret", "config", "network")  # each after those that use it
 STOP_TIMEOUT_S = 120.0
 PERMANENT = "all their tasks stop, and this cannot be undone"
-NOT_FOUND = 404
 
 Contents = dict[str, dict[str, str]]
 """For each kind of object in a stack, the IDs by name."""
@@ -78,7 +78,7 @@ async def _remove_stack(context: Context, stack: str, contents: Contents, *, det
             try:
                 await context.swarm.delete(f"/{kind}s/{id}")
             except Refused as error:
-                if error.status != NOT_FOUND:
+                if error.status != HTTPStatus.NOT_FOUND:
                     refused.append(f"cannot remove {kind} {name}: {error}")
                     continue
             context.out.show(Line(f"removed {name}" if kind == "service" else f"removed {kind} {name}"))

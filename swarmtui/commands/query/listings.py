@@ -116,7 +116,7 @@ def service_listing(services: Iterable[Service], tasks: Sequence[Task], nodes: I
             "Mode": service.mode.WORD,
             "Replicas": replicas_words(service, own, down),
             "Image": shown.image(service.spec.task_template.container_spec.image),
-            "Ports": port_words(service.spec.endpoint_spec),
+            "Ports": _service_ports(service, shown),
             **shown.marks,
         }
         rows.append(Row(values))
@@ -193,6 +193,12 @@ def natural(text: str) -> list[tuple[int, int, str]]:
     return [
         (0, int(part), "") if part.isdecimal() else (1, 0, part.lower()) for part in re.split(r"(\d+)", text) if part
     ]
+
+
+def _service_ports(service: Service, shown: Shown) -> str:
+    """Docker assigns a host-mode port without a number to each task separately."""
+    ports = service.spec.endpoint_spec.ports
+    return port_words(EndpointSpec(tuple(port for port in ports if port.published_port or not shown.on_docker)))
 
 
 def _task_ports(task: Task, shown: Shown) -> str:
