@@ -41,7 +41,7 @@ RESPONSE_LIMIT_S = 30.0  # longer than the 20 s after which Docker reports that 
 SLOW_RESPONSE_LIMIT_S = 60.0  # for a registry, and for the first connection, which may prompt
 REGISTRY_ROUTE = "/distribution/"
 RESPONSE_BYTES_MAX = 256 * 1024 * 1024
-REQUEST_CONNECTIONS_MAX = 2
+REQUEST_CONNECTIONS_MAX = 4  # opened only for concurrent requests
 STREAMS_MAX = 32
 FILTERED_SERVICES_MAX = 50  # the engine looks up each service of a filter separately
 

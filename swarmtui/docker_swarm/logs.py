@@ -15,15 +15,17 @@ from typing import Literal
 import attrs
 import trio
 
-from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.errors import Refused, SwarmError
-from swarmtui.docker_swarm.fields import parse_time
+from swarmtui.docker_swarm.fields import Fields, parse_time
+from swarmtui.docker_swarm.records import read_node
 from swarmtui.docker_swarm.redaction import without_tokens
 from swarmtui.engine.responses import LINE_BYTES_MAX, STREAM_HEAD_BYTES
 from swarmtui.util.screen_text import one_line
 
 RETRY_S = 1.0
-RETRY_MAX_S = 30.0
+RETRY_MAX_S = 8.0
+CHECK_INTERVAL_S = 5.0
 OVERLAP_S = 10.0  # read again after a break, because the clocks of the nodes differ
 SILENCE_LIMIT_S = 15.0
 STDOUT, DOCKER_ERRORS = 1, 3
@@ -56,6 +58,9 @@ class LogGap:
 
     text: str
     node_ids: tuple[str, ...] = ()
+
+
+Report = Callable[[LogLine | LogGap], Awaitable[object]]
 
 
 class LogParser:
@@ -167,32 +172,86 @@ async def follow_logs(
     swarm: DockerSwarm,
     kind: Kind,
     id: str,
-    report: Callable[[LogLine | LogGap], Awaitable[object]],
+    report: Report,
     *,
     tail: int | None = None,
     since: float = 0.0,
 ) -> None:
-    """Follows the output across broken connections. Returns if the service or task is gone."""
-    newest: dict[tuple[str, int], float] = {}
-    last_gap, pause_s = None, RETRY_S
-    while True:
-        reported = dict(newest)
-        try:
-            async with open_logs(swarm, kind, id, follow=True, tail=tail, since=since) as lines:
-                async for line in lines:
-                    if isinstance(line, LogGap):
-                        if line != last_gap:
-                            await report(last_gap := line)
-                    elif line.time > reported.get((line.task_id, line.stream), -1.0):
-                        newest[line.task_id, line.stream] = line.time
-                        last_gap, pause_s = None, RETRY_S
-                        await report(line)
-        except SwarmError as error:
-            if isinstance(error, Refused) and error.status == 404:
-                return
-            if (gap := LogGap(str(error))) != last_gap:
-                await report(last_gap := gap)
-        if newest:
-            tail, since = None, max(since, max(newest.values()) - OVERLAP_S)
-        await trio.sleep(pause_s)
-        pause_s = min(2 * pause_s, RETRY_MAX_S)
+    """Follows the output across broken connections, and names nodes that are down. Returns if the service or task is gone."""
+    follower = _Follower(swarm, kind, id, report)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(follower.read, tail, since)
+        await follower.supervise()
+        nursery.cancel_scope.cancel()
+
+
+class _Follower:
+    def __init__(self, swarm: DockerSwarm, kind: Kind, id: str, report: Report) -> None:
+        self._swarm, self._kind, self._id, self._report = swarm, kind, id, report
+        self._newest: dict[tuple[str, int], tuple[float, set[str]]] = {}  # by task and stream: a time, and its lines
+        self._attempt = trio.CancelScope()
+        self._last_gap: LogGap | None = None
+
+    async def read(self, tail: int | None, since: float) -> None:
+        pause_s = RETRY_S
+        while True:
+            with trio.CancelScope() as self._attempt:
+                try:
+                    async with open_logs(
+                        self._swarm, self._kind, self._id, follow=True, tail=tail, since=since
+                    ) as lines:
+                        async for line in lines:
+                            if isinstance(line, LogGap):
+                                await self._report_gap(attrs.evolve(line, text=f"logs interrupted: {line.text}"))
+                            elif self._is_new(line):
+                                self._last_gap, pause_s = None, RETRY_S
+                                await self._report(line)
+                                self._remember(line)
+                except SwarmError as error:
+                    await self._report_gap(LogGap(str(error)))
+            if self._newest:
+                tail, since = None, max(since, max(time for time, _ in self._newest.values()) - OVERLAP_S)
+            await trio.sleep(pause_s)
+            pause_s = min(2 * pause_s, RETRY_MAX_S)
+
+    async def supervise(self) -> None:
+        """A followed stream just falls silent if a node dies, the leader is cut off or the service is removed."""
+        known_down: set[str] = set()
+        known_leader = None
+        while True:
+            try:
+                await self._swarm.get(f"/{self._kind}s/{self._id}")
+                nodes = {node.text("ID"): node for node in map(Fields, await self._swarm.get("/nodes"))}
+                leader = [id for id, node in nodes.items() if node["ManagerStatus"].get("Leader", False)]
+                down = {id for id, node in nodes.items() if node["Status"].text("State") == "down"}
+                if known_leader not in (None, leader):
+                    self._attempt.cancel()
+                if down - known_down:
+                    for id in sorted((down - known_down) & await self._used_nodes()):
+                        await self._report(
+                            LogGap(f"node {read_node(nodes[id]).name} is down; its logs are not available", (id,))
+                        )
+                known_down, known_leader = down, leader
+            except SwarmError as error:
+                if isinstance(error, Refused) and error.status == 404:
+                    return
+                known_leader = []  # the stream's connection may be dead too, so it is replaced after the outage
+            await trio.sleep(CHECK_INTERVAL_S)
+
+    async def _used_nodes(self) -> set[str]:
+        query = filters(service=[self._id]) if self._kind == "service" else filters(id=[self._id])
+        return {Fields(task).text("NodeID") for task in await self._swarm.get("/tasks", query)}
+
+    def _is_new(self, line: LogLine) -> bool:
+        """Lines are repeated after we reconnect, and also within one stream after a node reconnects to the leader."""
+        time, texts = self._newest.get((line.task_id, line.stream), (0.0, set()))
+        return line.time > time or (line.time == time and line.text not in texts)
+
+    def _remember(self, line: LogLine) -> None:
+        time, texts = self._newest.get((line.task_id, line.stream), (0.0, set()))
+        self._newest[line.task_id, line.stream] = line.time, {line.text, *(texts if line.time == time else ())}
+
+    async def _report_gap(self, gap: LogGap) -> None:
+        if gap != self._last_gap:
+            self._last_gap = gap
+            await self._report(gap)

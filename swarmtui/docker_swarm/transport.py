@@ -44,7 +44,10 @@ def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, s
 
 
 class Dialer(httpcore.AsyncNetworkBackend):
-    """Only the first connection may prompt for a password or a host key. After that, the console owns the terminal."""
+    """Only the first connection may prompt for a password or a host key. After that, the console owns the terminal.
+
+    Docker 28 starts ssh without a terminal in any case, so there a prompt needs SSH_ASKPASS.
+    """
 
     def __init__(self, context: str) -> None:
         self._context = context
@@ -106,6 +109,8 @@ class _Connection(httpcore.AsyncNetworkStream):
         text = _LOG_LINE.sub("", text)
         if _UNKNOWN_CONTEXT.search(text):
             raise Unreachable(f"the Docker context {self._context} does not exist; see: docker context ls")
+        if "Host key verification failed" in text:
+            raise httpcore.ReadError("its ssh host key is unknown or has changed; connect with ssh to check it")
         # Docker puts the message of ssh after a long one of its own.
         if lines := text.rpartition("stderr=")[2].strip().splitlines():
             raise httpcore.ReadError(one_line(lines[-1]).removeprefix("failed to open the raw stream connection: "))

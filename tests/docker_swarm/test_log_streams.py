@@ -1,12 +1,13 @@
 """Parsing and following the logs of a Docker service."""
 
 import pytest
+import trio
 
 from swarmtui.docker_swarm import logs
 from swarmtui.docker_swarm.client import connect
 from swarmtui.docker_swarm.logs import LogGap, LogLine, LogParser, open_logs
 from swarmtui.engine.responses import LINE_BYTES_MAX
-from tests.docker_swarm.observing import observing
+from tests.docker_swarm.observing import Reports, observing
 
 
 def message(task, text, tty):
@@ -67,3 +68,20 @@ async def test_following_resumes_without_losing_or_repeating_lines(fake_swarm, m
         fake_swarm.log(task, "after")
         await lines.next(lambda line: line.text == "after")
     assert [line.text for line in lines if isinstance(line, LogLine)] == ["before", "during", "after"]
+
+
+async def test_following_skips_a_replay_names_a_dead_node_and_ends_with_the_service(fake_swarm, monkeypatch):
+    monkeypatch.setattr(logs, "CHECK_INTERVAL_S", 0.02)
+    fake_swarm.add_service("web", 2)
+    task, lines = fake_swarm.tasks_of("web")[0], Reports()
+    fake_swarm.log(task, "one\ntwo")
+    fake_swarm.messages *= 2
+    fake_swarm.log(task, "three")
+    async with connect("prod") as swarm, trio.open_nursery() as nursery:
+        nursery.start_soon(logs.follow_logs, swarm, "service", "web", lines.add)
+        await lines.next(lambda line: line.text == "three")
+        fake_swarm.kill_node("n3")
+        fake_swarm.kill_node("n2")
+        await lines.next()
+        fake_swarm.remove_service("web")
+    assert [line.text for line in lines] == ["one", "two", "three", "node n2 is down; its logs are not available"]
