@@ -269,6 +269,16 @@ def _node(node: Node) -> dict[str, Any]:
     }
 
 
+def manager_fields(node: Node, status: str) -> dict[str, Any]:
+    """`status` is the node's MANAGER STATUS in `node ls`. A worker has none."""
+    fields = {
+        **({"Leader": True} if status == "Leader" else {}),
+        "Reachability": "unreachable" if status == "Unreachable" else "reachable",
+        "Addr": node.status.address,
+    }
+    return {"ManagerStatus": fields} if status else {}
+
+
 def _service(service: Service) -> dict[str, Any]:
     shown: dict[str, Any] = {"Spec": service_spec_to_engine(service.spec)}
     if service.previous_spec is not None:
