@@ -53,6 +53,7 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("stack", "stack deploy, stack config, stack ls, stack ps, stack services, stack rm"),
     ("kv", "kv get, kv put, kv cas, kv delete, kv ls, kv watch"),
     ("lock", "lock"),
+    ("docker", "docker"),
     ("lesson", "demo, lesson ls, lesson run, lesson show, lesson check"),
     ("lab", "lab, lab ls, lab check"),
     ("completion", "completion"),

@@ -21,6 +21,7 @@ DOCKER_SOCKET = "/var/run/docker.sock"
 PODMAN_SOCKET = "podman/podman.sock"  # below XDG_RUNTIME_DIR, or below /run for root's
 TLS_VARIABLES = ("DOCKER_TLS_VERIFY", "DOCKER_TLS")
 CONFIG_BYTES_MAX = 1024 * 1024
+OWN_API_PREFIX = "swarmtui-api-"  # begins the names of the sockets of `swarmtui docker`
 
 
 class NoEngine(Exception):
@@ -76,6 +77,11 @@ def _checked(host: str, source: str) -> str:
     with suppress(ValueError):  # no address at all
         parts = urlsplit(host if "://" in host else f"tcp://{host}")
         if parts.scheme == "unix" and parts.path:
+            if os.path.basename(os.path.realpath(parts.path)).startswith(OWN_API_PREFIX):
+                raise NoEngine(
+                    f"{source} points to swarmtui's own Docker API, which cannot run containers; "
+                    "use that address only for Docker clients"
+                )
             return f"unix://{parts.path}"
         if parts.scheme in ("tcp", "http") and _is_here(parts.hostname or ""):
             return f"http://{parts.netloc if parts.port else f'{parts.netloc}:2375'}"

@@ -33,6 +33,7 @@ SECTIONS: Mapping[str, tuple[str, ...]] = {
         "scale",
         "drain",
         "activate",
+        "docker",
     ),
     "Share state": ("kv", "lock"),
     "Inject faults": ("kill", "pause", "resume", "unpause", "partition", "cut", "link", "heal", "undo"),

@@ -15,3 +15,8 @@ def new_id() -> str:
         number, digit = divmod(number, len(ALPHABET))
         letters += ALPHABET[digit]
     return letters
+
+
+def random_service_name() -> str:
+    """For a service that was created without a name."""
+    return f"service-{new_id()[:6]}"

@@ -99,7 +99,8 @@ def make_config(
         config["Entrypoint"] = [fill(word) for word in spec.command]
     if spec.args:
         config["Cmd"] = [fill(word) for word in spec.args]
-    return with_options(config, spec.engine_options)
+    config = with_options(config, spec.engine_options)
+    return {**config, "Hostname": fill(config["Hostname"])}
 
 
 def _tmpfs_options(mount: Mount) -> str:

@@ -1,0 +1,10 @@
+"""Serves the swarm part of the Docker Engine API for `swarmtui docker`. The server is an ordinary client of the cluster.
+
+listener, server, messages    the socket, HTTP, and requests and responses
+routes                        which handler answers a request, and the status of each error
+reads                         reading, finding and filtering objects
+system, nodes, services, tasks, logs, secrets, networks, events    the handlers
+fields                        the fields that swarmtui applies, with their types
+service_json, posted_spec     a service as Docker's clients see it, and the spec that they post
+spec_patch                    applies what a client changed to the stored spec
+"""

@@ -1,0 +1,137 @@
+"""Answers `docker events`. As in Docker, a swarm event is a change to a node, service, secret or config.
+
+Earlier changes are not stored. For the past, each existing object gives its creation and its latest update.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping
+
+import attrs
+import msgspec
+import trio
+
+from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Send, Stream
+from swarmtui.commands.docker_api.reads import select
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.filters import Match, label_matches
+from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.objects.records import Config, Node, Secret, Service
+from swarmtui.objects.specs import replicas_of
+from swarmtui.wire.node_calls import RecordsChanged
+
+Watched = Node | Service | Secret | Config
+TABLES = ("node", "service", "secret", "config")
+OTHER_TYPES = ("container", "daemon", "image", "network", "plugin", "volume")
+
+
+@attrs.frozen
+class Change:
+    kind: str
+    id: str
+    name: str
+    action: str
+    time: float
+    attributes: Mapping[str, str]
+
+
+def _is_about(kind: str) -> Match[Change]:
+    return lambda change, word: change.kind == kind and (change.id.startswith(word) or change.name.startswith(word))
+
+
+FILTERS: Mapping[str, Match[Change]] = {
+    "type": lambda change, kind: change.kind == kind,
+    "event": lambda change, action: change.action == action,
+    "scope": lambda change, scope: scope == "swarm",
+    "label": lambda change, label: label_matches(change.attributes, label),
+    **{kind: _is_about(kind) for kind in (*TABLES, *OTHER_TYPES)},
+}
+
+
+async def stream(context: Context, request: Request) -> Stream:
+    since, until, filters = request.time("since"), request.time("until"), request.filters()
+    first = since if since is not None else context.wall() if until is None else 0.0
+    last = math.inf if until is None else until
+    if first > last:
+        raise ApiError("since cannot be after until")
+    select([], filters, FILTERS)  # refuses an invalid filter before the stream begins
+
+    async def write(send: Send) -> None:
+        tracker = Tracker()
+        with trio.CancelScope() as watching:
+            async for step in context.cluster.watch_records(*TABLES):
+                watching.deadline = math.inf  # never in the middle of sending
+                for change in select(tracker.changes(step, context.wall()), filters, FILTERS):
+                    if first <= change.time <= last:
+                        await send(msgspec.json.encode(_event_json(change)) + b"\n")
+                if not step.more:
+                    await send(b"")  # from now on the client misses nothing
+                    watching.deadline = trio.current_time() + last - context.wall()
+
+    return Stream("application/json", write)
+
+
+class Tracker:
+    """Turns a watch into changes. A watch that moves to another manager starts again with all objects."""
+
+    def __init__(self) -> None:
+        self._reported: dict[str, Watched] = {}
+        self._current: dict[str, Watched] = {}
+        self._index = 0
+
+    def changes(self, step: RecordsChanged, now: float) -> list[Change]:
+        if step.reset:
+            self._current = {}
+        self._current |= {record.id: record for record in step.records if isinstance(record, Watched)}
+        for _, id in step.removed:
+            self._current.pop(id, None)
+        if step.more or step.index < self._index:  # the new manager may be behind
+            return []
+        before, self._reported, self._index = self._reported, dict(self._current), step.index
+        found = [change for id, record in self._current.items() for change in _changes(before.get(id), record)]
+        found += [_change(record, "remove", now) for id, record in before.items() if id not in self._current]
+        return sorted(found, key=lambda change: change.time)
+
+
+def _changes(before: Watched | None, record: Watched) -> Iterator[Change]:
+    if before is None:
+        yield _change(record, "create", record.created_at)
+        if record.updated_at != record.created_at:
+            yield _change(record, "update", record.updated_at)
+    elif before.version != record.version:
+        old, new = _reported_values(before), _reported_values(record)
+        changed = {
+            f"{key}.{side}": str(value)
+            for key in new
+            for side, value in (("old", old[key]), ("new", new[key]))
+            if old[key] != new[key] and value is not None
+        }
+        yield _change(record, "update", record.updated_at, changed)
+
+
+def _reported_values(record: Watched) -> Mapping[str, object]:
+    if isinstance(record, Node):
+        return {"availability": record.spec.availability, "desiredrole": record.spec.role, "state": record.status.state}
+    if isinstance(record, Service):
+        return {
+            "image": record.spec.task_template.container_spec.image,
+            "replicas": replicas_of(record.mode),
+            "updatestate": record.update_status and record.update_status.state,
+        }
+    return {}
+
+
+def _change(record: Watched, action: str, time: float, attributes: Mapping[str, str] = {}) -> Change:
+    return Change(record.TABLE, record.id, record.name, action, time, {"name": record.name, **attributes})
+
+
+def _event_json(change: Change) -> Json:
+    return {
+        "Type": change.kind,
+        "Action": change.action,
+        "Actor": {"ID": change.id, "Attributes": change.attributes},
+        "scope": "swarm",
+        "time": int(change.time),
+        "timeNano": int(change.time * SECOND_NS),
+    }

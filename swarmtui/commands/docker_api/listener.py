@@ -1,0 +1,52 @@
+"""Offers the API on a Unix socket that only this user can open."""
+
+from __future__ import annotations
+
+import os
+import socket
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from functools import partial
+
+import trio
+
+from swarmtui.commands.docker_api.routes import answer, explain
+from swarmtui.commands.docker_api.server import Connection
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.engine.address import OWN_API_PREFIX
+from swarmtui.util import local_sockets
+
+SOCKET_MODE = 0o600
+
+
+@asynccontextmanager
+async def serving(context: Context, name: str) -> AsyncIterator[str]:
+    """Yields the address. The socket is outside the project, whose path may be too long for one."""
+
+    async def serve(stream: trio.SocketStream) -> None:
+        await Connection(stream, partial(answer, context), partial(explain, context)).serve()
+
+    path = f"{local_sockets.socket_directory()}/{OWN_API_PREFIX}{name}"
+    listener = _listen(path)
+    async with trio.open_nursery() as nursery:
+        try:
+            nursery.start_soon(trio.serve_listeners, serve, [listener])
+            yield f"unix://{path}"
+        finally:
+            local_sockets.remove(path)
+            nursery.cancel_scope.cancel()
+
+
+def _listen(path: str) -> trio.SocketListener:
+    local_sockets.remove_abandoned()
+    if path in local_sockets.socket_paths():
+        raise CommandFailed(f"the Docker API of this cluster is already served at unix://{path}")
+    try:
+        listener = socket.socket(fileno=local_sockets.listen_at(path))
+        os.chmod(path, SOCKET_MODE)  # until now its private directory has kept others out
+    except OSError as error:
+        raise CommandFailed(
+            f"cannot listen on {path}: {error.strerror or error}; set XDG_RUNTIME_DIR to another directory"
+        ) from None
+    return trio.SocketListener(trio.socket.from_stdlib_socket(listener))

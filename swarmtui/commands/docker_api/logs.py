@@ -1,0 +1,108 @@
+"""Answers `docker service logs` by running swarmtui's own `logs` and encoding its lines as Docker does."""
+
+from __future__ import annotations
+
+import struct
+
+import attrs
+import trio
+
+from swarmtui.commands.docker_api.messages import ApiError, Request, Send, Stream
+from swarmtui.commands.docker_api.reads import find, read
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.output import Document, Item
+from swarmtui.commands.logs.task_output import parse_tail, show_logs
+from swarmtui.commands.query.inspect_json import engine_time
+from swarmtui.commands.query.targets import Kind
+
+UNSENT_BYTES_MAX = 64 * 1024 * 1024
+STDOUT, STDERR, SERVER_ERROR = 1, 2, 3
+
+
+async def of_service(context: Context, request: Request) -> Stream:
+    service = find("service", request.name, (await read(context, "service")).services)
+    lines = _Lines(context, request, service.id, service.spec.task_template.container_spec.tty)
+    return _stream(lines, Kind.SERVICE, service.id)
+
+
+async def of_task(context: Context, request: Request) -> Stream:
+    task = find("task", request.name, (await read(context, "task")).tasks)
+    return _stream(_Lines(context, request, task.service_id, task.spec.container_spec.tty), Kind.TASK, task.id)
+
+
+def _stream(lines: _Lines, kind: Kind, id: str) -> Stream:
+    arguments = _arguments(lines.request)
+
+    async def write(send: Send) -> None:
+        await send(b"")
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(lines.send_all, send)
+            with lines.reading:
+                await show_logs(attrs.evolve(lines.context, out=lines), arguments, (id,), (kind,), as_docker=True)
+            lines.finish()
+
+    return Stream(f"application/vnd.docker.{'raw' if lines.is_terminal else 'multiplexed'}-stream", write)
+
+
+def _arguments(request: Request) -> Arguments:
+    if not (request.flag("stdout") or request.flag("stderr")):
+        raise ApiError("choose at least one of stdout and stderr")
+    since, tail = request.time("since"), request.query.get("tail", "all")
+    try:
+        count = parse_tail("all" if tail.startswith("-") else tail)
+    except ValueError as error:
+        raise ApiError(str(error)) from None
+    return Arguments({"raw": True, "follow": request.flag("follow"), "tail": count, "since": lambda now: since})
+
+
+@attrs.define
+class _Lines:
+    """The output of `logs`. It cannot make the command wait, so it cancels `reading` if the client falls too far behind."""
+
+    context: Context
+    request: Request
+    service_id: str
+    is_terminal: bool
+    reading: trio.CancelScope = attrs.field(factory=trio.CancelScope)
+    _unsent: bytearray = attrs.field(factory=bytearray)
+    _unfinished: dict[tuple[str, bool], Document] = attrs.field(factory=dict)  # by task and stream
+    _changed: trio.Event = attrs.field(factory=trio.Event)
+    _is_finished: bool = False
+
+    def show(self, item: Item) -> None:
+        if not isinstance(item, Document):
+            self.context.out.show(item)  # such as a node that does not respond
+        elif item.value and self.request.flag("stderr" if item.to_error else "stdout"):
+            key = (item.value["task_id"], item.to_error)
+            self._unfinished[key] = item
+            if not item.goes_on:
+                self._add_line(self._unfinished.pop(key))
+
+    def finish(self) -> None:
+        for line in self._unfinished.values():
+            self._add_line(line)
+        if self.reading.cancelled_caught:
+            self._add(SERVER_ERROR, b"the logs are incomplete, because the client read them too slowly\n")
+        self._is_finished = True
+        self._changed.set()
+
+    async def send_all(self, send: Send) -> None:
+        while self._unsent or not self._is_finished:
+            await self._changed.wait()
+            self._changed = trio.Event()
+            data, self._unsent = bytes(self._unsent), bytearray()
+            await send(data)
+
+    def _add_line(self, line: Document) -> None:
+        head = f"{engine_time(line.value['time'])[:-1]}000Z " if self.request.flag("timestamps") else ""
+        if self.request.flag("details"):
+            node = self.context.cluster.manifest.node(line.value["node"])
+            ids = {"node": node.id if node else "", "service": self.service_id, "task": line.value["task_id"]}
+            head += ",".join(f"com.docker.swarm.{kind}.id={id}" for kind, id in ids.items()) + " "
+        self._add(STDERR if line.to_error else STDOUT, head.encode() + (line.data or f"{line.text}\n".encode()))
+
+    def _add(self, stream: int, data: bytes) -> None:
+        self._unsent += data if self.is_terminal else struct.pack(">BxxxI", stream, len(data)) + data
+        self._changed.set()
+        if len(self._unsent) > UNSENT_BYTES_MAX:
+            self.reading.cancel()

@@ -1,0 +1,78 @@
+"""The requests, responses and errors that the API's handlers work with."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Awaitable, Callable, Mapping
+from http import HTTPStatus
+from typing import Any
+
+import attrs
+import msgspec
+
+API_VERSION = "1.44"
+API_VERSION_MIN = "1.41"  # older clients drop fields such as CapabilityAdd from the specs that they update
+
+Json = dict[str, Any]
+Send = Callable[[bytes], Awaitable[None]]
+
+
+class ApiError(Exception):
+    """Becomes the response `{"message": text}`."""
+
+    def __init__(self, text: str, status: int = HTTPStatus.BAD_REQUEST) -> None:
+        super().__init__(text)
+        self.status = status
+
+
+@attrs.frozen
+class Request:
+    """`name` is the part of the path that names an object."""
+
+    method: str
+    path: str
+    query: Mapping[str, str] = {}
+    body: bytes = attrs.field(default=b"", repr=False)
+    name: str = ""
+
+    def flag(self, key: str) -> bool:
+        return self.query.get(key, "").lower() not in ("", "0", "no", "false", "none")
+
+    def time(self, key: str) -> float | None:
+        """A parameter in seconds since the epoch."""
+        if not (text := self.query.get(key)):
+            return None
+        if not re.fullmatch(r"-?[0-9]{1,11}(\.[0-9]+)?", text):
+            raise ApiError(f"invalid {key} {text!r}: expected a Unix timestamp")
+        return float(text)
+
+    def json(self) -> Json:
+        return _decode(self.body, Json, "request body")
+
+    def filters(self) -> list[tuple[str, str]]:
+        """The docker command sends `{"name": {"web": true}}`, and SDKs send `{"name": ["web"]}`."""
+        found = _decode(self.query.get("filters") or "{}", dict[str, dict[str, bool] | list[str]], "filters")
+        return [(key, value) for key, values in found.items() for value in values]
+
+
+def _decode(text: bytes | str, shape: type[Json], what: str) -> Json:
+    try:
+        return msgspec.json.decode(text, type=shape)
+    except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
+        raise ApiError(f"invalid {what}: {error}") from None
+
+
+@attrs.frozen
+class Response:
+    """`body` is sent as JSON unless it is bytes."""
+
+    body: Any = b""
+    status: int = HTTPStatus.OK
+
+
+@attrs.frozen
+class Stream:
+    """A response that `write` sends in pieces. Its first `send`, which may be empty, sends the headers."""
+
+    content_type: str
+    write: Callable[[Send], Awaitable[None]]

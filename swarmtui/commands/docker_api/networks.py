@@ -1,0 +1,158 @@
+"""Answers `docker network`, which `docker stack deploy` and `--network` depend on.
+
+The cluster has no network objects: a spec includes the definitions of its networks, and a node creates them in the container
+engine. So `network create` only stores a definition, in the key-value store, for services to refer to. Its name is its ID.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from http import HTTPStatus
+
+import attrs
+import msgspec
+
+from swarmtui.client.errors import Conflict
+from swarmtui.commands.docker_api.fields import NETWORK, known_fields
+from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
+from swarmtui.commands.docker_api.reads import find, read, select
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.filters import Match, label_matches
+from swarmtui.engine.labels import own_name
+from swarmtui.engine.networks import network_name, without_empty
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.networks import BUILT_IN_NETWORKS, DEFAULT_NETWORK, AddressPool, NetworkSpec
+from swarmtui.objects.records import Service
+from swarmtui.objects.secret_references import check_value_name
+from swarmtui.objects.specs import TaskSpec
+from swarmtui.objects.stacks import prefix_of, stack_of
+
+KEY_PREFIX = "swarmtui/networks/"
+SHORT_ID_LENGTH = 12
+
+
+@attrs.frozen
+class Network:
+    """`spec` is the definition for the services of `stack`. `is_stored`: it was created through this API."""
+
+    name: str
+    spec: NetworkSpec = NetworkSpec()
+    stack: str = ""
+    labels: Mapping[str, str] = {}
+    is_stored: bool = False
+
+    @property
+    def id(self) -> str:
+        return self.name
+
+    @property
+    def driver(self) -> str:
+        return self.name if self.name in BUILT_IN_NETWORKS else "overlay"
+
+    def spec_for(self, stack: str, manifest: Manifest) -> NetworkSpec:
+        if stack == self.stack:
+            return self.spec
+        return attrs.evolve(self.spec, name=network_name(self.spec, manifest, self.stack))
+
+
+FILTERS: Mapping[str, Match[Network]] = {
+    "id": lambda network, id: network.id.startswith(id),
+    "name": lambda network, name: name in network.name,
+    "label": lambda network, label: label_matches(network.labels, label),
+    "driver": lambda network, driver: driver == network.driver,
+    "scope": lambda network, scope: scope == "swarm",
+    "type": lambda network, kind: (kind == "builtin") == (network.name in BUILT_IN_NETWORKS),
+}
+
+
+def networks_of(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
+    """One for each of a container's attachments."""
+    stack = stack_of(task.container_spec.labels)
+    for one in task.container_spec.attachments if task.is_container else ():
+        name = network_name(one.network, manifest, stack).removeprefix(own_name("", manifest))
+        yield Network(name, one.network, stack)
+
+
+async def all_networks(context: Context, services: Sequence[Service]) -> list[Network]:
+    found = [Network(name) for name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS)]
+    for service in services:
+        found += networks_of(service.spec.task_template, context.cluster.manifest)
+    for record in await context.cluster.kv.list(KEY_PREFIX):
+        with suppress(ValueError, msgspec.DecodeError, ApiError):  # anyone can write to the key-value store
+            found.append(_defined(known_fields(msgspec.json.decode(record.value), NETWORK)[0]))
+    return list({network.name: network for network in found}.values())
+
+
+async def list_all(context: Context, request: Request) -> Response:
+    networks = await all_networks(context, (await read(context, "service")).services)
+    return Response([_network_json(network) for network in select(networks, request.filters(), FILTERS)])
+
+
+async def inspect(context: Context, request: Request) -> Response:
+    networks = await all_networks(context, (await read(context, "service")).services)
+    return Response(_network_json(find_network(request.name, networks)))
+
+
+async def create(context: Context, request: Request) -> Response:
+    fields, ignored = known_fields(request.json(), NETWORK)
+    if fields.get("Driver", "overlay") not in ("overlay", "bridge"):
+        raise ApiError(f"network driver {fields['Driver']} is not supported", HTTPStatus.NOT_IMPLEMENTED)
+    try:
+        name = _defined(fields).name
+    except ValueError as error:
+        raise ApiError(str(error)) from None
+    if name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS):
+        raise ApiError(f"{name} is a pre-defined network and cannot be created", HTTPStatus.FORBIDDEN)
+    try:
+        await context.cluster.kv.cas(KEY_PREFIX + name, 0, msgspec.json.encode(fields))
+    except Conflict:
+        raise ApiError(f"network with name {name} already exists", HTTPStatus.CONFLICT) from None
+    warning = f"swarmtui ignores {', '.join(ignored)}" if ignored else ""
+    return Response({"Id": name, "Warning": warning}, HTTPStatus.CREATED)
+
+
+async def remove(context: Context, request: Request) -> Response:
+    services = (await read(context, "service")).services
+    network = find_network(request.name, await all_networks(context, services))
+    for service in services:
+        if any(one.name == network.name for one in networks_of(service.spec.task_template, context.cluster.manifest)):
+            raise ApiError(f"network {network.name} is in use by service {service.name}")
+    if not network.is_stored:
+        raise ApiError(f"{network.name} is a pre-defined network and cannot be removed", HTTPStatus.FORBIDDEN)
+    await context.cluster.kv.delete(KEY_PREFIX + network.name)
+    return Response(status=HTTPStatus.NO_CONTENT)
+
+
+def find_network(word: str, networks: Sequence[Network]) -> Network:
+    """A prefix counts only at the length that `docker network ls` prints, so that `back` never means `backend`."""
+    return find("network", word, [one for one in networks if word in (one.name, one.id[:SHORT_ID_LENGTH])])
+
+
+def _defined(fields: Json) -> Network:
+    """Raises ValueError."""
+    name, labels = check_value_name(fields.get("Name", "")), fields.get("Labels", {})
+    stack = stack_of(labels) if name.startswith(prefix_of(stack_of(labels))) else ""
+    pools = tuple(map(_pool, fields.get("IPAM", {}).get("Config", ())))
+    spec = NetworkSpec(name.removeprefix(prefix_of(stack)), internal="Internal" in fields, pools=pools)
+    return Network(name, spec, stack, labels, is_stored=True)
+
+
+def _pool(fields: Json) -> AddressPool:
+    for name, text in fields.items():
+        (ipaddress.ip_address if name == "Gateway" else ipaddress.ip_network)(text)
+    return AddressPool(fields.get("Subnet", ""), fields.get("IPRange", ""), fields.get("Gateway", ""))
+
+
+def _network_json(network: Network) -> Json:
+    pools = ({"Subnet": pool.subnet, "IPRange": pool.ip_range, "Gateway": pool.gateway} for pool in network.spec.pools)
+    return {
+        "Name": network.name,
+        "Id": network.id,
+        "Scope": "swarm",
+        "Driver": network.driver,
+        "IPAM": {"Driver": network.spec.ipam_driver, "Config": [without_empty(pool) for pool in pools]},
+        "Internal": network.spec.internal,
+        "Labels": network.labels,
+    }

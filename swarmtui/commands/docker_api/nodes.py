@@ -1,0 +1,80 @@
+"""Answers `docker node`."""
+
+from __future__ import annotations
+
+from http import HTTPStatus
+
+import attrs
+
+from swarmtui.client.status import ClusterStatus
+from swarmtui.commands.docker_api.fields import NODE, known_fields
+from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
+from swarmtui.commands.docker_api.reads import check_version, find, read, select, versioned
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.filters import NODE_FILTERS
+from swarmtui.commands.query.inspect_json import manager_fields
+from swarmtui.commands.query.listings import manager_status
+from swarmtui.docker_swarm.specs import read_node_spec
+from swarmtui.objects.operations import Transaction, Update
+from swarmtui.objects.records import Node
+from swarmtui.objects.specs import NodeSpec, with_availability
+from swarmtui.objects.states import NodeRole
+
+
+async def list_all(context: Context, request: Request) -> Response:
+    nodes = select((await read(context, "node")).nodes, request.filters(), NODE_FILTERS)
+    status = await context.cluster.status()
+    return Response([_node_json(node, status) for node in nodes])
+
+
+async def inspect(context: Context, request: Request) -> Response:
+    return Response(_node_json(await _find(context, request), await context.cluster.status()))
+
+
+async def update(context: Context, request: Request) -> Response:
+    node, nodes = await _find(context, request), context.cluster.nodes
+    check_version(request, node)
+    before, posted = node.spec, _posted_spec(request, node)
+    if posted.role is not before.role:  # first, because it may be refused
+        await (nodes.promote if posted.role is NodeRole.MANAGER else nodes.demote)(node.id)
+        node = await _find(context, request)
+    spec = node.spec
+    if posted.labels != before.labels:
+        spec = attrs.evolve(spec, labels=posted.labels)
+    if posted.availability is not before.availability:
+        spec = with_availability(spec, posted.availability)
+    if spec != node.spec:
+        change = Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version)
+        await context.cluster.transact(Transaction((change,)))
+    return Response()
+
+
+async def remove(context: Context, request: Request) -> Response:
+    await context.cluster.nodes.remove((await _find(context, request)).id, force=request.flag("force"))
+    return Response()
+
+
+def host_of(node: Node) -> str:
+    return node.status.address.rpartition(":")[0].strip("[]")
+
+
+async def _find(context: Context, request: Request) -> Node:
+    return find("node", request.name, (await read(context, "node")).nodes)
+
+
+def _posted_spec(request: Request, node: Node) -> NodeSpec:
+    fields, _ = known_fields(request.json(), NODE)
+    if not {"Role", "Availability"} <= fields.keys():
+        raise ApiError("a node's spec needs a Role and an Availability")
+    if fields.get("Name", node.name) != node.name:
+        raise ApiError("renaming nodes is not supported", HTTPStatus.NOT_IMPLEMENTED)
+    try:
+        return read_node_spec(fields, strict=True)
+    except ValueError as error:
+        raise ApiError(str(error)) from None
+
+
+def _node_json(node: Node, status: ClusterStatus) -> Json:
+    shown = versioned(node) | manager_fields(node, manager_status(node, status))
+    shown["Status"]["Addr"] = host_of(node)
+    return shown

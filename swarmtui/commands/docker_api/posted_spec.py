@@ -1,0 +1,164 @@
+"""Converts a posted service spec to one that runs here, and checks what the store does not check."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Sequence
+from http import HTTPStatus
+
+import attrs
+
+from swarmtui.commands.docker_api.fields import known_fields, service_shape
+from swarmtui.commands.docker_api.messages import ApiError, Json
+from swarmtui.commands.docker_api.networks import Network, find_network
+from swarmtui.commands.docker_api.service_json import LOG_OPTIONS
+from swarmtui.docker_swarm.specs import read_service_spec
+from swarmtui.objects.fixed_ports import why_one_task
+from swarmtui.objects.health import Kind, check_of
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.networks import BUILT_IN_NETWORKS
+from swarmtui.objects.notations import check_name, check_signal
+from swarmtui.objects.specs import EPHEMERAL_PORTS, ContainerSpec, EndpointSpec, Mount, PortConfig, ServiceSpec
+from swarmtui.objects.stacks import stack_of
+from swarmtui.objects.states import FailureAction, MountType, PublishMode, Runtime
+from swarmtui.objects.templates import check_template
+from swarmtui.project.compose.container_options import check_container_signal
+from swarmtui.project.compose.deploy import check_constraint, check_spread
+
+RUNTIME_LABEL = "swarmtui.runtime"
+CONFINING = ("readonly", "capabilitydrop", "privileges", "readonlyforcerecursive")
+"""Fields that restrict a task. It must not run without them, so they are refused where they would be ignored."""
+
+
+def runtime_of(body: Json, default: Runtime) -> Runtime:
+    word = known_fields(body, {"Labels": dict})[0].get("Labels", {}).get(RUNTIME_LABEL, default)
+    if word not in tuple(Runtime):
+        raise ApiError(f"invalid label {RUNTIME_LABEL}={word}: expected {' or '.join(Runtime)}")
+    return Runtime(word)
+
+
+def read_spec(
+    body: Json, runtime: Runtime, networks: Sequence[Network], manifest: Manifest, old_args: tuple[str, ...] = ()
+) -> tuple[ServiceSpec, list[str]]:
+    """Returns the spec and the fields that it ignores. Raises ApiError."""
+    is_container = runtime is Runtime.CONTAINER
+    fields, ignored = known_fields(body, service_shape(is_container))
+    if refused := [path for path in ignored if path.rpartition(".")[2].lower() in CONFINING]:
+        raise ApiError(f"not supported for a {runtime}: {', '.join(refused)}", HTTPStatus.NOT_IMPLEMENTED)
+    for key in ("UpdateConfig", "RollbackConfig"):
+        if fields.get(key, {}).get("Monitor") == 0:  # Go cannot tell it from a missing one
+            del fields[key]["Monitor"]
+    try:
+        spec = read_service_spec(fields, strict=True)
+    except ValueError as error:
+        raise ApiError(str(error)) from None
+    program = spec.task_template.container_spec
+    if not program.image:
+        raise ApiError("ContainerSpec: image reference must be provided")
+    if is_container:
+        program = _with_networks(_container(program, fields["TaskTemplate"]), networks, manifest)
+    else:  # A process has one argument list. An SDK posts a new Command together with the old Args.
+        args = () if program.command and program.args == old_args else program.args
+        program = attrs.evolve(program, command=(), args=program.command + args)
+    if any(port.publish_mode is PublishMode.HOST and port.protocol == "tcp" for port in spec.endpoint_spec.ports):
+        ignored.append("EndpointSpec.Ports.PublishMode")
+    if fields.get("EndpointSpec", {}).get("Mode", "vip") != "vip":
+        ignored.append("EndpointSpec.Mode")
+    template = attrs.evolve(spec.task_template, container_spec=program, runtime=runtime)
+    ports = tuple(_port(port, is_container) for port in spec.endpoint_spec.ports)
+    return attrs.evolve(spec, task_template=template, endpoint_spec=EndpointSpec(ports)), ignored
+
+
+def _container(spec: ContainerSpec, task: Json) -> ContainerSpec:
+    fields = task["ContainerSpec"]
+    logging = {LOG_OPTIONS[name]: value for name, value in task.get("LogDriver", {}).items() if value}
+    return attrs.evolve(
+        spec,
+        stop_signal=fields.get("StopSignal", ""),  # by default the image's
+        mounts=tuple(map(_mount, spec.mounts, fields.get("Mounts", ()))),
+        engine_options={**spec.engine_options, **logging},
+    )
+
+
+def _mount(mount: Mount, fields: Json) -> Mount:
+    group = f"{mount.type.title()}Options"
+    options = {f"{group}.{name}": value for name, value in fields.get(group, {}).items() if value}
+    options.pop("VolumeOptions.DriverConfig", None)  # `mount` has it
+    create_source = options.pop("BindOptions.CreateMountpoint", mount.type is not MountType.BIND)
+    return attrs.evolve(mount, create_source=create_source, engine_options=options)
+
+
+def _with_networks(spec: ContainerSpec, networks: Sequence[Network], manifest: Manifest) -> ContainerSpec:
+    attachments, mode = [], ""
+    for one in spec.networks:
+        network = find_network(one.network.key, networks)
+        if network.name in BUILT_IN_NETWORKS:
+            mode = network.name
+        else:
+            attachments.append(attrs.evolve(one, network=network.spec_for(stack_of(spec.labels), manifest)))
+    return attrs.evolve(spec, networks=tuple(attachments), network_mode=mode)
+
+
+def _port(port: PortConfig, is_container: bool) -> PortConfig:
+    """The nodes share one machine, so the host forwards every TCP port. Only the engine can publish UDP."""
+    mode = PublishMode.INGRESS if port.protocol == "tcp" else PublishMode.HOST
+    choices = () if port.published_port else EPHEMERAL_PORTS
+    return attrs.evolve(port, publish_mode=mode if is_container else PublishMode.UNSET, published_range=choices)
+
+
+def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:
+    """Raises ApiError. Mounts from a project's file are not checked again, because their paths may be relative."""
+    task = spec.task_template
+    try:
+        _check_program(task.container_spec, task.is_container)
+        for mount in task.container_spec.mounts:
+            if mount not in kept_mounts:
+                _check_mount(mount, task.is_container)
+        for constraint in task.placement.constraints:
+            check_constraint(constraint)
+        for preference in task.placement.preferences:
+            check_spread(preference)
+    except ValueError as error:
+        raise ApiError(str(error)) from None
+    if not all(0 <= config.max_failure_ratio <= 1 for config in (spec.update_config, spec.rollback_config)):
+        raise ApiError("invalid MaxFailureRatio: expected 0 to 1")
+    if spec.rollback_config.failure_action is FailureAction.ROLLBACK:
+        raise ApiError("invalid RollbackConfig.FailureAction: expected pause or continue")
+    if why := why_one_task(spec):
+        raise ApiError(f"{spec.name}: {why}")
+
+
+def _check_program(program: ContainerSpec, is_container: bool) -> None:
+    if not is_container and not program.args:
+        raise ValueError("a process needs a command after the image name")
+    if program.network_mode and program.networks:
+        raise ValueError(f"network {program.network_mode} cannot be combined with other networks")
+    if program.stop_signal:
+        (check_container_signal if is_container else check_signal)(program.stop_signal)
+    if (
+        (check := check_of(program))
+        and check.test != (Kind.TCP,)
+        and (check.test[0] not in tuple(Kind) or not check.test[1:])
+    ):
+        raise ValueError("invalid Healthcheck.Test: expected NONE, or CMD or CMD-SHELL and a command")
+    for text in (
+        *program.command,
+        *program.args,
+        *program.env,
+        program.dir,
+        program.engine_options.get("Hostname", ""),
+    ):
+        check_template(text)
+
+
+def _check_mount(mount: Mount, is_container: bool) -> None:
+    if "{{" in mount.source + mount.target:
+        raise ValueError("templates in mounts are not supported")
+    if not posixpath.isabs(mount.target):
+        raise ValueError(f"invalid mount target {mount.target!r}: expected an absolute path")
+    if mount.type is MountType.BIND and not posixpath.isabs(mount.source):
+        raise ValueError(f"invalid mount source {mount.source!r}: expected an absolute path")
+    if not is_container:
+        if mount.type is not MountType.VOLUME:
+            raise ValueError("a process can only mount named volumes")
+        check_name(mount.source, "volume name")

@@ -1,0 +1,83 @@
+"""Reads, finds and filters the cluster's objects by Docker's rules."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from http import HTTPStatus
+from typing import Protocol, TypeVar
+
+import trio
+
+from swarmtui.client.errors import Conflict, NoLeader, NoQuorum
+from swarmtui.commands.docker_api.messages import ApiError, Json, Request
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.filters import Match, filtered
+from swarmtui.commands.query.inspect_json import to_engine
+from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.objects.records import Record
+
+ELECTION_TIMEOUT_S = 20.0  # about as long as Docker waits for a leader
+QUORUM_TIMEOUT_S = 2.0  # a busy manager can look unreachable for a moment
+RETRY_S = 0.1
+
+
+class Named(Protocol):
+    @property
+    def id(self) -> str: ...
+    @property
+    def name(self) -> str: ...
+
+
+N = TypeVar("N", bound=Named)
+
+
+async def read(context: Context, *tables: str, service_id: str = "") -> Tables:
+    """Waits out an election. Fails without a quorum, because the API cannot mark a result as stale."""
+    began = trio.current_time()
+    while True:
+        try:
+            return await fetch(context, *tables, service_id=service_id, consistent=True)
+        except NoQuorum:
+            if trio.current_time() > began + QUORUM_TIMEOUT_S:
+                raise
+        except NoLeader:
+            if trio.current_time() > began + ELECTION_TIMEOUT_S:
+                raise NoLeader("the swarm does not have a leader; see: swarmtui status") from None
+        await trio.sleep(RETRY_S)
+
+
+def find(kind: str, word: str, objects: Sequence[N]) -> N:
+    """By ID, then by name, then by ID prefix."""
+    found = (
+        [one for one in objects if one.id == word]
+        or [one for one in objects if one.name.lower() == word.lower()]
+        or [one for one in objects if word and one.id.startswith(word)]
+    )
+    if not found:
+        raise ApiError(f"{kind} {word} not found", HTTPStatus.NOT_FOUND)
+    if len(found) > 1:
+        raise ApiError(f"{kind} {word} is ambiguous ({len(found)} matches found)")
+    return found[0]
+
+
+def select(objects: Iterable[N], filters: Sequence[tuple[str, str]], matches: Mapping[str, Match[N]]) -> list[N]:
+    """Values of one filter are alternatives, except for labels, which must all match."""
+    for key, value in filters:
+        if key.endswith("label"):
+            objects = filtered(objects, [(key, value)], matches)
+    return filtered(objects, filters, matches)
+
+
+def versioned(record: Record) -> Json:
+    """The record with the version of its spec, so that a status change never makes an update conflict."""
+    return {**to_engine(record), "Version": {"Index": record.spec_version}}
+
+
+def check_version(request: Request, record: Record) -> None:
+    text = request.query.get("version", "")
+    if not re.fullmatch("[0-9]{1,20}", text):
+        raise ApiError(f"invalid {record.TABLE} version {text!r}")
+    if int(text) != record.spec_version:
+        reason = f"update out of sequence: the {record.TABLE} is at version {record.spec_version}, not {text}"
+        raise Conflict(int(text), record.spec_version, reason)

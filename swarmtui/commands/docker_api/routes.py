@@ -1,0 +1,102 @@
+"""Finds the handler of a request, and gives each error the status that Docker uses for it."""
+
+from __future__ import annotations
+
+import re
+import traceback
+from collections.abc import Awaitable, Callable
+from functools import partial
+from http import HTTPStatus
+
+import attrs
+
+from swarmtui.client.errors import TRY_LATER, UNKNOWN, Refused
+from swarmtui.commands.docker_api import events, logs, networks, nodes, secrets, services, system, tasks
+from swarmtui.commands.docker_api.messages import API_VERSION_MIN, ApiError, Request, Response, Stream
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.framework.output import Note
+from swarmtui.objects.operations import Verdict
+from swarmtui.version import rank
+
+Handler = Callable[[Context, Request], Awaitable[Response | Stream]]
+
+
+def _value_routes(kind: str) -> dict[str, Handler]:
+    return {
+        f"GET /{kind}s": partial(secrets.list_all, kind),
+        f"POST /{kind}s/create": partial(secrets.create, kind),
+        f"GET /{kind}s/NAME": partial(secrets.inspect, kind),
+        f"POST /{kind}s/NAME/update": partial(secrets.update, kind),
+        f"DELETE /{kind}s/NAME": partial(secrets.remove, kind),
+    }
+
+
+ROUTES: dict[str, Handler] = {
+    "HEAD /_ping": system.ping,
+    "GET /_ping": system.ping,
+    "GET /version": system.version,
+    "GET /info": system.info,
+    "GET /distribution/.+/json": system.image_digest,
+    "GET /events": events.stream,
+    "GET /nodes": nodes.list_all,
+    "GET /nodes/NAME": nodes.inspect,
+    "POST /nodes/NAME/update": nodes.update,
+    "DELETE /nodes/NAME": nodes.remove,
+    "GET /services": services.list_all,
+    "POST /services/create": services.create,
+    "GET /services/NAME": services.inspect,
+    "GET /services/NAME/logs": logs.of_service,
+    "POST /services/NAME/update": services.update,
+    "DELETE /services/NAME": services.remove,
+    "GET /tasks": tasks.list_all,
+    "GET /tasks/NAME": tasks.inspect,
+    "GET /tasks/NAME/logs": logs.of_task,
+    "GET /networks": networks.list_all,
+    "POST /networks/create": networks.create,
+    "GET /networks/NAME": networks.inspect,
+    "DELETE /networks/NAME": networks.remove,
+    **_value_routes("secret"),
+    **_value_routes("config"),
+}
+
+_VERSION_PREFIX = re.compile(r"/v([0-9]{1,3}\.[0-9]{1,3})(?=/)")
+_STATUS_OF_RULE: dict[str, int] = {
+    Verdict.ABSENT: HTTPStatus.NOT_FOUND,
+    Verdict.EXISTS: HTTPStatus.CONFLICT,
+    Verdict.CONFLICT: HTTPStatus.INTERNAL_SERVER_ERROR,  # Docker's clients look for "update out of sequence"
+}
+_STATUS_OF_EXIT_CODE = {TRY_LATER: HTTPStatus.SERVICE_UNAVAILABLE, UNKNOWN: HTTPStatus.GATEWAY_TIMEOUT}
+
+
+async def answer(context: Context, request: Request) -> Response | Stream:
+    path = _without_version(request.path)
+    line = f"{request.method} {path}"
+    for pattern, handler in ROUTES.items():
+        if found := re.fullmatch(pattern.replace("NAME", "([^/]+)"), line):
+            return await handler(context, attrs.evolve(request, name="".join(found.groups())))
+    # The words "not supported" make `docker inspect` try the next kind of object.
+    advice = "it serves nodes, services, tasks, stacks, networks, secrets, configs and events"
+    if path.startswith("/swarm"):
+        advice = "to add or remove nodes, see: swarmtui swarm --help"
+    raise ApiError(f"{line} is not supported by swarmtui; {advice}", HTTPStatus.NOT_IMPLEMENTED)
+
+
+def _without_version(path: str) -> str:
+    if (found := _VERSION_PREFIX.match(path)) is None:
+        return path
+    if rank(found[1]) < rank(API_VERSION_MIN):
+        raise ApiError(f"client version {found[1]} is too old; the minimum supported API version is {API_VERSION_MIN}")
+    return path[found.end() :]
+
+
+def explain(context: Context, error: BaseException) -> ApiError:
+    if isinstance(error, ApiError):
+        return error
+    if isinstance(error, Refused) and error.rule in _STATUS_OF_RULE:
+        return ApiError(str(error), _STATUS_OF_RULE[error.rule])
+    if (code := exit_code_of(error)) is not None:
+        return ApiError(str(error), _STATUS_OF_EXIT_CODE.get(code, HTTPStatus.BAD_REQUEST))
+    for line in "".join(traceback.format_exception(error)).splitlines():
+        context.out.show(Note(line))
+    return ApiError(f"unexpected error in swarmtui: {error!r}", HTTPStatus.INTERNAL_SERVER_ERROR)

@@ -1,0 +1,79 @@
+"""Answers `docker secret` and `docker config`. `kind` is one of these two words."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Mapping
+from http import HTTPStatus
+
+import attrs
+
+from swarmtui.commands.deploy.apply_secrets import values_of
+from swarmtui.commands.docker_api.fields import VALUE, known_fields
+from swarmtui.commands.docker_api.messages import ApiError, Request, Response
+from swarmtui.commands.docker_api.reads import check_version, find, read, select, versioned
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.filters import Match, label_matches
+from swarmtui.objects.operations import Transaction, Update
+from swarmtui.objects.records import Config, Secret
+from swarmtui.objects.secret_references import newest
+
+FILTERS: Mapping[str, Match[Secret | Config]] = {
+    "id": lambda value, id: value.id.startswith(id),
+    "name": lambda value, name: value.name.startswith(name),
+    "names": lambda value, name: value.name == name,
+    "label": lambda value, label: label_matches(value.labels, label),
+}
+
+
+async def list_all(kind: str, context: Context, request: Request) -> Response:
+    return Response([versioned(value) for value in select(await _current(kind, context), request.filters(), FILTERS)])
+
+
+async def inspect(kind: str, context: Context, request: Request) -> Response:
+    return Response(versioned(find(kind, request.name, await _current(kind, context))))
+
+
+async def create(kind: str, context: Context, request: Request) -> Response:
+    name, labels, data = _posted(kind, request)
+    if not data:
+        raise ApiError(f"{kind} data must be larger than 0 bytes")
+    await read(context, "cluster")  # waits out an election
+    return Response({"ID": await values_of(context, kind).create(name, data, labels=labels)}, HTTPStatus.CREATED)
+
+
+async def update(kind: str, context: Context, request: Request) -> Response:
+    """Each `docker stack deploy` posts the data again. Docker refuses new data; here it starts a rolling update."""
+    found, values = find(kind, request.name, await _current(kind, context)), values_of(context, kind)
+    check_version(request, found)
+    name, labels, data = _posted(kind, request)
+    if name != found.name:
+        raise ApiError(f"a {kind} cannot be renamed")
+    if data and data != found.data:
+        await values.stage(name, data, labels=labels)
+        await values.roll_out(name)
+    elif labels != found.labels:
+        if isinstance(found, Secret):  # the write would replace the data, which no client can read
+            raise ApiError("changing a secret's labels without its Data is not supported", HTTPStatus.NOT_IMPLEMENTED)
+        await context.cluster.transact(Transaction((Update(attrs.evolve(found, labels=labels), found.version),)))
+    return Response()
+
+
+async def remove(kind: str, context: Context, request: Request) -> Response:
+    await values_of(context, kind).remove(find(kind, request.name, await _current(kind, context)).name)
+    return Response(status=HTTPStatus.NO_CONTENT)
+
+
+async def _current(kind: str, context: Context) -> list[Secret | Config]:
+    return list(newest((await read(context, kind)).values).values())
+
+
+def _posted(kind: str, request: Request) -> tuple[str, dict[str, str], bytes]:
+    fields, others = known_fields(request.json(), VALUE)
+    if others:  # the response has no place for warnings
+        raise ApiError(f"not supported for a {kind}: {', '.join(others)}", HTTPStatus.NOT_IMPLEMENTED)
+    try:
+        data = base64.b64decode(fields.get("Data", "").replace("\n", ""), validate=True)
+    except ValueError:
+        raise ApiError("invalid Data: expected base64") from None
+    return fields.get("Name", ""), fields.get("Labels", {}), data

@@ -1,0 +1,150 @@
+"""Speaks HTTP/1.1 on one connection, with limits on the size and duration of a request."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from http import HTTPStatus
+from urllib.parse import parse_qsl, unquote
+
+import h11
+import msgspec
+import trio
+
+from swarmtui.commands.docker_api.messages import API_VERSION, ApiError, Request, Response, Stream
+from swarmtui.util.exception_groups import first_leaf
+from swarmtui.version import __version__
+
+HEAD_BYTES_MAX = 64 * 1024
+BODY_BYTES_MAX = 2 * 1024 * 1024  # the largest config fits, in base64
+REQUEST_TIMEOUT_S = 3.0  # from a request's first byte to its last
+IDLE_TIMEOUT_S = 300.0
+LINGER_S = 1.0
+
+HEADERS = (("Api-Version", API_VERSION), ("Ostype", "linux"), ("Server", f"swarmtui/{__version__}"))
+
+Answer = Callable[[Request], Awaitable[Response | Stream]]
+Explain = Callable[[BaseException], ApiError]
+
+
+class _Disconnected(Exception):
+    """The client has closed the connection, or left it unused."""
+
+
+class Connection:
+    """`answer` handles each request, and `explain` converts what it raises."""
+
+    def __init__(self, stream: trio.SocketStream, answer: Answer, explain: Explain) -> None:
+        self._stream, self._answer, self._explain = stream, answer, explain
+        self._http = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
+        self._is_head = False
+
+    async def serve(self) -> None:
+        with suppress(_Disconnected, trio.BrokenResourceError):
+            while True:
+                try:
+                    request = await self._receive_request()
+                except ApiError as error:
+                    await self._refuse(error)
+                    return
+                await self._handle(request)
+                if self._http.our_state is not h11.DONE:
+                    return
+                self._http.start_next_cycle()
+
+    async def _receive_request(self) -> Request:
+        self._is_head = False
+        if not self._http.trailing_data[0]:
+            with trio.move_on_after(IDLE_TIMEOUT_S) as idle:
+                self._http.receive_data(await self._stream.receive_some())
+            if idle.cancelled_caught:
+                raise _Disconnected
+        with trio.move_on_after(REQUEST_TIMEOUT_S):
+            head = await self._next_event()
+            if not isinstance(head, h11.Request):
+                raise _Disconnected
+            self._is_head = head.method == b"HEAD"
+            path, _, query = head.target.decode().partition("?")
+            return Request(head.method.decode(), unquote(path), dict(parse_qsl(query)), await self._receive_body(head))
+        raise ApiError(f"the request was not complete after {REQUEST_TIMEOUT_S:g}s", HTTPStatus.REQUEST_TIMEOUT)
+
+    async def _receive_body(self, head: h11.Request) -> bytes:
+        _check_size(int(dict(head.headers).get(b"content-length", 0)))
+        if self._http.they_are_waiting_for_100_continue:
+            await self._send(h11.InformationalResponse(status_code=HTTPStatus.CONTINUE, headers=[]))
+        body = bytearray()
+        while isinstance(event := await self._next_event(), h11.Data):
+            body += event.data
+            _check_size(len(body))
+        return bytes(body)
+
+    async def _next_event(self) -> object:
+        try:
+            while (event := self._http.next_event()) is h11.NEED_DATA:
+                self._http.receive_data(await self._stream.receive_some())
+        except h11.RemoteProtocolError as error:
+            raise ApiError(f"malformed HTTP request: {error}", error.error_status_hint) from None
+        return event
+
+    async def _refuse(self, error: ApiError) -> None:
+        """Reads on for a moment, because a client that is still sending would otherwise see only a broken pipe."""
+        with trio.move_on_after(LINGER_S):
+            await self._send_error(error, ("Connection", "close"))
+            while await self._stream.receive_some():
+                pass
+
+    async def _handle(self, request: Request) -> None:
+        try:
+            response = await self._answer(request)
+            await (self._send_stream(response) if isinstance(response, Stream) else self._send_response(response))
+        except Exception as group:
+            if isinstance(cause := first_leaf(group), _Disconnected):
+                raise cause from None
+            error = self._explain(cause)
+            if self._http.our_state is h11.SEND_RESPONSE:  # a stream that has begun can only be cut off
+                await self._send_error(error)
+
+    async def _send_error(self, error: ApiError, *headers: tuple[str, str]) -> None:
+        await self._send_response(Response({"message": str(error)}, error.status), *headers)
+
+    async def _send_response(self, response: Response, *headers: tuple[str, str]) -> None:
+        body, content_type = response.body, "text/plain"
+        if not isinstance(body, bytes):
+            body, content_type = msgspec.json.encode(body) + b"\n", "application/json"
+        head = _head(response.status, content_type, ("Content-Length", str(len(body))), *headers)
+        await self._send(head, h11.Data(b"" if self._is_head else body), h11.EndOfMessage())
+
+    async def _send_stream(self, response: Stream) -> None:
+        async def send(data: bytes) -> None:
+            if self._http.our_state is h11.SEND_RESPONSE:
+                await self._send(_head(HTTPStatus.OK, response.content_type, ("Connection", "close")))
+            if data:
+                await self._send(h11.Data(data))
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._raise_on_disconnect)
+            await response.write(send)
+            nursery.cancel_scope.cancel()
+        await self._send(h11.EndOfMessage())
+
+    async def _raise_on_disconnect(self) -> None:
+        with suppress(trio.BrokenResourceError):
+            while await self._stream.receive_some():
+                pass
+        raise _Disconnected
+
+    async def _send(self, *events: h11.Event) -> None:
+        try:
+            await self._stream.send_all(b"".join(self._http.send(event) or b"" for event in events))
+        except trio.BrokenResourceError:
+            raise _Disconnected from None
+
+
+def _check_size(size: int) -> None:
+    if size > BODY_BYTES_MAX:
+        raise ApiError(f"a request can be at most {BODY_BYTES_MAX} bytes", HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
+
+
+def _head(status: int, content_type: str, *headers: tuple[str, str]) -> h11.Response:
+    fields = [*HEADERS, ("Content-Type", content_type), *headers]
+    return h11.Response(status_code=status, reason=HTTPStatus(status).phrase, headers=fields)

@@ -1,0 +1,67 @@
+"""Shows a service to Docker's clients: what `inspect` shows, without the fields that only swarmtui has."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from swarmtui.commands.docker_api.fields import known_fields, service_shape, task_shape
+from swarmtui.commands.docker_api.messages import Json
+from swarmtui.commands.docker_api.networks import networks_of
+from swarmtui.commands.docker_api.reads import versioned
+from swarmtui.commands.query.inspect_json import engine_time, service_spec_to_engine, task_spec_to_engine
+from swarmtui.objects.counting import replica_counts
+from swarmtui.objects.jobs import is_run_ordered, run_of, status_of
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.networks import BUILT_IN_NETWORKS
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.specs import JobMode, ServiceSpec, TaskSpec
+
+LOG_OPTIONS = {"Name": "HostConfig.LogConfig.Type", "Options": "HostConfig.LogConfig.Config"}
+
+
+def service_json(service: Service, manifest: Manifest) -> Json:
+    shown = {**versioned(service), "Spec": spec_json(service.spec, manifest)}
+    if service.previous_spec is not None:
+        shown["PreviousSpec"] = spec_json(service.previous_spec, manifest)
+    if service.is_job:
+        # The docker command follows the run that it sees first, which the leader may not have begun yet.
+        status = status_of(service)
+        iteration = status.iteration + is_run_ordered(service)
+        shown["JobStatus"] = {"JobIteration": {"Index": iteration}, "LastExecution": engine_time(status.started_at)}
+    if reason := why_idle(service):
+        # Without this status, the docker command would wait for tasks that are not going to start.
+        time = shown["UpdatedAt"]
+        shown["UpdateStatus"] = {"State": "completed", "StartedAt": time, "CompletedAt": time, "Message": reason}
+    return shown
+
+
+def why_idle(service: Service) -> str:
+    if service.stopped:
+        return f"{service.name} is stopped; start it with: swarmtui start {service.name}"
+    if service.schedule and not is_run_ordered(service) and not status_of(service).is_running:
+        return f"{service.name} runs on its schedule, {service.schedule}"
+    return ""
+
+
+def counts_json(service: Service, tasks: Sequence[Task], down: Collection[str]) -> Json:
+    running, desired = replica_counts(service, tasks, down)
+    completed = run_of(service, tasks).completed if service.is_job else 0
+    return {"RunningTasks": running, "DesiredTasks": desired, "CompletedTasks": completed}
+
+
+def spec_json(spec: ServiceSpec, manifest: Manifest) -> Json:
+    shown = {**service_spec_to_engine(spec), "TaskTemplate": template_json(spec.task_template, manifest)}
+    if isinstance(spec.mode, JobMode):
+        del shown["UpdateConfig"], shown["RollbackConfig"]
+    return known_fields(shown, service_shape(spec.task_template.is_container))[0]
+
+
+def template_json(task: TaskSpec, manifest: Manifest) -> Json:
+    container, shown = task.container_spec, task_spec_to_engine(task)
+    attached = zip(networks_of(task, manifest), container.attachments, strict=False)
+    shown["Networks"] = [{"Target": network.id, "Aliases": list(one.aliases)} for network, one in attached]
+    if container.network_mode in BUILT_IN_NETWORKS:
+        shown["Networks"] = [{"Target": container.network_mode}]
+    options = container.engine_options
+    shown["LogDriver"] = {name: options[field] for name, field in LOG_OPTIONS.items() if field in options} or None
+    return known_fields(shown, task_shape(task.is_container))[0]

@@ -1,0 +1,133 @@
+"""Answers `docker service`, and thereby `docker stack`, which the docker command implements itself."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from http import HTTPStatus
+
+import attrs
+
+from swarmtui.client.changes import change_service, roll_back
+from swarmtui.commands.deploy.port_choice import with_chosen_ports
+from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
+from swarmtui.commands.docker_api.networks import all_networks
+from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, runtime_of
+from swarmtui.commands.docker_api.reads import check_version, find, read, select
+from swarmtui.commands.docker_api.service_json import counts_json, service_json, spec_json, why_idle
+from swarmtui.commands.docker_api.spec_patch import patched
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.filters import SERVICE_FILTERS
+from swarmtui.commands.query.inspect_json import with_defaults
+from swarmtui.commands.query.views import Tables
+from swarmtui.engine.recreate import request_recreate
+from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.identifiers import random_service_name
+from swarmtui.objects.operations import Remove, Transaction
+from swarmtui.objects.records import Service
+from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
+from swarmtui.objects.states import Runtime
+from swarmtui.objects.updates import has_open_update, respecified, resumed
+
+
+async def list_all(context: Context, request: Request) -> Response:
+    tables = await read(context, "service", *(("task", "node") if request.flag("status") else ()))
+    tasks, down, found = tables.tasks_by_service(), down_nodes(tables.nodes), []
+    for service in select(tables.services, request.filters(), SERVICE_FILTERS):
+        counts = {"ServiceStatus": counts_json(service, tasks[service.id], down)} if request.flag("status") else {}
+        found.append(service_json(service, context.cluster.manifest) | counts)
+    return Response(found)
+
+
+async def inspect(context: Context, request: Request) -> Response:
+    tables = await read(context, "service", "cluster")
+    service = find("service", request.name, tables.services)
+    if request.flag("insertDefaults"):
+        service = with_defaults(service, tables.clusters[0])
+    return Response(service_json(service, context.cluster.manifest))
+
+
+async def create(context: Context, request: Request) -> Response:
+    body = request.json()
+    networks = await all_networks(context, (await read(context, "service")).services)
+    spec, ignored = read_spec(body, runtime_of(body, Runtime.CONTAINER), networks, context.cluster.manifest)
+    spec = await _choose_ports(context, attrs.evolve(spec, name=spec.name or random_service_name()))
+    check_spec(spec)
+    id = await context.cluster.services.create(spec.name, spec=spec)
+    return Response({"ID": id, "Warnings": _warnings(ignored) or None}, HTTPStatus.CREATED)
+
+
+async def update(context: Context, request: Request) -> Response:
+    body, tables = request.json(), await read(context, "service", "cluster")
+    service = find("service", request.name, tables.services)
+    check_version(request, service)
+    if (rollback := request.query.get("rollback", "none")) != "none":
+        return await _roll_back(context, service, rollback)
+    spec, warnings = await _updated_spec(context, body, service, tables)
+    if (
+        follows_compose(spec.task_template)
+        and spec.task_template.force_update != service.spec.task_template.force_update
+    ):
+        request_recreate(context.cluster.directory, service.name)
+    service = await change_service(context.cluster, service, lambda now: _with_spec(now, spec), of_this_spec=True)
+    if reason := why_idle(service):
+        warnings.append(reason)
+    return Response({"Warnings": warnings or None})
+
+
+async def remove(context: Context, request: Request) -> Response:
+    service = find("service", request.name, (await read(context, "service")).services)
+    await context.cluster.transact(Transaction((Remove(Service.TABLE, service.id),)))
+    return Response()
+
+
+async def _roll_back(context: Context, service: Service, target: str) -> Response:
+    if target != "previous":
+        raise ApiError(f"invalid rollback {target!r}: expected previous")
+    if service.previous_spec is None:
+        raise ApiError(f"service {service.name} does not have a previous spec")
+    await roll_back(context.cluster, service)
+    return Response({"Warnings": None})
+
+
+async def _updated_spec(
+    context: Context, body: Json, service: Service, tables: Tables
+) -> tuple[ServiceSpec, list[str]]:
+    stored, manifest, runtime = service.spec, context.cluster.manifest, service.spec.task_template.runtime
+    networks = await all_networks(context, tables.services)
+    posted, ignored = read_spec(body, runtime, networks, manifest, stored.task_template.container_spec.args)
+    if posted.name != stored.name:
+        raise ApiError("renaming services is not supported", HTTPStatus.NOT_IMPLEMENTED)
+    if posted.mode.WORD != stored.mode.WORD:
+        raise ApiError("service mode change is not allowed", HTTPStatus.NOT_IMPLEMENTED)
+    if runtime_of(body, runtime) is not runtime:
+        raise ApiError("changing between process and container is not supported", HTTPStatus.NOT_IMPLEMENTED)
+    # SDKs read the spec with insertDefaults, and post the default restart delay back.
+    has_delay = posted.task_template.restart_policy.delay_ns is not None
+    shown = with_defaults(service, tables.clusters[0]).spec if has_delay else stored
+    served, ignored_before = read_spec(spec_json(shown, manifest), runtime, networks, manifest)
+    spec = patched(stored, served, await _choose_ports(context, posted, served.endpoint_spec.ports))
+    check_spec(spec, stored.task_template.container_spec.mounts)
+    return spec, _warnings(path for path in ignored if path not in ignored_before)
+
+
+async def _choose_ports(context: Context, spec: ServiceSpec, known: Sequence[PortConfig] = ()) -> ServiceSpec:
+    """Chooses numbers for the new ports that have none."""
+    old = tuple(port for port in spec.endpoint_spec.ports if port in known)
+    new = tuple(port for port in spec.endpoint_spec.ports if port not in known)
+    chosen = await with_chosen_ports(context, {spec.name: attrs.evolve(spec, endpoint_spec=EndpointSpec(new))})
+    return attrs.evolve(spec, endpoint_spec=EndpointSpec(old + chosen[spec.name].endpoint_spec.ports))
+
+
+def _with_spec(service: Service, spec: ServiceSpec) -> Service:
+    """As with swarmtui's own commands, anything but scaling resumes a paused update."""
+    if spec == service.spec:
+        return resumed(service)
+    changed = respecified(service, spec)
+    if not has_open_update(service):  # the docker command would take the earlier update's end for that of this one
+        return attrs.evolve(changed, update_status=None)
+    return changed if attrs.evolve(service.spec, mode=spec.mode) == spec else resumed(changed)
+
+
+def _warnings(ignored: Iterable[str]) -> list[str]:
+    return [f"swarmtui ignores {path}" for path in ignored]

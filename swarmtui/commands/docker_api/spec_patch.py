@@ -1,0 +1,58 @@
+"""Applies what a Docker client changed to the stored spec.
+
+A client posts a whole spec, which lacks all that Docker cannot express. So the spec that was served is read in the same way as
+the posted one, and only their differences are applied. Clients also sort lists and complete image names without being asked.
+Neither counts as a difference, because it would replace every task.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import attrs
+
+from swarmtui.objects.image_label import with_image_label
+from swarmtui.objects.specs import ServiceSpec
+
+OWN_LABEL_PREFIX = "swarmtui."
+UNORDERED_FIELDS = ("env", "mounts", "secrets", "configs", "networks", "ports", "constraints")
+UNORDERED_OPTIONS = ("HostConfig.Ulimits", "HostConfig.CapAdd", "HostConfig.CapDrop", "HostConfig.GroupAdd")
+
+
+def patched(stored: ServiceSpec, served: ServiceSpec, posted: ServiceSpec) -> ServiceSpec:
+    spec: ServiceSpec = _patch("", stored, served, posted)
+    return attrs.evolve(spec, task_template=with_image_label(spec.task_template, before=stored.task_template))
+
+
+def _patch(name: str, stored: Any, served: Any, posted: Any) -> Any:
+    if served == posted or (name == "image" and _familiar(served) == _familiar(posted)):
+        return stored
+    if type(stored) is type(served) is type(posted) and attrs.has(type(stored)):
+        sides, names = (stored, served, posted), attrs.fields_dict(type(stored))
+        return attrs.evolve(stored, **{one: _patch(one, *(getattr(side, one) for side in sides)) for one in names})
+    if isinstance(stored, Mapping):
+        removed = {key for key in served if key not in posted and not key.startswith(OWN_LABEL_PREFIX)}
+        changed = {key: value for key, value in posted.items() if not _is_unchanged(key, served.get(key), value)}
+        return {key: value for key, value in stored.items() if key not in removed} | changed
+    if name in UNORDERED_FIELDS and len(stored) == len(served):
+        return _patch_entries(stored, served, posted)
+    return posted
+
+
+def _patch_entries(stored: tuple[Any, ...], served: tuple[Any, ...], posted: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Entries that remain keep their place and their hidden fields."""
+    kept = [entry for entry, shown in zip(stored, served, strict=True) if shown in posted or entry in posted]
+    return (*kept, *(entry for entry in posted if entry not in served and entry not in stored))
+
+
+def _is_unchanged(name: str, served: Any, posted: Any) -> bool:
+    if name in UNORDERED_OPTIONS and isinstance(served, list):
+        return all(entry in posted for entry in served) and all(entry in served for entry in posted)
+    return bool(served == posted)
+
+
+def _familiar(image: str) -> str:
+    """The form in which the docker command posts an image: `docker.io/library/redis` becomes `redis:latest`."""
+    name = image.removeprefix("index.docker.io/").removeprefix("docker.io/").removeprefix("library/")
+    return name if ":" in name.rpartition("/")[2] else f"{name}:latest"

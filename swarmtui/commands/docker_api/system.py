@@ -1,0 +1,80 @@
+"""Answers `docker version` and `docker info`."""
+
+from __future__ import annotations
+
+import os
+import platform
+
+from swarmtui.client.errors import NoQuorum
+from swarmtui.commands.docker_api.messages import API_VERSION, API_VERSION_MIN, Json, Request, Response
+from swarmtui.commands.docker_api.nodes import host_of
+from swarmtui.commands.docker_api.reads import versioned
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.inspect_json import engine_time
+from swarmtui.commands.query.listings import manager_status, natural
+from swarmtui.commands.query.views import fetch
+from swarmtui.objects.states import NodeRole
+from swarmtui.version import __version__
+
+
+async def ping(context: Context, request: Request) -> Response:
+    return Response(b"OK")
+
+
+async def version(context: Context, request: Request) -> Response:
+    return Response(
+        {
+            "Platform": {"Name": "swarmtui"},
+            "Version": __version__,
+            "ApiVersion": API_VERSION,
+            "MinAPIVersion": API_VERSION_MIN,
+            "Os": platform.system().lower(),
+            "Arch": platform.machine(),
+            "KernelVersion": platform.release(),
+        }
+    )
+
+
+async def image_digest(context: Context, request: Request) -> Response:
+    """No digest is pinned, because all nodes share one engine. An error would make docker warn that their images may differ."""
+    return Response({"Descriptor": {}, "Platforms": []})
+
+
+async def info(context: Context, request: Request) -> Response:
+    return Response(
+        {
+            "ID": context.cluster.manifest.id,
+            "Name": context.cluster.manifest.name,
+            "ServerVersion": __version__,
+            "OperatingSystem": f"swarmtui on {platform.system()}",
+            "OSType": platform.system().lower(),
+            "Architecture": platform.machine(),
+            "KernelVersion": platform.release(),
+            "NCPU": os.cpu_count(),
+            "MemTotal": context.machine.memory_bytes(),
+            "SystemTime": engine_time(context.wall()),
+            "DockerRootDir": os.fsencode(context.cluster.directory).decode(errors="replace"),
+            "Swarm": await _swarm(context),
+            "Warnings": ["NOTE: this is swarmtui; details of containers, images and drivers are not reported"],
+        }
+    )
+
+
+async def _swarm(context: Context) -> Json:
+    """Works without a quorum. Docker's `self` is the first reachable manager, so that it stays the same between commands."""
+    tables, status = await fetch(context, "node", "cluster"), await context.cluster.status()
+    managers = [node for node in tables.nodes if node.role is NodeRole.MANAGER]
+    own = min(managers, key=lambda node: (manager_status(node, status) == "Unreachable", natural(node.name)))
+    quorum = status.quorum
+    trouble = NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
+    return {
+        "NodeID": own.id,
+        "NodeAddr": host_of(own),
+        "LocalNodeState": "active",
+        "ControlAvailable": True,
+        "Error": str(trouble) if quorum.reachable < quorum.needed else "",
+        "RemoteManagers": [{"NodeID": node.id, "Addr": node.status.address} for node in managers],
+        "Nodes": len(tables.nodes),
+        "Managers": len(managers),
+        "Cluster": versioned(tables.clusters[0]),
+    }

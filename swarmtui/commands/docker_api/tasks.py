@@ -1,0 +1,70 @@
+"""Answers `docker service ps`, `node ps` and `stack ps`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from swarmtui.commands.docker_api.messages import Json, Request, Response
+from swarmtui.commands.docker_api.reads import find, read, select
+from swarmtui.commands.docker_api.service_json import template_json
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.filters import Match, label_matches, task_filters
+from swarmtui.commands.query.inspect_json import to_engine
+from swarmtui.commands.query.views import Tables
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.matching import is_clean
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.states import TaskState
+
+
+async def list_all(context: Context, request: Request) -> Response:
+    tables = await read(context, "service", "node")
+    named: dict[str, tuple[Service | Node, ...]] = {"service": tables.services, "node": tables.nodes}
+    filters = [(key, find(key, word, named[key]).id if key in named else word) for key, word in request.filters()]
+    service_ids = [word for key, word in filters if key == "service"]
+    tasks = (await read(context, "task", service_id=service_ids[0] if len(service_ids) == 1 else "")).tasks
+    found = select(tasks, filters, _filters(tables))
+    return Response([_task_json(task, context.cluster.manifest) for task in found])
+
+
+async def inspect(context: Context, request: Request) -> Response:
+    task = find("task", request.name, (await read(context, "task")).tasks)
+    return Response(_task_json(task, context.cluster.manifest))
+
+
+def _filters(tables: Tables) -> Mapping[str, Match[Task]]:
+    services, nodes = {one.id: one for one in tables.services}, {one.id: one for one in tables.nodes}
+
+    def has_label(task: Task, wanted: str) -> bool:
+        """The labels are the service's. Once that is removed, the task's own still name its stack."""
+        service = services.get(task.service_id)
+        return label_matches(service.spec.labels if service else task.spec.container_spec.labels, wanted)
+
+    def is_up_to_date(task: Task, _: str) -> bool:
+        return task.service_id in services and is_clean(task, services[task.service_id], nodes.get(task.node_id))
+
+    return {
+        **task_filters({}, tables.node_names),
+        "name": lambda task, name: f"{task.service_name}.{_slot(task) or task.node_id}.{task.id}".startswith(name),
+        "service": lambda task, id: task.service_id == id,
+        "desired-state": lambda task, state: _desired_state(task) == state,
+        "runtime": lambda task, runtime: runtime in ("", "container"),
+        "label": has_label,
+        "_up-to-date": is_up_to_date,
+    }
+
+
+def _slot(task: Task) -> int:
+    """Docker numbers a job's slots from 0, and its progress display would wait for ever for that one."""
+    return task.slot - 1 if task.slot and task.job_iteration else task.slot
+
+
+def _desired_state(task: Task) -> str:
+    is_wanted = task.desired_state is TaskState.RUNNING or task.status.state is TaskState.COMPLETE
+    return "complete" if task.job_iteration and is_wanted else task.desired_state.name.lower()
+
+
+def _task_json(task: Task, manifest: Manifest) -> Json:
+    shown = {key: value for key, value in to_engine(task).items() if key not in ("Name", "Slot")}
+    shown |= {"Spec": template_json(task.spec, manifest), "DesiredState": _desired_state(task)}
+    return shown | ({"Slot": slot} if (slot := _slot(task)) else {})

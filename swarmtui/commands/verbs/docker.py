@@ -1,0 +1,64 @@
+"""`docker ARGS…` and `docker --serve`: use the docker command or a Docker SDK with this cluster."""
+
+from __future__ import annotations
+
+import signal
+
+import trio
+
+from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag
+from swarmtui.commands.framework.errors import FailedWith, WrongUsage
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.objects.identifiers import new_id
+
+STOP_GRACE_S = 2.0
+NAME_LENGTH = 12  # of the ID in a socket's name; its whole path is limited to about 100 bytes
+CONNECTION_VARIABLES = ("DOCKER_HOST", "DOCKER_CONTEXT", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_API_VERSION")
+
+
+async def run_docker(context: Context, arguments: Arguments) -> None:
+    words = arguments.texts("args")
+    if bool(words) == arguments.flag("serve"):
+        raise WrongUsage("expected either a docker command or --serve, for example: swarmtui docker node ls")
+    context.cluster.check_runs()
+    await (_run_client(context, words) if words else _serve(context))
+
+
+async def _run_client(context: Context, words: tuple[str, ...]) -> None:
+    from swarmtui.commands.docker_api.listener import serving
+
+    environment = {key: value for key, value in context.place.environment.items() if key not in CONNECTION_VARIABLES}
+    async with serving(context, new_id()[:NAME_LENGTH]) as address:
+        # Given --host, docker refuses another --host or --context, which would silently override DOCKER_HOST.
+        code = await context.machine.run_program(("docker", "--host", address, *words), environment, STOP_GRACE_S)
+    if code:
+        raise FailedWith("", code)
+
+
+async def _serve(context: Context) -> None:
+    from swarmtui.commands.docker_api.listener import serving
+
+    hangup = () if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN else (signal.SIGHUP,)  # nohup
+    with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM, *hangup) as signals:
+        async with serving(context, context.cluster.manifest.id[:NAME_LENGTH]) as address:
+            context.out.show(Line(address, "Host"))
+            context.out.show(Note("serving the Docker API at this address; press Ctrl-C to stop"))
+            await anext(signals)
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("docker",),
+        summary="Run the docker command against this cluster, or serve the Docker API",
+        detail="Supports docker version, info, node, service, stack, network, secret, config and events. All arguments "
+        "are passed to docker, and its exit code is passed on.",
+        parameters=(
+            flag("--serve", "Print the address of a private socket and serve the API there, for SDKs"),
+            Parameter(name="args", rest=True, bare=True, required=False, metavar="ARGS...", help="docker's arguments"),
+        ),
+        run=run_docker,
+        risk=Risk.CHANGE,
+        in_console=False,
+        examples=("docker node ls", "docker service scale web=5", "docker --serve"),
+    ),
+)

@@ -1,0 +1,268 @@
+"""The docker command and the Docker SDK against three managers whose tasks are processes."""
+
+from __future__ import annotations
+
+import json
+import os
+import pty
+import shutil
+import signal
+import subprocess
+import time
+from contextlib import closing
+from pathlib import Path
+
+import attrs
+import docker
+import psutil
+import pytest
+
+from swarmtui.engine.address import NoEngine, find_engine
+from swarmtui.objects.networks import NetworkAttachment, NetworkSpec
+from swarmtui.objects.specs import (
+    ContainerSpec,
+    EndpointSpec,
+    Hook,
+    Mount,
+    PortConfig,
+    ReplicatedMode,
+    ServiceSpec,
+    TaskSpec,
+    UpdateConfig,
+)
+from swarmtui.objects.states import MountType, PublishMode, Runtime
+from tests.cluster.conftest import PATIENCE_S, is_whole, wait_for
+from tests.commands.docker_api.conftest import served_cluster, started
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.cluster,
+    pytest.mark.skipif(not shutil.which("docker"), reason="docker is not installed"),
+]
+
+FILE = """
+[cluster]
+name = "api"
+managers = 3
+workers = 0
+
+[services.db]
+command = ["sleep", "1000"]
+
+[services.web]
+command = ["sh", "-c", "echo ready; exec sleep 1000"]
+environment = { B = "2", A = "1" }
+depends_on = ["db"]
+volumes = ["z:/z", "a:/a"]
+deploy.update_config.monitor = "100ms"
+
+[services.yearly]
+command = ["true"]
+schedule = "0 3 29 2 *"
+"""
+PROCESS = ("service", "create", "--label", "swarmtui.runtime=process")
+
+
+@pytest.fixture(scope="module")
+def api(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("api") / ("longer-than-a-socket-path-" * 5)
+    directory.mkdir()
+    with served_cluster(directory, FILE) as served:
+        yield served
+
+
+def test_version_info_and_inspect(api):
+    assert "Server: swarmtui" in api.docker("version")
+    assert "Managers: 3" in api.docker("info")
+    assert api.docker("node", "inspect", "self", "--format", "{{.Description.Hostname}}") == "n1"
+    assert api.docker("inspect", "web", "--format", "{{.Spec.Name}}") == "web"
+    assert "GET /containers/json is not supported by swarmtui" in api.docker("ps", expect=1)
+
+
+def test_scaling_keeps_the_rest_of_the_spec_and_the_running_tasks(api):
+    before, task = api.stored("web").spec, api.cluster.running("web")["web.1"]
+    assert before.depends_on
+    api.docker("service", "scale", "web=2")
+    assert len(api.cluster.running("web")) == 2
+    api.docker("service", "update", "--env-add", "A=1", "web")
+    api.sdk.services.get("web").update()
+    api.sdk.services.get("web").scale(3)
+    assert api.stored("web").spec == attrs.evolve(before, mode=ReplicatedMode(3))
+    assert api.cluster.wait_running("web", 3)["web.1"] == task
+
+
+def test_updates_keep_what_docker_cannot_express_about_a_container(api):
+    limits = [{"Name": name, "Soft": 9, "Hard": -1} for name in ("nproc", "nofile")]
+    container = ContainerSpec(
+        image="docker.io/library/redis",
+        command=("",),
+        stop_signal="",
+        mounts=(Mount(MountType.VOLUME, "z", "/z", external=True), Mount(MountType.BIND, "./a", "/a", flags=("z",))),
+        post_start=(Hook(("true",)),),
+        networks=(NetworkAttachment(NetworkSpec("z"), ipv4_address="10.0.0.9"), NetworkAttachment()),
+        engine_options={
+            "HostConfig.Privileged": True,
+            "HostConfig.CapAdd": ["SYS_TIME", "NET_ADMIN"],
+            "HostConfig.Ulimits": limits,
+            "HostConfig.ExtraHosts": ["b:10.0.0.2", "a:10.0.0.1"],
+            "HostConfig.Dns": ["10.0.0.2", "10.0.0.1"],
+            "HostConfig.LogConfig.Type": "local",
+        },
+    )
+    spec = ServiceSpec(
+        "rich",
+        task_template=TaskSpec(container, runtime=Runtime.CONTAINER),
+        mode=ReplicatedMode(0),
+        update_config=UpdateConfig(parallelism=0, monitor_ns=0),
+        endpoint_spec=EndpointSpec((PortConfig(18099, 80, publish_mode=PublishMode.HOST, address="127.0.0.2"),)),
+    )
+    api.cluster.ask(lambda cluster: cluster.services.create("rich", spec=spec))
+    assert api.docker("service", "update", "-d", "rich") == "rich"
+    api.docker("service", "scale", "-d", "rich=0")
+    api.sdk.services.get("rich").update()
+    assert (api.stored("rich").spec, api.stored("rich").previous_spec) == (spec, None)
+
+    api.docker("service", "update", "-d", "--mount-rm", "/z", "--network-rm", "default", "--read-only", "rich")
+    assert api.stored("rich").spec.task_template.container_spec == attrs.evolve(
+        container,
+        mounts=container.mounts[1:],
+        networks=container.networks[:1],
+        engine_options={**container.engine_options, "HostConfig.ReadonlyRootfs": True},
+    )
+
+
+def test_docker_does_not_wait_for_a_scheduled_job(api):
+    before = api.stored("yearly").spec
+    assert "runs on its schedule" in api.docker("service", "scale", "yearly=2")
+    assert api.stored("yearly").spec == attrs.evolve(before, mode=attrs.evolve(before.mode, replicas=2))
+
+
+@pytest.mark.parametrize("mode", [("replicated-job", "--replicas", "3"), ("global-job",)])
+def test_docker_follows_each_run_of_a_job(api, mode):
+    name = mode[0]
+    assert "job complete" in api.docker(*PROCESS, "--name", name, "--mode", *mode, "v1", "echo", "done")
+    assert "job complete" in api.docker("service", "update", "--force", name)
+    assert api.docker("service", "logs", "--raw", name).split() == ["done"] * 6
+    assert "(3/3 completed)" in api.docker("service", "ls", "--filter", f"name={name}")
+
+
+def test_a_failed_update_is_reported_and_rolled_back(api):
+    api.docker(*PROCESS, "--name", "app", "--update-monitor", "100ms", "v1", "sleep", "1000")
+    stale = api.sdk.services.get("app")
+    stale.update(command=["sleep", "2000"])
+    with pytest.raises(docker.errors.APIError, match="update out of sequence"):
+        stale.scale(2)
+    wait_for("the update", lambda: getattr(api.stored("app").update_status, "state", "") == "completed")
+    assert "update paused" in api.docker("service", "update", "--args", "/missing", "app", expect=1)
+    api.docker("service", "rollback", "app")
+    assert psutil.Process(api.cluster.running("app")["app.1"].pid).cmdline()[1:] == ["2000"]
+
+
+def test_ignored_fields_are_named_and_restrictions_are_refused(api):
+    output = api.docker(*PROCESS, "-d", "--replicas", "0", "--cap-add", "NET_ADMIN", "v1", "true")
+    assert output.splitlines()[:-1] == ["swarmtui ignores TaskTemplate.ContainerSpec.CapabilityAdd"]
+    assert "not supported for a process" in api.docker("service", "update", "--read-only", "web", expect=1)
+
+
+def test_secrets_and_configs_reach_a_task(api):
+    with started(api.cluster, "secret", "create", "word", "-") as command:
+        command.communicate("hidden\n", PATIENCE_S)
+    api.docker("config", "create", "text", "-", stdin="plain\n")
+    assert "Data" not in api.sdk.secrets.get("word").attrs["Spec"]
+    assert api.docker("config", "inspect", "--pretty", "text").endswith("plain")
+    script = r"cd $SWARMTUI_SECRETS; cat word text; printf '\377\n'; exec sleep 1000"
+    api.docker(*PROCESS, "-d", "--name", "uses", "--secret", "word", "--config", "text", "v1", "sh", "-c", script)
+    with closing(api.sdk.services.get("uses").logs(stdout=True, follow=True)) as lines:
+        assert [next(lines) for _ in range(3)] == [b"hidden\n", b"plain\n", b"\xff\n"]
+        for change in ({"Labels": {"a": "1"}}, {"Labels": {"a": "1"}, "Data": "bmV3Cg=="}):
+            url = f"{api.sdk.api.base_url}/configs/text/update"
+            version = api.sdk.configs.get("text").attrs["Version"]["Index"]
+            api.sdk.api.post(url, params={"version": version}, json={"Name": "text", **change}).raise_for_status()
+            assert api.docker("config", "ls", "--filter", "label=a", "--format", "{{.Name}}") == "text"
+        assert [next(lines) for _ in range(2)] == [b"hidden\n", b"new\n"]
+    api.docker("service", "rm", "uses")
+    api.docker("config", "rm", "text")
+    assert not api.sdk.configs.list()
+
+
+def test_logs_of_a_task(api):
+    task = api.cluster.running("web")["web.1"]
+    time_stamp, *rest = api.docker("service", "logs", "--timestamps", "--no-trunc", task.id).split()
+    assert (time_stamp[-1], rest) == ("Z", [f"web.1.{task.id}@{task.node}", "|", "ready"])
+    assert not api.docker("service", "logs", "--tail", "0", "web")
+    assert not api.docker("service", "logs", "--since", str(time.time()), task.id)
+
+
+def test_roles_and_labels(api):
+    api.docker("node", "update", "--role", "worker", "--label-add", "zone=a", "n3")
+    filters = ("--filter", "role=worker", "--filter", "node.label=zone=a")
+    assert api.docker("node", "ls", *filters, "--format", "{{.Hostname}}{{.ManagerStatus}}") == "n3"
+    api.docker("node", "promote", "n3")
+    assert api.cluster.status()["quorum"]["voters"] == 3
+
+
+def test_past_events_end_at_until(api):
+    output = api.docker("events", "--since", "1h", "--until", "0s", "--filter", "service=db", "--format", "{{json .}}")
+    assert [json.loads(line)["Action"] for line in output.splitlines()] == ["create"]
+
+
+def test_the_socket_is_private_and_served_once(api):
+    assert Path(api.address.removeprefix("unix://")).stat().st_mode & 0o777 == 0o600
+    assert f"already served at {api.address}" in api.cluster.run("docker", "--serve", expect=1).stderr
+
+
+def test_the_socket_is_refused_as_a_container_engine(api, tmp_path):
+    (tmp_path / "link").symlink_to(api.address.removeprefix("unix://"))
+    for address in (api.address, f"unix://{tmp_path}/link"):
+        with pytest.raises(NoEngine, match="swarmtui's own Docker API"):
+            find_engine({"DOCKER_HOST": address})
+
+
+def test_dockers_exit_code_is_passed_on(api):
+    assert "unknown flag" in api.cluster.run("docker", "node", "ls", "--bogus", expect=125).stderr
+
+
+def test_docker_gets_the_terminal_and_ctrl_c(api):
+    words = (*PROCESS, "--constraint", "node.labels.no==node", "v1", "true")
+    keyboard, terminal = pty.openpty()
+    with subprocess.Popen(
+        [*api.cluster.command, "docker", *words],
+        cwd=api.cluster.directory,
+        env={**api.cluster.environment, "TERM": "xterm"},
+        preexec_fn=lambda: (signal.signal(signal.SIGINT, signal.SIG_DFL), os.login_tty(terminal)),
+    ) as command:
+        os.close(terminal)
+        screen = b""
+        while b"no suitable node" not in screen:
+            screen += os.read(keyboard, 4096)
+        (client,) = (one for one in psutil.Process(command.pid).children(recursive=True) if one.name() == "docker")
+        socket = Path(client.cmdline()[2].removeprefix("unix://"))
+        assert socket.exists()
+        os.write(keyboard, b"\x03")
+        command.wait(PATIENCE_S)
+    os.close(keyboard)
+    assert b"\x1b[" in screen
+    assert not client.is_running()
+    assert not socket.exists()
+
+
+def test_a_killed_leader_is_survived_and_a_lost_quorum_is_reported(api):
+    words = (*PROCESS, "--name", "waits", "--constraint", "node.labels.no==node", "v1", "true")
+    events = api.sdk.events(decode=True, filters={"type": "config"})
+    with closing(events), started(api.cluster, *words) as attached:
+        assert attached.stdout.readline()
+        api.cluster.run("kill", api.cluster.leader())
+        api.sdk.configs.create(name="after", data=b"1")
+        assert next(events)["Actor"]["Attributes"] == {"name": "after"}
+        assert "Unreachable" in api.docker("node", "ls")
+        assert attached.poll() is None
+
+        api.cluster.run("kill", api.cluster.leader())
+        with pytest.raises(docker.errors.APIError, match=r"503.*no quorum: 1 of 3"):
+            api.sdk.configs.create(name="refused", data=b"1")
+        assert "no quorum" in api.sdk.info()["Swarm"]["Error"]
+        assert "no quorum" in attached.communicate(timeout=PATIENCE_S)[1]
+        assert attached.returncode == 1
+    api.cluster.run("heal")
+    wait_for("a whole cluster", lambda: is_whole(api.cluster))
+    assert [config.name for config in api.sdk.configs.list()] == ["after"]

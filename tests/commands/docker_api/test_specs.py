@@ -1,0 +1,100 @@
+"""Posted specs: what is refused, and what an update changes."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import pytest
+
+from swarmtui.commands.docker_api.fields import service_shape
+from swarmtui.commands.docker_api.messages import ApiError
+from swarmtui.commands.docker_api.networks import Network
+from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec
+from swarmtui.commands.docker_api.service_json import spec_json
+from swarmtui.commands.docker_api.spec_patch import patched
+from swarmtui.objects.networks import NetworkSpec
+from swarmtui.objects.states import Runtime
+
+MANIFEST = SimpleNamespace(name="test", id="0123456789")
+NETWORKS = [Network("default"), Network("host"), Network("backend", NetworkSpec("backend"))]
+
+
+def body(task=None, **container):
+    return {"Name": "web", "TaskTemplate": {"ContainerSpec": {"Image": "app", **container}, **(task or {})}}
+
+
+def read(posted, runtime=Runtime.CONTAINER):
+    spec = read_spec(posted, runtime, NETWORKS, MANIFEST)[0]
+    check_spec(spec)
+    return spec
+
+
+@pytest.mark.parametrize(
+    ("posted", "message"),
+    [
+        ({}, "image reference must be provided"),
+        (body(Args="ls"), "invalid TaskTemplate.ContainerSpec.Args: expected an array"),
+        (body(StopGracePeriod=2**64), "expected an integer"),
+        (body(StopSignal="SIGNOPE"), "SIGNOPE"),
+        (body(Env=["A={{.Nope}}"]), "unknown template"),
+        (body(Healthcheck={"Test": ["CMD"]}), "Healthcheck.Test"),
+        (body(Mounts=[{"Type": "bind", "Source": "here", "Target": "/a"}]), "absolute path"),
+        (body(Privileges={"NoNewPrivileges": True}), "not supported for a container"),
+        (body({"Placement": {"Constraints": ["zone"]}}), "invalid constraint"),
+        (body({"RestartPolicy": {"Condition": "often"}}), "expected one of"),
+        (body({"Networks": [{"Target": "back"}]}), "network back not found"),
+        (body({"Networks": [{"Target": "host"}, {"Target": "backend"}]}), "cannot be combined"),
+    ],
+)
+def test_an_invalid_spec_is_refused(posted, message):
+    with pytest.raises(ApiError, match=message):
+        read(posted)
+
+
+def with_each_field(shape, value):
+    yield value
+    if isinstance(shape, list):
+        yield from ([inner] for inner in with_each_field(shape[0], value))
+    elif isinstance(shape, dict):
+        yield from ({name: inner} for name in shape for inner in with_each_field(shape[name], value))
+
+
+def overlaid(base, top):
+    if isinstance(base, dict) and isinstance(top, dict):
+        return base | {key: overlaid(base.get(key), value) for key, value in top.items()}
+    return top
+
+
+@pytest.mark.parametrize("runtime", Runtime)
+def test_any_value_in_any_field_is_refused_or_survives_a_round_trip(runtime):
+    accepted = 0
+    for value in (None, True, -1, 0, 7, 0.5, "", "x", {}, {"a": "b"}):
+        for change in with_each_field(service_shape(True), value):
+            try:
+                spec = read(overlaid(body(Args=["run"]), change), runtime)
+            except ApiError:
+                continue
+            accepted += 1
+            assert spec_json(read(spec_json(spec, MANIFEST), runtime), MANIFEST) == spec_json(spec, MANIFEST), change
+    assert accepted > 300
+
+
+def test_only_unknown_fields_that_are_set_are_reported():
+    posted = body({"Placement": {"Platforms": [{"OS": "linux"}]}}, Privileges={"SELinuxContext": None}, Future=0)
+    assert read_spec(posted, Runtime.CONTAINER, NETWORKS, MANIFEST)[1] == ["TaskTemplate.Placement.Platforms"]
+
+
+@pytest.mark.parametrize(
+    ("before", "posted", "after"),
+    [
+        ({"Env": ["B=1", "A=1"]}, {"Env": ["A=1", "B=1"]}, {"Env": ["B=1", "A=1"]}),
+        ({"Env": ["B=1", "A=1"]}, {"Env": ["A=1", "B=2"]}, {"Env": ["A=1", "B=2"]}),
+        ({"Args": ["b", "a"]}, {"Args": ["a", "b"]}, {"Args": ["a", "b"]}),
+        ({"Image": "host:5000/a"}, {"Image": "host:5000/a:latest"}, {"Image": "host:5000/a"}),
+        ({"Labels": {"swarmtui.compose": "true", "a": "1"}}, {}, {"Labels": {"swarmtui.compose": "true"}}),
+        ({"ReadOnly": True}, {"ReadOnly": False}, {}),
+    ],
+)
+def test_an_update_applies_only_real_differences(before, posted, after):
+    stored = read(body(**before))
+    assert patched(stored, read(spec_json(stored, MANIFEST)), read(body(**posted))) == read(body(**after))
