@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import Any, ClassVar
 
+from textual.actions import ActionParseResult
 from textual.binding import Binding, BindingType
 from textual.widgets import Input
 
@@ -14,13 +15,14 @@ from swarmtui.console.actions.developer_keys import DeveloperKeys
 from swarmtui.console.actions.dispatch import ON_TERMINAL, OrderDispatch
 from swarmtui.console.actions.history_keys import HistoryKeys
 from swarmtui.console.actions.pace_keys import PaceKeys
+from swarmtui.console.actions.text_keys import PATTERN_HINT, SEARCH, TextKeys
 from swarmtui.console.backend import Backend
 from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.console.details import detail_lines
 from swarmtui.console.explaining import explanation_of, subjects
 from swarmtui.console.help_text import help_lines
 from swarmtui.console.keys.commands import NoOrder, Order, Target, in_full, order_for
-from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS
+from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, LOCAL_ONLY_ACTIONS
 from swarmtui.console.keys.user_keys import load_own_keys
 from swarmtui.console.layouts import OUTPUT
 from swarmtui.console.listener import EVERYTHING
@@ -53,14 +55,15 @@ class ConsoleApp(ClusterApp):
             if key.key != "tab"
         ),
         *(Binding(key, KEY_BY_ID[id].action, show=False, priority=True) for key, id in ALIASES.items()),
-        Binding("ctrl+c", "leave_hint", "quit", show=False, system=True),
+        Binding("ctrl+c", "copy_or_hint", "quit", show=False, system=True),
         Binding("0", "pane(0)", "the nodes", id="pane.nodes", show=False, priority=True),
     ]
 
     def __init__(self, manifest: Manifest, backend: Backend, **options: Any) -> None:
         super().__init__(manifest, backend, **options)
-        self.orders = OrderDispatch(self)
+        self.orders = self.make_orders()
         self._history_keys = HistoryKeys(self, self._prompt)
+        self._text_keys = TextKeys(self, self._prompt)
         self._pace_keys = PaceKeys(self, self.orders)
         self._typed_from: ListPane | NodeStrip = self.cluster.nodes
         self.developer_keys = DeveloperKeys(
@@ -70,6 +73,9 @@ class ConsoleApp(ClusterApp):
         self.cluster.key_bar.own_keys = self.own_keys
         for number, own in enumerate(self.own_keys):
             self._bindings.key_to_bindings[own.key] = [Binding(own.key, f"own({number})", show=False, priority=True)]
+
+    def make_orders(self) -> OrderDispatch:
+        return OrderDispatch(self)
 
     def on_ready(self) -> None:
         if self._key_problems:
@@ -81,6 +87,13 @@ class ConsoleApp(ClusterApp):
         if action in _CLUSTER_ACTIONS and (self.screen is not self.cluster or isinstance(self.focused, Input)):
             return False  # a question is open, or something is typed: keys are theirs
         return super().check_action(action, parameters)
+
+    async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
+        """Every key comes through here, including aliases and custom keys."""
+        if self.model.swarm and action in LOCAL_ONLY_ACTIONS and self.check_action("order", ()):
+            self.notify("this key is not available on a Docker swarm; ? lists the keys")
+            return True
+        return await super().run_action(action, *args, **options)
 
     def action_order(self, action: str) -> None:
         """A change key was pressed."""
@@ -97,6 +110,9 @@ class ConsoleApp(ClusterApp):
 
     def action_work(self, name: str) -> None:
         getattr(self.developer_keys, name)()
+
+    def action_text(self, name: str) -> None:
+        getattr(self._text_keys, name)()
 
     async def action_own(self, number: int) -> None:
         await self.developer_keys.own(self.own_keys[number])
@@ -132,11 +148,14 @@ class ConsoleApp(ClusterApp):
         if target is None:
             self.notify(self.cluster.why_no_target)
             return
+        self.open_output(target, *more)
+        self.cluster.pick(OUTPUT)
+
+    def open_output(self, target: Target, *more: Target) -> None:
         self.cluster.listened = None if more or target == EVERYTHING else target  # keys act on one thing
         self.listener.begin(target, self.view().picture if self.held else self.live_picture(), *more)
         self.cluster.output_view.following = True
         self.travel.output = self.model.output
-        self.cluster.pick(OUTPUT)
 
     def _listen_to_named(self, words: list[str]) -> None:
         from swarmtui.console.actions.risk import target_named  # no frame waits for the arithmetic of commands
@@ -156,7 +175,10 @@ class ConsoleApp(ClusterApp):
         last_lines: list[str] = []
         page = TextPage(
             f"{target.kind} {target.name}",
-            lambda: [*detail_lines(target, self.view().picture, utc=self.utc), *last_lines],
+            lambda: [
+                *detail_lines(target, self.view().picture, utc=self.utc, is_shared=self.share is not None),
+                *last_lines,
+            ],
             ascii_only=self.speaks_ascii,
         )
 
@@ -208,7 +230,13 @@ class ConsoleApp(ClusterApp):
         self.push_screen(
             TextPage(
                 "Keys and symbols",
-                help_lines(watch=self.watch_only, replay=self.IS_REPLAY, lesson=self.IS_LESSON, own_keys=self.own_keys),
+                help_lines(
+                    watch=self.watch_only,
+                    replay=self.IS_REPLAY,
+                    lesson=self.IS_LESSON,
+                    swarm=bool(self.model.swarm),
+                    own_keys=self.own_keys,
+                ),
                 ascii_only=self.speaks_ascii,
             )
         )
@@ -216,13 +244,23 @@ class ConsoleApp(ClusterApp):
     def action_leave(self) -> None:
         self.exit(0)
 
+    def action_copy_or_hint(self) -> None:
+        if self.screen is self.cluster and self.cluster.active_pane.selection():
+            self._text_keys.copy()
+        else:
+            self.action_leave_hint()
+
     def action_leave_hint(self) -> None:
         self.notify("press q to quit; the cluster keeps running")
 
     def action_step_back(self) -> None:
         """Esc: put away the answer with the filter or the full screen; without these, the banner. Where keys act stays as it is."""
         pane = self.cluster.active_pane
-        if pane.filter:
+        if pane.selection_start is not None:
+            pane.selection_start = None
+        elif pane.search:
+            pane.search = ""
+        elif pane.filter:
             pane.set_filter("")
         elif self.cluster.is_full:
             self.developer_keys.full_screen()
@@ -261,18 +299,19 @@ class ConsoleApp(ClusterApp):
         from swarmtui.console.actions.completion import Completer  # no frame waits for it
 
         self._typed_from = self.cluster.place
-        own = dict.fromkeys(("up", *ON_TERMINAL, "save", "record", "help", "quit"), ())
+        local = () if self.model.swarm else ("up", *ON_TERMINAL)
+        own = dict.fromkeys((*local, "save", "record", "help", "quit"), ())
         completer = Completer(self.backend, self.live_picture(), {**own, "theme": self.theme_switcher.names})
         hint = (
             "read-only: status, ps, service ls, theme …"
             if self.watch_only
-            else "status, kill n1, scale web=3, logs web api …"
+            else f"status, {'drain' if self.model.swarm else 'kill'} n1, scale web=3, logs web api …"
         )
         self.cluster.command_line.open(":", begun, hint, completer)
 
     def action_filter(self) -> None:
         self._typed_from = self.cluster.place
-        self.cluster.command_line.open("/", self.cluster.active_pane.filter, "text to filter rows by")
+        self.cluster.command_line.open("/", self.cluster.active_pane.filter, f"filter by {PATTERN_HINT}")
 
     def on_command_line_filtered(self, message: CommandLine.Filtered) -> None:
         self.cluster.panes[self.cluster.active].set_filter(message.words)
@@ -285,6 +324,9 @@ class ConsoleApp(ClusterApp):
         self.paint()
 
     def on_command_line_entered(self, message: CommandLine.Entered) -> None:
+        if message.sign == SEARCH:
+            self._text_keys.entered(message.text)
+            return
         if message.sign != ":":
             self._history_keys.entered(message.sign, message.text)
             return
@@ -328,6 +370,6 @@ _CLUSTER_ACTIONS = frozenset(
     {
         "work", "own", "order", "pace", "partition", "pane", "detail", "hold", "output", "past", "filter", "command", "step_back",
         "step", "leap", "go_to", "marker", "record",
-        "help", "leave", "theme", "explain", "election",
+        "text", "help", "leave", "theme", "explain", "election",
     }
 )  # fmt: skip

@@ -20,7 +20,7 @@ from swarmtui.console.feed import Buffer
 from swarmtui.console.history.recorder import Recorder, log_ends
 from swarmtui.console.history.travel import Travel
 from swarmtui.console.keys.commands import Order
-from swarmtui.console.layouts import WIDE, first_layout
+from swarmtui.console.layouts import WIDE, Layout, first_layout
 from swarmtui.console.listener import EVERYTHING, Listener
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation
@@ -81,7 +81,7 @@ class ClusterApp(ShareableApp):
         self.speaks_ascii = ascii_only if ascii_only is not None else needs_ascii()
         self.buffer = Buffer()
         self.listener = Listener(backend, self.model.output)
-        self.cluster = ClusterScreen(first_layout(manifest, directory))
+        self.cluster = ClusterScreen(Layout.SWARM if self.model.swarm else first_layout(manifest, directory))
         self.directory = directory  # its `.swarmtui/`; None where no living cluster is shown
         self._paint_interval_s = paint_interval_s
         self._on_first_frame = on_first_frame
@@ -183,9 +183,7 @@ class ClusterApp(ShareableApp):
             self.notify(str(error), severity="error", title="Recording stopped")
         if self._tick % LOG_END_TICKS == 0:
             self.call_later(self._ask_log_ends)  # behind what the screen asks for: a node's last question counts
-        if self.listener.target is None and self.cluster.output_view.display:
-            self.listener.begin(EVERYTHING, self.live_picture())
-            self.travel.output = self.model.output
+        self.choose_output()
         if self._tick % LISTEN_TICKS == 0 and self.listener.target is not None:
             self.listener.go_on(self.held.picture if self.held else self.live_picture())
         if self.screen.is_modal and self._tick % MODAL_TICKS:
@@ -193,6 +191,12 @@ class ClusterApp(ShareableApp):
         self.cluster.show(self.view())
         for node, first, last in self.cluster.log_grid.missing() if self.cluster.log_grid.display else ():
             self.backend.ask_log(node, first, last)
+
+    def choose_output(self) -> None:
+        """Decides what the Output pane shows until the user chooses."""
+        if self.listener.target is None and self.cluster.output_view.display:
+            self.listener.begin(EVERYTHING, self.live_picture())
+            self.travel.output = self.model.output
 
     def _display(self, screen: Screen[Any], renderable: RenderableType | None) -> None:
         """Textual's one way to the terminal; it has no public hook there."""

@@ -27,6 +27,8 @@ from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.panes.output_view import OutputView
 from swarmtui.console.panes.service_list import ServiceList
 from swarmtui.console.panes.status_line import StatusLine
+from swarmtui.console.panes.swarm_nodes import SwarmNodes
+from swarmtui.console.panes.swarm_status import SwarmStatus
 from swarmtui.console.panes.tab_row import TabRow
 from swarmtui.console.panes.task_list import TaskList
 from swarmtui.console.panes.time_bar import TimeBar, frame_title
@@ -51,13 +53,14 @@ class ClusterScreen(Screen[None]):
     def __init__(self, layout: Layout = Layout.RAFT) -> None:
         super().__init__()
         self.pane_layout = layout
+        self.is_swarm = layout is Layout.SWARM
         self.is_full = False  # the active pane has the whole screen
         self.hides_services = False  # in the Raft layout, until one of their panes is chosen
         self.active = RAFT
         self._turned_to = ""  # the service whose tasks were brought into sight
         self._banner_since = 0.0
-        self.status = StatusLine(id="status")
-        self.nodes = NodeStrip(id="nodes")
+        self.status = (SwarmStatus if self.is_swarm else StatusLine)(id="status")
+        self.nodes: NodeStrip = (SwarmNodes if self.is_swarm else NodeStrip)(id="nodes")
         self.banner = BannerLine(id="banner")
         self.tabs = TabRow(id="tabs")
         self.log_grid = LogGrid(id="raft")
@@ -114,7 +117,7 @@ class ClusterScreen(Screen[None]):
             pane.is_place = pane is place
         self.tabs.is_pane_place = place is self.panes[self.active]
         is_cramped = self.app.size.height - len(view.picture.nodes) < ROWS_BESIDE_NODES_MIN and place is not self.nodes
-        self.nodes.folded = self.pane_layout is Layout.SERVICES or is_cramped
+        self.nodes.folded = self.pane_layout is Layout.SERVICES or (is_cramped and not self.is_swarm)
         service, task = self.service_list.chosen(), self.task_list.chosen()
         if task is None or task.past:
             self._turned_to = ""
@@ -127,6 +130,7 @@ class ClusterScreen(Screen[None]):
         self._place_answers(view)
         self.key_bar.is_output = place is self.output_view
         self.key_bar.target = self.target  # what is chosen now that the panes have seen what there is
+        self.key_bar.is_searching = bool(self.active_pane.search)
         self.key_bar.has_choice = self._has_choice
         self.tabs.details = self.panes[self.active].detail()
         self.tabs.show(view)
@@ -186,7 +190,9 @@ class ClusterScreen(Screen[None]):
             shown = (RAFT, self._lower)
         self.set_class(log_on_top, "-log-on-top")
         has_tabs = for_raft and width < WIDE and not self.is_full
-        hidden = tuple(self.panes[number] for number in PANES if number not in shown)
+        hidden = tuple(
+            self.panes[number] for number in PANES if number not in shown and not (self.is_swarm and number == RAFT)
+        )
         for number, pane in self.panes.items():
             pane.display = number in shown
             pane.titled = not has_tabs
@@ -198,13 +204,15 @@ class ClusterScreen(Screen[None]):
         self.update_classes({"-untabbed": not has_tabs, "-full": self.is_full, "-services": not for_raft})
         self._is_stacked = len(shown) > 1
         self._fit_services()
-        self.key_bar.shows_echo = side_by_side or self.is_full
+        self.key_bar.shows_echo = side_by_side or self.is_full or self.pane_layout is Layout.SWARM
         self.tabs.active = self.active
 
     def _fit_services(self) -> None:
         """Above other panes the list of services is as high as it needs to be."""
         services = len(self._view.picture.services) if self._view is not None else 0
-        rows = min(SERVICES_SHOWN_MAX, self.app.size.height // 5, max(1, services)) + 2 if self._is_stacked else 0
+        height = self.app.size.height
+        most = height // 4 if self.is_swarm else min(SERVICES_SHOWN_MAX, height // 5)
+        rows = min(most, max(1, services)) + 2 if self._is_stacked else 0
         if rows != self._services_rows:
             self._services_rows = rows
             self.service_list.styles.height = rows or "1fr"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from textwrap import TextWrapper
 
 from swarmtui.console.keys.commands import Target
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
@@ -11,17 +12,18 @@ from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.panes.columns import usage_values
 from swarmtui.console.panes.ink import one_line
 from swarmtui.console.panes.task_list import task_look
+from swarmtui.objects.records import Service
 from swarmtui.util.durations import clock_text, elapsed
 
 LINE_WIDTH = 70  # characters; longer texts are broken
 
 
-def detail_lines(target: Target, picture: Picture, *, utc: bool = False) -> list[str]:
-    """The page of this target; says so if it is gone."""
+def detail_lines(target: Target, picture: Picture, *, utc: bool = False, is_shared: bool = False) -> list[str]:
+    """The page of this target; says so if it is gone. A shared screen shows no environment values."""
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
         return _node(node, picture)
     if target.kind == "service" and (service := picture.service(target.name)) is not None:
-        return _service(service, picture)
+        return _service(service, picture, is_shared or bool(picture.swarm))
     if target.kind == "task" and (task := picture.task(target.id)) is not None:
         return _fields(_task_fields(task, picture, utc))
     return [f"{target.name} no longer exists"]
@@ -38,7 +40,14 @@ def _node(node: NodeRow, picture: Picture) -> list[str]:
         ("pid", str(node.pid) if node.pid and node.condition.answers else ""),
         ("availability", node.availability.value),
     ]
-    if node.is_manager:
+    if picture.swarm and (record := node.record) is not None:
+        about = record.description
+        fields += [
+            ("status", f"{record.status.state}: {record.status.message}".removesuffix(": ")),
+            ("engine", f"{about.engine_version} on {about.os}/{about.architecture}"),
+            ("labels", " ".join(f"{key}={value}" for key, value in record.spec.labels.items())),
+        ]
+    elif node.is_manager:
         fields += [
             ("term", str(node.term)),
             ("log", f"{node.first} to {node.last}, committed {node.commit}, applied {node.applied}"),
@@ -52,27 +61,45 @@ def _node(node: NodeRow, picture: Picture) -> list[str]:
     return lines + ([f"  {_task_line(task)}" for task in node.tasks] or ["  none"])
 
 
-def _service(service: ServiceRow, picture: Picture) -> list[str]:
+def _service(service: ServiceRow, picture: Picture, hides_values: bool) -> list[str]:
+    record, tasks = picture.facts.services[service.id], picture.tasks_by_service[service.name]
+    update = record.update_status
     lines = _fields(
         [
             ("state", service.text),
             ("running", f"{service.running} of {service.wanted} desired, {service.mode}"),
+            ("stack", service.stack),
             ("image", service.image),
             ("version", service.version),
             ("previous", service.version_before),
+            ("update", (update.message or update.state) if update else ""),
             ("address", service.address),
             ("ports", service.ports),
-            *_usage((task for task in picture.tasks if task.service == service.name), picture),
-            ("restarts", str(service.restarts)),
+            *_usage(tasks, picture),
+            ("restarts", "" if picture.swarm else str(service.restarts)),
             ("id", service.id),
         ]
     )
-    lines += ["", "tasks"]
-    for task in picture.tasks:
-        if task.service == service.name:
-            lines.append(f"  {_task_line(task)}")
-            if task.error:
-                lines.extend(f"      {text}" for text in _broken(task.error, LINE_WIDTH - 6))
+    lines += [*_spec(record, hides_values), "", "tasks"]
+    for task in tasks:
+        lines.append(f"  {_task_line(task)}")
+        if task.error:
+            lines.extend(f"      {text}" for text in _broken(task.error, LINE_WIDTH - 6))
+    return lines
+
+
+def _spec(service: Service, hides_values: bool) -> list[str]:
+    from swarmtui.console.spec_text import change_lines, spec_lines  # imported after the first frame
+
+    sections = {}
+    if service.previous_spec is not None:
+        changes = change_lines(service.previous_spec, service.spec, hides_values=hides_values)
+        sections["last change"] = changes or ["none in the settings shown here"]
+    sections["spec, without defaults"] = spec_lines(service.spec, hides_values=hides_values)
+    wrapper = TextWrapper(LINE_WIDTH, initial_indent="  ", subsequent_indent="    ", break_on_hyphens=False)
+    lines = []
+    for title, texts in sections.items():
+        lines += ["", title, *(line for text in texts for line in wrapper.wrap(one_line(text)))]
     return lines
 
 
@@ -84,7 +111,7 @@ def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, 
         ("desired", task.desired.word.lower()),
         ("why", task.why),
         ("exit code", "" if task.exit_code is None else str(task.exit_code)),
-        ("restarts", str(task.restarts)),
+        ("restarts", "" if picture.swarm else str(task.restarts)),
         ("version", task.version),
         *_usage([task], picture),
         ("node", task.node or "none yet"),

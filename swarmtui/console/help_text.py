@@ -12,11 +12,14 @@ from swarmtui.console.keys.table import (
     OUTPUT_KEYS,
     PACE_KEYS,
     QUIET_KEYS,
+    ROLE_KEY,
     SERVICE_KEYS,
+    TEXT_KEYS,
     TIME_KEYS,
     Key,
 )
 from swarmtui.console.keys.user_keys import OwnKey, shown_key
+from swarmtui.console.listener import SWARM_SERVICES_MAX
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 
 SIGNS_OF_NODES = (
@@ -35,17 +38,37 @@ SIGNS_OF_NODES = (
         NodeCondition.SILENT,
     ),
 )
+SWARM_HELP = {
+    "target.restart": "restart the service's tasks with a rolling update",
+    "service.shell": "show the docker command that opens a shell in the task",
+    "view.layout": "show the nodes as a table or on one line",
+    "time.leap_back": "previous or next node change, outage or marker",
+    "tasks.past": f"show all past attempts; in Output, up to {SWARM_SERVICES_MAX} services",
+}
+SWARM_SYMBOLS = (
+    "NODES",
+    "  ◆ LEADER   ○ reachable manager   ✗ UNREACHABLE or down   □ worker",
+    "  LEADER?   was the leader when the swarm last responded",
+    "  tasks     one letter each, filled while running, or their number",
+    "  lane      ━ leader   ─ up   ✗ unreachable or down   ? unknown",
+    "",
+    "EVENTS",
+    "  They are the differences between polls, so a brief state can be missed.",
+)
 
 
 def help_lines(
-    *, watch: bool, replay: bool = False, lesson: bool = False, own_keys: Sequence[OwnKey] = ()
+    *, watch: bool, replay: bool = False, lesson: bool = False, swarm: bool = False, own_keys: Sequence[OwnKey] = ()
 ) -> list[str]:
     """Everything one needs to know on one page."""
     lines: list[str] = []
     reworded = {"app.leave": "quit and delete the lesson's cluster" if lesson else "quit"} if lesson or replay else {}
+    reworded |= SWARM_HELP if swarm else {}
     moves = [move for move in MOVES if not (lesson and "pgdn" in move[0])]
 
     def section(title: str, rows: list[tuple[str, str]]) -> None:
+        if not rows:
+            return
         lines.append(title)
         lines.extend(f"  {shown:<10} {text}" for shown, text in rows if shown)
         lines.append("")
@@ -53,7 +76,9 @@ def help_lines(
     def rows_of(keys: Iterable[Key]) -> list[tuple[str, str]]:
         keys = (key for key in keys if not (replay and key.id == "view.hold"))
         return [
-            (shown_key(key, own_keys), reworded.get(key.id, key.help)) for key in keys if not (watch and key.changes)
+            (shown_key(key, own_keys), reworded.get(key.id, key.help))
+            for key in keys
+            if key.is_offered(watch=watch, swarm=swarm)
         ]
 
     if lesson:
@@ -63,6 +88,8 @@ def help_lines(
     if replay:
         steps = rows_of(key for key in TIME_KEYS if key.id != "time.record")
         section("PLAYBACK", [("space", "play or pause"), ("+  -", "faster or slower"), *steps])
+    elif watch and swarm:
+        lines += ["READ-ONLY", "  To change the swarm, open the console with --write.", ""]
     elif watch:
         lines += [
             "READ-ONLY",
@@ -73,14 +100,19 @@ def help_lines(
     else:
         section(
             "CHANGE the selection in the pane with the highlighted title",
-            rows_of(CHANGE_KEYS),
+            rows_of((*CHANGE_KEYS, ROLE_KEY)),
         )
         section("HEAL", rows_of(HEAL_KEYS))
         section("SLOW MOTION", rows_of(PACE_KEYS))
     section("SERVICES AND THEIR OUTPUT", rows_of((*SERVICE_KEYS, *OUTPUT_KEYS)))
+    if swarm:
+        moves.insert(0, ("0  2–5", "go to Nodes, Services, Tasks, Output, Events"))
     section("VIEW", rows_of((*LOOK_KEYS, *QUIET_KEYS)) + moves)
+    section("SEARCH AND COPY", rows_of(TEXT_KEYS))
     if not replay:
         section("HISTORY (space returns to the live view)", rows_of(TIME_KEYS))
+    if swarm:
+        return [*lines, *SWARM_SYMBOLS]
     lines.append("NODES")
     lines.extend("  " + "   ".join(f"{LOOKS[one].glyph} {LOOKS[one].word}" for one in row) for row in SIGNS_OF_NODES)
     lines.extend(

@@ -18,6 +18,7 @@ FILE_NAME = "console-layout"
 class Layout(enum.StrEnum):
     SERVICES = "services"
     RAFT = "raft"
+    SWARM = "swarm"  # for Docker: the services layout with a row per node
 
 
 def panes_shown(layout: Layout, width: int, height: int, active: int, lower: int) -> tuple[int, ...]:

@@ -12,6 +12,7 @@ from swarmtui.console.model.services import TaskRow
 from swarmtui.objects.states import TaskState
 
 LISTENED_MAX = 100  # tasks whose output is followed at once
+SWARM_SERVICES_MAX = 4  # each needs its own connection to Docker
 EVERYTHING = Target("all", "all services")
 
 
@@ -24,6 +25,7 @@ class Listener:
         self._backend = backend
         self._book = book
         self._wanted: list[tuple[str, str]] = []  # node name, task id
+        self._tasks: Sequence[TaskRow] = ()
 
     def begin(self, target: Target, picture: Picture, *more: Target) -> None:
         """Forget what was heard and listen to these targets."""
@@ -33,13 +35,17 @@ class Listener:
 
     def go_on(self, picture: Picture) -> None:
         """Its tasks may have been replaced: listen to the new ones as well."""
-        if self.target is not None:
+        if self.target is not None and picture.tasks is not self._tasks:
             self._listen(self.target, picture, anew=False)
 
     def _listen(self, target: Target, picture: Picture, *, anew: bool) -> None:
-        tasks = tasks_of((target, *self._more), picture)
-        self._book.left_out = sum(not task.past for task in tasks[LISTENED_MAX:])
-        del tasks[LISTENED_MAX:]
+        self._tasks = picture.tasks
+        tasks = meant = tasks_of((target, *self._more), picture)
+        if picture.swarm:
+            services = list(dict.fromkeys(task.service for task in tasks))[:SWARM_SERVICES_MAX]
+            tasks = [task for task in tasks if task.service in services]
+        tasks = tasks[:LISTENED_MAX]
+        self._book.left_out = sum(not task.past for task in meant) - sum(not task.past for task in tasks)
         wanted = [(task.node, task.id) for task in tasks]
         if wanted == self._wanted and not anew:
             return

@@ -9,21 +9,37 @@ import signal
 import trio
 
 from swarmtui.client.discovery import read_manifest
-from swarmtui.commands.framework.follow_ups import MakeRecording
+from swarmtui.commands.framework.follow_ups import MakeDockerRecording, MakeRecording
 from swarmtui.commands.framework.output import Line, Note, Output
 from swarmtui.console.clock import Clock
 from swarmtui.console.history.recorder import Recorder, log_ends
 from swarmtui.console.live.cluster_link import ClusterLink
+from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import Observation
+from swarmtui.console.model.swarm_situation import swarm_manifest
+from swarmtui.docker_swarm.client import connect
+from swarmtui.objects.manifest import Manifest
 
 FLUSH_S = 0.1
 
 
 async def record(order: MakeRecording, out: Output) -> None:
     """Until a signal, the time limit, or the cluster is deleted. Raises RecordingError, NoCluster."""
-    model, clock = Model(read_manifest(order.directory)), Clock()
-    link, recorder = ClusterLink(order.directory, role="observer"), Recorder(model)
+    await _record(read_manifest(order.directory), ClusterLink(order.directory, role="observer"), order, out)
+
+
+async def record_docker(order: MakeDockerRecording, out: Output) -> None:
+    """Records until a signal or the time limit. Raises RecordingError, SwarmError."""
+    async with connect(order.context, allow_no_leader=True) as swarm:
+        await _record(swarm_manifest(swarm.context, swarm.cluster_id), SwarmLink(swarm), order, out)
+
+
+async def _record(
+    manifest: Manifest, link: ClusterLink | SwarmLink, order: MakeRecording | MakeDockerRecording, out: Output
+) -> None:
+    model, clock = Model(manifest), Clock()
+    recorder = Recorder(model)
 
     def observe(observation: Observation) -> None:
         now = clock.now()

@@ -47,7 +47,9 @@ class ReplayApp(ConsoleApp):
     def __init__(self, reader: RecordingReader, at: str = "", **options: Any) -> None:
         super().__init__(reader.manifest, LazyBackend(None), watch=True, **options)
         self.travel = self.replay = Replay(reader, self.now, at=at, utc=self.utc)
-        self.orders = NoOrders(self)
+
+    def make_orders(self) -> OrderDispatch:
+        return NoOrders(self)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         return super().check_action("step" if action == "speed" else action, parameters)

@@ -14,10 +14,12 @@ from __future__ import annotations
 import gc
 import sys
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from swarmtui.commands.framework.follow_ups import OpenDockerConsole
     from swarmtui.commands.framework.up_behind_console import RestOfUp
     from swarmtui.console.backend import Backend
     from swarmtui.console.share.presenter import Share
@@ -43,6 +45,29 @@ def open_console(
         return _run(directory, watch, rest, finish, share)
     finally:
         gc.enable()
+
+
+def open_docker_console(order: OpenDockerConsole, share: Share | None = None) -> int:
+    """Opens the console on a Docker swarm and returns the exit code. Raises SwarmError."""
+    import trio
+
+    from swarmtui.console.live.swarm_link import SwarmLink
+    from swarmtui.console.swarm_app import SwarmApp
+    from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
+    from swarmtui.docker_swarm.client import DockerSwarm
+
+    swarm = DockerSwarm(order.context, write=order.may_write)
+    trio.run(partial(swarm.open, allow_no_leader=True))  # before the screen opens, because ssh may prompt
+    gc.disable()
+    try:
+        app = SwarmApp(SwarmLink(swarm), on_first_frame=first_frame_shown)
+        app.share = share
+        hang_up_with_the_terminal()
+        app.run()
+        return app.return_code or 0
+    finally:
+        gc.enable()
+        trio.run(swarm.aclose)
 
 
 def first_frame_shown() -> None:

@@ -24,7 +24,8 @@ def test_a_service_has_one_colour_in_badge_head_and_row(ui):
                     view.picture.services[0], state=state, trouble=trouble, running=running, wanted=2, text="why"
                 )
                 picture = attrs.evolve(view.picture, services=(service,))
-                pane.view, pane.services = view, [service]
+                pane.view = view
+                pane.load(attrs.evolve(view, picture=picture))
                 (in_row,) = (ink for text, ink in pane.row(0, 120) if "why" in text)
                 assert (badge(picture)[1], service_spans(picture)[0][1]) == (f"{in_row}-fill", in_row), state
 

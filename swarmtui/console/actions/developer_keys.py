@@ -15,8 +15,10 @@ from swarmtui.console.listener import last_ended
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.panes.stream_pane import StreamPane
+from swarmtui.console.terminal.clipboard import copy_text
 from swarmtui.objects.states import TaskState
 
+HINT_SECONDS = 30.0
 SHELL = ("sh", "-c", 'exec "${SHELL:-$(command -v bash || echo sh)}"')  # in a container $SHELL is mostly unset
 
 
@@ -88,9 +90,15 @@ class DeveloperKeys:
             return
         word = word_for(target, picture)
         tasks = (task for task in picture.tasks if task.id == target.id or task.service == target.name)
-        if word and any(
-            task.state in (TaskState.STARTING, TaskState.RUNNING) and not task.past and not task.lost for task in tasks
-        ):
+        alive = [
+            task
+            for task in tasks
+            if task.state in (TaskState.STARTING, TaskState.RUNNING) and not task.past and not task.lost
+        ]
+        if picture.swarm:
+            hints = (f"on {task.node}, run: docker exec -it $(docker ps -qf name={task.id}) sh" for task in alive)
+            self._app.notify(next(hints, f"{target.name} is not running"), timeout=HINT_SECONDS)
+        elif word and alive:
             self._orders.carry_out(Order(("exec", word, "--", *SHELL), shown=f"exec {word} -- $SHELL"))
         else:
             self._app.notify(
@@ -117,6 +125,8 @@ class DeveloperKeys:
             await app.run_action(key.built_in.action)
         elif key.command:
             self._run_words([Template(word).safe_substitute(variables) for word in key.command])
+        elif key.shell and app.model.swarm:
+            app.notify("custom shell keys are not available on a Docker swarm")
         elif key.shell and not self._orders.is_read_only(key.shown) and app.directory is not None:
             variables["SWARMTUI_CLUSTER"] = str(app.directory.parent)
             app.run_worker(run_on_terminal(app, f"$ {key.shell}", ["sh", "-c", key.shell], variables))
@@ -135,8 +145,7 @@ class DeveloperKeys:
         if await open_in_browser(url):
             self._app.notify(f"opened {url} in the browser")
         else:
-            self._app.copy_to_clipboard(url)
-            self._app.notify(f"no browser found: sent {url} to the terminal's clipboard")
+            await copy_text(self._app, url, url, "no browser found: ")
 
     def previous(self) -> None:
         target = self._screen.target
@@ -162,7 +171,8 @@ class DeveloperKeys:
         self._screen.pick(self._screen.active)
 
     def layout(self) -> None:
-        layout = Layout.RAFT if self._screen.pane_layout is Layout.SERVICES else Layout.SERVICES
+        with_nodes = Layout.SWARM if self._screen.is_swarm else Layout.RAFT
+        layout = with_nodes if self._screen.pane_layout is Layout.SERVICES else Layout.SERVICES
         self._screen.use_layout(layout)
         if self._app.directory is not None and not self._app.watch_only:
             remember_layout(layout, self._app.directory)

@@ -8,6 +8,7 @@ from swarmtui.console.history.dating import Dated
 from swarmtui.console.history.packed import Packed
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation, RecordsSeen
+from swarmtui.console.model.row_filter import row_filter
 from swarmtui.objects.events import Event
 
 RECORD_BYTES = 2_000  # about what a task takes in memory
@@ -39,7 +40,7 @@ class Chunk:
     def index(self, moment: float, event: Event) -> None:
         """One can step to this event and search for it."""
         self._moments.append(moment)
-        self._texts.append(f"{event.node} {event.kind} {event.text}".lower())
+        self._texts.append(f"{event.node}\n{event.kind}\n{event.text}")
 
     def seal(self) -> None:
         self._sealed = Packed(self._items), Packed(self._texts)
@@ -50,10 +51,9 @@ class Chunk:
         return self._items if self._sealed is None else self._sealed[0].unpack()
 
     def event_moments(self, words: str) -> list[float]:
-        """Of the events that hold all of these words."""
+        """Of the events that match this filter."""
         places = [place for place, moment in enumerate(self._moments) if moment >= self.start]
         if words:
             texts = self._texts if self._sealed is None else self._sealed[1].unpack()
-            for word in words.lower().split():
-                places = [place for place in places if word in texts[place]]
+            places = row_filter(words).select(places, lambda place: [texts[place]])
         return [self._moments[place] for place in places]

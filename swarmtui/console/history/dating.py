@@ -32,7 +32,7 @@ class Dating:
         match observation:
             case MarkSeen(_, mark):
                 happened = mark.time
-            case EventSeen(event):
+            case EventSeen(event) if not event.data.get("derived"):  # those must follow the records that they describe
                 happened = event.time
                 if event.kind == "fault":
                     self._fault_at = event.time

@@ -38,6 +38,8 @@ def opening(model: Model, latest: Latest, now: float) -> Iterator[Dated]:
     long_ago = now - SILENT_AFTER_S - 1
     for moment, seen in sorted(_nodes_and_host(model, latest), key=itemgetter(0)):
         yield min(max(moment, long_ago), now), seen
+    if model.swarm is not None:
+        yield now, model.swarm
     for event in list(model.events.events)[-OPENING_ROWS:]:
         yield now, EventSeen(event)
     for node, log in model.log.nodes.items():

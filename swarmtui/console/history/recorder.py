@@ -26,10 +26,12 @@ from swarmtui.console.model.observations import (
 )
 from swarmtui.objects.events import Event
 from swarmtui.wire.calls import PeerRole
+from swarmtui.wire.node_calls import RecordsChanged
 from swarmtui.wire.rights import shown
 
 RECORDED = {cls.__name__: cls for cls in (Event, *get_args(Observation))}
 LOG_END_ROWS = 20
+LINE_RECORDS_MAX = 500  # the reader limits the length of a line
 
 
 class Recorder:
@@ -79,10 +81,20 @@ class Recorder:
                 item = event
                 self.events += 1
             case RecordsSeen(node, change):
-                item = RecordsSeen(node, shown(PeerRole.OBSERVER, change))
+                # A swarm's records arrive redacted, with tags that show which value an update changed.
+                for part in _parts(change if self._model.swarm else shown(PeerRole.OBSERVER, change)):
+                    self._writer.add(now, RecordsSeen(node, part))
+                return
             case HostSeen(report) if report is not None:
                 item = HostSeen(attrs.evolve(report, directory=""))
         self._writer.add(now, item)
+
+
+def _parts(change: RecordsChanged) -> Iterator[RecordsChanged]:
+    while len(change.records) > LINE_RECORDS_MAX:
+        yield attrs.evolve(change, records=change.records[:LINE_RECORDS_MAX], removed=(), more=True)
+        change = attrs.evolve(change, records=change.records[LINE_RECORDS_MAX:], reset=False)
+    yield change
 
 
 def log_ends(model: Model, now: float) -> list[tuple[str, int, int]]:

@@ -17,6 +17,7 @@ from swarmtui.console.history.dating import LATE_MAX_S, Dated, Dating
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import EventSeen, Observation, OpeningSeen, OutputSeen
+from swarmtui.console.model.row_filter import row_filter
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
 
@@ -108,7 +109,7 @@ class Timeline:
             self.begins, self.is_whole = moment, True
 
     def _index(self, chunk: Chunk, moment: float, event: Event) -> None:
-        is_landmark = event.kind == "fault"
+        is_landmark = event.kind in (("node", "gap") if self._model.swarm else ("fault",))
         if event.kind == "election" and "role" in event.data:
             leads = event.data["role"] == "leader"
             is_landmark = leads or event.node in self._leading
@@ -177,13 +178,9 @@ class Timeline:
         return cursor.model, here[-1] if here else cursor.event
 
     def next_event(self, moment: float, direction: int, words: str = "") -> float | None:
-        """The nearest later (1) or earlier (-1) moment of an event that holds all of these words."""
-        wanted = words.lower().split()
-        found = [
-            mark.moment
-            for mark in self.landmarks
-            if mark.event.kind == MARKER and all(word in f"{MARKER} {mark.event.text.lower()}" for word in wanted)
-        ]
+        """The nearest later (1) or earlier (-1) moment of an event that matches this filter."""
+        markers = (mark for mark in self.landmarks if mark.event.kind == MARKER)
+        found = [mark.moment for mark in row_filter(words).select(markers, lambda mark: (MARKER, mark.event.text))]
         for chunk in self._chunks[self._place(moment) :: direction]:
             if (nearest := self._nearest(chunk.event_moments(words), moment, direction)) is not None:
                 found.append(nearest)
@@ -203,6 +200,8 @@ class Timeline:
 
 def _is_whole(model: Model, now: float) -> bool:
     """Whether the host, the records, every node and the end of every log were heard of, and of the leader nothing outdated."""
+    if model.swarm is not None:
+        return bool(model.records.index or model.swarm.failure)
     if model.host is None or not model.records.index:
         return False
     situation = model.situation(now)

@@ -60,6 +60,7 @@ class Travel:
     def show(self, moment: float, *, is_past: bool = True) -> HeldView:
         with uncollected():  # until the state that was shown is dropped, which makes up for the new one
             model, event = self.timeline.at(moment)
+            model.reuse_rows_of(self.held.model if self.held else self._live)
             self.held = HeldView(
                 model, moment, self.timeline.clock(moment), event if is_past else None, is_past=is_past
             )

@@ -81,10 +81,16 @@ def order_for(action: str, target: Target | None, picture: Picture) -> Order | N
     word = word_for(target, picture)
     if word is None:
         return NoOrder(f"{target.name} no longer exists: select something else")
+    if picture.swarm:
+        if action == "restart" and target.kind != "service":
+            return NoOrder("on a Docker swarm, only a service can be restarted")
+        word = target.name  # each command there takes one kind of target
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
         return _node_order(action, node, word)
     if action == "drain":
         return NoOrder("only a node can be drained")
+    if action == "role":
+        return NoOrder("only a node can be promoted or demoted")
     service = picture.service(target.name) if target.kind == "service" else None
     if action == "restart" and service is not None and service.state is ServiceState.STOPPED:
         return Order(("start", word))
@@ -110,6 +116,8 @@ def word_for(target: Target, picture: Picture) -> str | None:
 
 def _node_order(action: str, node: NodeRow, word: str) -> Order | NoOrder:
     condition = node.condition
+    if action == "role":
+        return Order(("node", "demote" if node.is_manager else "promote", node.name))
     if action == "drain":
         return Order(("activate" if node.availability is not Availability.ACTIVE else "drain", word))
     if action == "restart":

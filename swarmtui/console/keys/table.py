@@ -1,6 +1,6 @@
 """Lists every built-in key. The bindings, the key bar and the help are generated from this table.
 
-Lower case looks, upper case changes (but for `u`). A key means the same in every pane, but for `s`, which is k9s's.
+Lower case looks, upper case changes (except `u`). A key means the same in every pane, but for `s`, which is k9s's.
 """
 
 from __future__ import annotations
@@ -20,6 +20,10 @@ class Key:
     bar: str
     help: str
     changes: bool = False
+
+    def is_offered(self, *, watch: bool, swarm: bool) -> bool:
+        """Whether the key bar and the help list it."""
+        return not (watch and self.changes) and not (swarm and self.action in LOCAL_ONLY_ACTIONS)
 
 
 CHANGE_KEYS: tuple[Key, ...] = (
@@ -54,6 +58,7 @@ CHANGE_KEYS: tuple[Key, ...] = (
         changes=True,
     ),
 )
+ROLE_KEY = Key("node.role", "M", "M", "order('role')", "promote", "promote a worker or demote a manager", changes=True)
 HEAL_KEYS: tuple[Key, ...] = (
     Key("fault.undo", "u", "u", "order('undo')", "undo", "undo the last fault", changes=True),
     Key("fault.heal", "H", "H", "order('heal')", "heal all", "heal all faults", changes=True),
@@ -83,12 +88,27 @@ LOOK_KEYS: tuple[Key, ...] = (
     Key("view.output", "l", "l", "output", "output", "show the output of the task, service or node"),
     Key("view.why", "e", "e", "explain", "why", "explain the banner or selected node, task, entry or event"),
     Key("view.hold", "space", "space", "hold", "hold", "freeze the view; the cluster keeps running"),
-    Key("view.filter", "slash", "/", "filter", "filter", "filter the rows of this pane"),
+    Key("view.filter", "slash", "/", "filter", "filter", "filter this pane by words or patterns; !word excludes"),
     Key("app.command", "colon", ":", "command", "command", "run any swarmtui command; tab completes"),
     Key("view.layout", "v", "v", "work('layout')", "layout", "switch between the services and Raft layouts"),
     Key("view.theme", "t", "t", "theme", "theme", "switch to the next theme"),
     Key("app.help", "question_mark", "?", "help", "help", "show this help"),
     Key("app.leave", "q", "q", "leave", "quit", "quit; the cluster keeps running"),
+)
+TEXT_KEYS: tuple[Key, ...] = (
+    Key("text.search", "ctrl+f", "ctrl+f", "text('search')", "search", "search this pane, showing each hit in context"),
+    Key("text.next", "n", "n", "text('next')", "next", "go to the next hit below"),
+    Key("text.previous", "b", "b", "text('previous')", "back", "go to the previous hit above"),
+    Key("text.select", "x", "x", "text('select')", "select", "start a selection and extend it with ↑ ↓, or drag"),
+    Key("text.copy", "c", "c", "text('copy')", "copy", "copy the selection, the line or an open page"),
+    Key(
+        "text.copy_pane",
+        "ctrl+x",
+        "ctrl+x",
+        "text('copy_pane')",
+        "",
+        "copy all rows of this pane that match its filter",
+    ),
 )
 TIME_KEYS: tuple[Key, ...] = (
     Key("time.back", "left_square_bracket", "[  ]", "step(-1)", "", "previous or next event"),
@@ -112,7 +132,7 @@ QUIET_KEYS: tuple[Key, ...] = (
     Key("habit.k9s", "s", "s", "work('as_in_k9s')", "", "as in k9s: scale a service, shell in a task, follow"),
     Key("habit.restart", "r", "", "work('restart_hint')", "", ""),
     Key("view.save", "ctrl+s", "ctrl+s", "save", "", "save the screen as SVG and text; :save FILE names the file"),
-    Key("view.back", "escape", "esc", "step_back", "", "close the message, filter, full screen or banner"),
+    Key("view.back", "escape", "esc", "step_back", "", "close a message, selection, search, filter or full screen"),
 )
 MOVE_KEYS = (  # as Textual writes them, with the action
     ("up,k", "move(-1)"),
@@ -133,9 +153,25 @@ MOVES = (
     ("home end", "go to the top, or to the bottom and follow new rows"),
 )
 KEYS: tuple[Key, ...] = (
-    CHANGE_KEYS + SERVICE_KEYS + OUTPUT_KEYS + HEAL_KEYS + PACE_KEYS + LOOK_KEYS + TIME_KEYS + QUIET_KEYS
+    *CHANGE_KEYS,
+    ROLE_KEY,
+    *SERVICE_KEYS,
+    *OUTPUT_KEYS,
+    *HEAL_KEYS,
+    *PACE_KEYS,
+    *LOOK_KEYS,
+    *TEXT_KEYS,
+    *TIME_KEYS,
+    *QUIET_KEYS,
 )
 KEY_BY_ID = {key.id: key for key in KEYS}
+LOCAL_ONLY_ACTIONS = frozenset(  # hidden and refused on a Docker swarm
+    KEY_BY_ID[id].action
+    for id in (
+        *("target.kill", "target.stop", "target.pause", "node.partition", "service.deploy", "service.browse"),
+        *("fault.undo", "fault.heal", "pace.slower", "pace.faster", "view.why", "view.election", "pane.raft"),
+    )
+)
 ALIASES = {  # second keys, for those who come from k9s and process-compose
     "ctrl+k": "target.kill",
     "f2": "service.scale",

@@ -33,7 +33,8 @@ class Confirm(Dialog[bool]):
             dialog.border_title = escape(question.title)  # titles are read as markup
             for line in question.lines:
                 yield Label(line, markup=False, classes="dialog--line")
-            yield Label(f"Undo: {question.undo}.", markup=False, classes="dialog--quiet")
+            if question.undo:
+                yield Label(f"Undo: {question.undo}.", markup=False, classes="dialog--quiet")
             yield Label(f"Same as: {question.order.line}", markup=False, classes="dialog--quiet")
             with Horizontal(classes="dialog--buttons"):
                 yield Button("No", id="no", compact=True)

@@ -13,6 +13,7 @@ from textual.widgets import Static
 
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.panes.ink import one_line, to_ascii
+from swarmtui.console.terminal.clipboard import copy_text
 
 TEXT_LINES_MAX = 2000
 LOOK_AGAIN_S = 1.0  # how often a page that tells of something living is written anew
@@ -25,6 +26,7 @@ class TextPage(Dialog[None]):
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("escape,q,enter,space,question_mark", "leave", "close", show=False, priority=True),
         Binding("colon", "command", "the next command", show=False, priority=True),
+        Binding("c,ctrl+x", "copy", "copy", show=False, priority=True),
         Binding("down,j", "scroll(1)", "down", show=False, priority=True),
         Binding("up,k", "scroll(-1)", "up", show=False, priority=True),
         Binding("right,l", "across(8)", "right", show=False, priority=True),
@@ -84,6 +86,9 @@ class TextPage(Dialog[None]):
         if text != self.text:
             self.text = text
             self.query_one(Static).update(text)
+
+    def action_copy(self) -> None:
+        self.app.run_worker(copy_text(self.app, self.text, "this page"))
 
     def action_scroll(self, rows: int) -> None:
         self.query_one("#page", VerticalScroll).scroll_relative(y=rows, animate=False)

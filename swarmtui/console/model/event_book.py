@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Iterable
 from typing import TypeVar
 
+from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import brief
 from swarmtui.objects.events import Event
 from swarmtui.util.screen_text import one_line
@@ -54,20 +55,16 @@ class EventBook:
 
 def seen_text(event: Event) -> str:
     """What the screen says of it beside node and kind, which stand in columns of their own."""
+    if event.data.get("derived"):  # from a Docker swarm, whose errors are quoted unchanged
+        return one_line(event.text.removeprefix(f"{event.kind} "))
     text = event.text.removeprefix(f"{event.node} ").removeprefix(f"{event.kind} ")
     return one_line(brief(text))
 
 
-def matching(events: Sequence[Event] | deque[Event], words: str, limit: int) -> list[Event]:
-    """The last `limit` events whose line on the screen holds all of `words`, oldest first. Looks no further back than it
-    must."""
-    wanted = words.lower().split()
-    found: list[Event] = []
-    for event in reversed(events):
-        seen = f"{event.node} {event.kind} {seen_text(event)}".lower() if wanted else ""
-        if all(word in seen for word in wanted):
-            found.append(event)
-            if len(found) >= limit:
-                break
-    found.reverse()
-    return found
+def event_columns(event: Event) -> tuple[str, ...]:
+    return event.node, event.kind, seen_text(event)
+
+
+def matching(events: Iterable[Event], words: str, limit: int) -> list[Event]:
+    """The last `limit` events that match the filter, oldest first."""
+    return row_filter(words).select(events, event_columns)[-limit:]

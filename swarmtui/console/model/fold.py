@@ -16,6 +16,7 @@ from swarmtui.console.model.leaderships import Leaderships
 from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.node_book import NodeKnowledge
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
+from swarmtui.console.model.node_rows import node_rows
 from swarmtui.console.model.observations import (
     EventSeen,
     HostSeen,
@@ -29,20 +30,20 @@ from swarmtui.console.model.observations import (
     OutputSeen,
     RecordedBanner,
     RecordsSeen,
+    SwarmSeen,
     TaskUsage,
     UsageSeen,
 )
 from swarmtui.console.model.output_book import OutputBook
-from swarmtui.console.model.picture import Banner, NodeRow, Picture
+from swarmtui.console.model.picture import Banner, Picture
 from swarmtui.console.model.reasons import Reasons, facts_of
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.rollback_banner import with_rollbacks
 from swarmtui.console.model.service_book import ServiceBook
-from swarmtui.console.model.service_table import ServiceTable
-from swarmtui.console.model.services import ServiceRow, TaskRow
+from swarmtui.console.model.service_table import ServiceTable, Surroundings
 from swarmtui.console.model.situation import Situation
+from swarmtui.console.model.swarm_situation import SWARM_PROFILE, SwarmSituation
 from swarmtui.explain.entries import is_truncation
-from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Cluster, Node, Service, Task
@@ -78,14 +79,20 @@ class Model:
         self.records = RecordBook()
         self.usage: dict[str, TaskUsage] = {}
         self._paths: dict[str, str] = {}
-        self._rows_cache: tuple[object, tuple[TaskRow, ...]] | None = None
-        self._service_table: ServiceTable | None = None
+        self.swarm = SwarmSeen() if manifest.profile == SWARM_PROFILE else None
+        self._table: ServiceTable | None = None
+        self._is_table_current = False
         self._settled_at = 0.0
         self._records_at = 0.0
         self._recorded_banner: RecordedBanner | None = None
 
     def __getstate__(self) -> dict[str, object]:
-        return {**vars(self), "_rows_cache": None, "_service_table": None}
+        return {**vars(self), "_table": None}
+
+    def reuse_rows_of(self, other: Model) -> None:
+        """Speeds up the first picture of a restored model: most services are the same at both times."""
+        if self._table is None:
+            self._table, self._is_table_current = other._table, False
 
     # ------------------------------------------------------------------------------------------------------- fold
 
@@ -100,7 +107,8 @@ class Model:
         self._settled_at = now
         situation = self.situation(now)
         for name, node in self.nodes.items():
-            node.lane.note(node.became_at(situation.conditions[name], now), situation.conditions[name], node.term)
+            condition = situation.lane_condition(name)
+            node.lane.note(node.became_at(condition, now), condition, node.term)
         self.incidents.settle(situation)
 
     def _take(self, observation: Observation, now: float) -> None:
@@ -150,6 +158,9 @@ class Model:
                         self.incidents.open(
                             now, "ended", (known.name,), True, self.state(now)
                         )  # with no host to tell us why
+            case SwarmSeen():
+                self.swarm = observation
+                self._settle(now)
             case NodesSeen(nodes):
                 self._meet(nodes)
             case HostSeen(report, reason, final):
@@ -165,7 +176,7 @@ class Model:
                 for past in pasts:
                     if (known := self._node(past.node)) is not None:
                         known.restore(past)
-                self._paths, self._rows_cache = dict(paths), None
+                self._paths, self._is_table_current = dict(paths), False
                 self._recorded_banner, self.incidents.current = banner, None
 
     def _meet(self, nodes: Iterable[NodeEntry]) -> None:
@@ -176,7 +187,7 @@ class Model:
             node = known.get(entry.id) or NodeKnowledge(
                 id=entry.id, name=entry.name, role=entry.role, address=entry.address, availability=entry.availability
             )
-            node.role, node.address = entry.role, entry.address
+            node.name, node.role, node.address = entry.name, entry.role, entry.address
             self.nodes[entry.name] = node
             self.names[entry.id] = entry.name
 
@@ -210,8 +221,12 @@ class Model:
             self.leaderships.wrote(event.term, event.time)
 
     def _records(self, change: RecordsChanged, now: float) -> None:
-        self._note_drains(change, now)
+        if self.swarm is None:
+            self._note_drains(change, now)
         self.records.take(change)
+        if self.swarm is not None:
+            nodes = self.records.stored(Node)
+            self._meet(NodeEntry(id=one.id, name=one.name, role=one.role, address=one.status.address) for one in nodes)
         for record in change.records:
             if isinstance(record, Task):
                 self._walked(record)
@@ -219,7 +234,7 @@ class Model:
             if (known := self.nodes.get(self.names.get(node.id, ""))) is not None:
                 known.availability, known.stored = node.spec.availability, node.status.state
         self.marks.marks(self._services())  # letters are given in the order in which services come
-        self._rows_cache, self._records_at = None, now
+        self._is_table_current, self._records_at = False, now
         if self.incidents.current is not None and not self.incidents.current.closed:
             self.incidents.runs(self.state(now))
 
@@ -268,6 +283,8 @@ class Model:
 
     def situation(self, now: float) -> Situation:
         """The cluster judged as of now."""
+        if self.swarm is not None:
+            return SwarmSituation(self.nodes, self.records.stored(Node), self.swarm, now)
         return Situation(
             self.nodes,
             self.names,
@@ -279,41 +296,34 @@ class Model:
     def state(self, now: float) -> ClusterState:
         """The cluster judged as of now, and its tasks."""
         situation = self.situation(now)
-        return ClusterState(situation, self._task_rows(situation))
+        return ClusterState(situation, self._rows(situation).tasks)
 
     def _services(self) -> list[Service]:
         return sorted(self.records.stored(Service), key=lambda service: service.name)
 
-    def _task_rows(self, situation: Situation) -> tuple[TaskRow, ...]:
-        """Made anew when records or the state of nodes have changed."""
+    def _rows(self, situation: Situation) -> ServiceTable:
+        """Rebuilt when the records or the state of a node have changed."""
         outages = situation.outages
-        if self._rows_cache is None or outages != self._rows_cache[0]:
-            stored = self._services()
-            marks = self.marks.marks(stored)
-            every = self.records.stored(Task)
-            known = known_from(stored, every, self.records.stored(Node), self._records_at)
-            waits = {task.id: text for task in every if (text := why_not_running(task, known))}
-            tasks = services.task_rows(every, marks, self.names, outages, self._paths, waits)
-            self._rows_cache, self._service_table = (outages, tasks), None
-        return self._rows_cache[1]
-
-    def _service_rows(self, situation: Situation) -> tuple[ServiceRow, ...]:
-        tasks = self._task_rows(situation)
-        if self._service_table is None:
+        if self._table is None or not self._is_table_current or outages != self._table.around.outages:
+            around = Surroundings(self.records.stored(Node), dict(self.names), outages, self.swarm is not None)
             marks = self.marks.marks(self._services())
-            self._service_table = ServiceTable(self.records, tasks, marks, situation.outages)
-        return self._service_table.rows(self.host, situation.now)
+            self._table = ServiceTable(self.records, marks, self._paths, around, self._records_at, self._table)
+            self._is_table_current = True
+        return self._table
 
     # ---------------------------------------------------------------------------------------------------- picture
 
     def picture(self, now: float) -> Picture:
         """Everything the panes draw, as of now."""
         situation = self.situation(now)
-        task_rows = self._task_rows(situation)
+        table = self._rows(situation)
         connection, connection_since, connection_reason = situation.connection
         facts = facts_of(situation, self.records.everything(), faults.pace_of(self.host))
-        banner = self.incidents.banner(ClusterState(situation, task_rows))
-        banner = self._or_recorded(self.reasons.added_to(banner, self.incidents.current, facts), now)
+        if isinstance(situation, SwarmSituation):
+            banner = situation.banner
+        else:
+            banner = self.incidents.banner(ClusterState(situation, table.tasks))
+            banner = self._or_recorded(self.reasons.added_to(banner, self.incidents.current, facts), now)
         return Picture(
             now=now,
             name=self.manifest.name,
@@ -322,12 +332,14 @@ class Model:
             connection_reason=connection_reason,
             quorum=situation.quorum,
             leadership=situation.leadership,
-            nodes=tuple(self._node_row(node, task_rows, situation) for node in self._ordered()),
+            nodes=node_rows(situation, table),
             voters=situation.voters,
             reachable=situation.reachable,
             has_records=self.records.index > 0,
-            services=self._service_rows(situation),
-            tasks=task_rows,
+            services=table.rows(self.host, now),
+            tasks=table.tasks,
+            tasks_by_service=table.tasks_by_service,
+            swarm=self.swarm,
             faults=faults.fault_rows(self.host.faults) if self.host is not None else (),
             host_answers=self.host is not None,
             host_reason=self.host_reason,
@@ -344,43 +356,6 @@ class Model:
         if old is None or now > old.until or self.incidents.current or (banner and banner.since > old.recorded_at):
             return banner
         return Banner(old.parts, old.settled, old.ink, old.since, old.why)
-
-    def _ordered(self) -> list[NodeKnowledge]:
-        return sorted(self.nodes.values(), key=lambda node: (not node.is_manager, len(node.name), node.name))
-
-    @classmethod
-    def _node_row(cls, node: NodeKnowledge, tasks: tuple[TaskRow, ...], situation: Situation) -> NodeRow:
-        condition = situation.conditions[node.name]
-        mark = node.mark
-        return NodeRow(
-            id=node.id,
-            name=node.name,
-            is_manager=node.is_manager,
-            condition=condition,
-            term=node.term,
-            commit=mark.commit if mark else 0,
-            applied=mark.applied if mark else 0,
-            first=mark.first if mark else 0,
-            last=mark.last if mark else 0,
-            reached=len(situation.reached_by(node)) if node.is_manager and mark else 0,
-            timer=node.timer(situation.now) if condition.answers else None,
-            availability=node.availability,
-            cut_off=node.name in situation.far_side,
-            since=node.condition_since(condition),
-            reason=cls._why(node, condition),
-            address=node.address,
-            pid=node.pid,
-            tasks=tuple(task for task in tasks if task.node == node.name and (task.is_unknown or not task.past)),
-            lane=node.lane.as_of(node.became_at(condition, situation.now), condition, node.term),
-        )
-
-    @staticmethod
-    def _why(node: NodeKnowledge, condition: NodeCondition) -> str:
-        if node.disk:
-            return node.disk
-        if condition.is_dead and node.power is not None and node.power.text:
-            return node.power.text
-        return node.link_reason
 
 
 def _condition_may_differ(before: Mark, after: Mark) -> bool:

@@ -18,8 +18,11 @@ class NodeCondition(enum.Enum):
     CANDIDATE = enum.auto()
     LEARNER = enum.auto()
     WORKER = enum.auto()
+    REACHABLE = enum.auto()  # a Docker manager that does not lead; its Raft role is not exposed
     ASKING = enum.auto()  # never heard of yet
     SILENT = enum.auto()  # does not answer, and it is not known why
+    UNREACHABLE = enum.auto()  # a Docker manager that its leader cannot reach
+    UNKNOWN = enum.auto()  # Docker does not know, or cannot be asked
     PAUSED = enum.auto()
     KILLED = enum.auto()
     STOPPED = enum.auto()
@@ -49,6 +52,7 @@ _ANSWERING = frozenset(
         NodeCondition.CANDIDATE,
         NodeCondition.LEARNER,
         NodeCondition.WORKER,
+        NodeCondition.REACHABLE,
     }
 )
 
@@ -79,6 +83,9 @@ LOOKS: Mapping[NodeCondition, Look] = {
     NodeCondition.CANDIDATE: Look("▲", "candidate", "candidate"),
     NodeCondition.LEARNER: Look("◇", "learner", "follower"),
     NodeCondition.WORKER: Look("□", "worker", "follower"),
+    NodeCondition.REACHABLE: Look("○", "reachable", "follower"),
+    NodeCondition.UNREACHABLE: Look("✗", "UNREACHABLE", "down"),
+    NodeCondition.UNKNOWN: Look("?", "unknown", "unsure"),
     NodeCondition.ASKING: Look("?", "asking", "quiet"),
     NodeCondition.SILENT: Look("?", "silent", "unsure"),
     NodeCondition.PAUSED: Look("‖", "PAUSED", "paused"),

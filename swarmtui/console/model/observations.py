@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import attrs
 
+from swarmtui.docker_swarm.quorum import Manager
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.wire.host_calls import HostReport
@@ -127,6 +128,17 @@ class OpeningSeen:
     banner: RecordedBanner | None
 
 
+@attrs.frozen
+class SwarmSeen:
+    """The result of polling a Docker swarm. `managers` are as of `read_at`, the last poll that succeeded. If this one
+    failed, `failure` says why, and `is_leaderless` is true if the engine itself responded."""
+
+    managers: tuple[Manager, ...] = ()
+    read_at: float | None = None
+    failure: str = ""
+    is_leaderless: bool = False
+
+
 Observation = (
     NodeLinked
     | NodesSeen
@@ -139,4 +151,5 @@ Observation = (
     | OutputSeen
     | UsageSeen
     | OpeningSeen
+    | SwarmSeen
 )

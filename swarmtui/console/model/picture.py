@@ -12,9 +12,10 @@ from swarmtui.commands.query.headline import Headline, headline
 from swarmtui.commands.query.service_health import worst_first
 from swarmtui.console.model.lanes import Changes
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.observations import TaskUsage
+from swarmtui.console.model.observations import SwarmSeen, TaskUsage
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.explain.facts import Facts
+from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability
 
 
@@ -42,6 +43,7 @@ class NodeRow:
     pid: int
     tasks: tuple[TaskRow, ...]
     lane: Changes
+    record: Node | None
 
 
 @attrs.frozen
@@ -114,6 +116,8 @@ class Picture:
     event_rate: float
     facts: Facts  # what `e` explains from
     usage: Mapping[str, TaskUsage]  # by task id
+    tasks_by_service: Mapping[str, tuple[TaskRow, ...]]
+    swarm: SwarmSeen | None  # None unless this is a Docker swarm
 
     def node(self, name: str) -> NodeRow | None:
         return next((node for node in self.nodes if node.name == name), None)
@@ -140,4 +144,4 @@ class Picture:
     @property
     def headline(self) -> Headline:
         troubles = worst_first(service.trouble for service in self.services if service.trouble)
-        return headline(self.quorum, troubles, (service.replicas for service in self.services))
+        return headline(self.quorum, troubles, (service.replicas for service in self.services_short))

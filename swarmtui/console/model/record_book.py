@@ -7,7 +7,7 @@ index it is whole, so whatever is older than what is known already can be passed
 from __future__ import annotations
 
 from itertools import chain
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from swarmtui.objects.records import Cluster, Node, Record, Service, Task
 from swarmtui.wire.node_calls import RecordsChanged
@@ -22,11 +22,17 @@ class RecordBook:
         self.index = 0
         self._tables: dict[str, dict[str, Record]] = {cls.TABLE: {} for cls in (Cluster, Node, Service, Task)}
         self._named: set[tuple[str, str]] | None = None  # while everything is told in parts: what has been named so far
+        self._sorted: dict[str, tuple[Any, ...]] = {}
+
+    def __getstate__(self) -> dict[str, object]:
+        return {**vars(self), "_sorted": {}}
 
     def stored(self, cls: type[R]) -> tuple[R, ...]:
         """The records of this class, by id."""
-        table = self._tables[cls.TABLE]
-        return tuple(record for id in sorted(table) if isinstance(record := table[id], cls))
+        if cls.TABLE not in self._sorted:
+            table = self._tables[cls.TABLE]
+            self._sorted[cls.TABLE] = tuple(table[id] for id in sorted(table))
+        return self._sorted[cls.TABLE]
 
     def everything(self) -> tuple[Record, ...]:
         return tuple(chain.from_iterable(table.values() for table in self._tables.values()))
@@ -37,6 +43,7 @@ class RecordBook:
             self._named = set() if change.index >= self.index else None
         if change.index < self.index:
             return
+        self._sorted.clear()
         for record in change.records:
             if (table := self._tables.get(record.TABLE)) is not None:
                 table[record.id] = record

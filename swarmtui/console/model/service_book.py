@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from swarmtui.objects.records import Service
 
@@ -23,11 +23,14 @@ class ServiceBook:
     def marks(self, services: Sequence[Service]) -> Mapping[str, Mark]:
         """Letter and ink of each of these, by id. Who had them keeps them; of those that are gone they are free again."""
         names = [service.name for service in services]
-        for name in names:
-            if name not in self._marks:
-                here = {other: self._marks[other] for other in names if other in self._marks}
-                letter = free_letter(name, {letter for letter, _ in here.values()})
-                self._marks[name] = letter, _rarest_ink(ink for _, ink in here.values())
+        here = [self._marks[name] for name in names if name in self._marks]
+        letters, inks = {letter for letter, _ in here}, Counter(ink for _, ink in here)
+        for service in services:
+            if service.name not in self._marks:
+                letter, ink = free_letter(service.name, letters), min(range(SERVICE_INKS), key=inks.__getitem__)
+                self._marks[service.name] = letter, ink
+                letters.add(letter)
+                inks[ink] += 1
         if len(self._marks) > SERVICES_MAX:
             self._marks = {name: self._marks[name] for name in names}
         return {service.id: self._marks[service.name] for service in services}
@@ -37,8 +40,3 @@ def free_letter(name: str, taken: set[str]) -> str:
     """A letter for this service, of its own name where one is free, so that blocks read without a legend."""
     candidates = [letter for letter in name.lower() if letter.isalnum()] + list("abcdefghijklmnopqrstuvwxyz0123456789")
     return next((preferred for preferred in candidates if preferred not in taken), "*")
-
-
-def _rarest_ink(given: Iterable[int]) -> int:
-    count = Counter(given)
-    return min(range(SERVICE_INKS), key=lambda ink: (count[ink], ink))

@@ -1,56 +1,140 @@
-"""Builds all service rows, with the same counts and problems that `status` reports."""
+"""Builds all service and task rows, with the same counts and problems that `status` reports."""
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from functools import cached_property
+from itertools import chain
 
 import attrs
 
 from swarmtui.commands.query.headline import Replicas
-from swarmtui.commands.query.service_health import Kind, Trouble, crash_loop_of, standings_of, troubles_of
+from swarmtui.commands.query.service_health import Kind, Standing, Trouble, crash_loop_of, standings_of, troubles_of
 from swarmtui.console.model.jobs import job_row
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.service_book import Mark
-from swarmtui.console.model.services import Outages, ServiceRow, ServiceState, TaskRow, brief, service_row
+from swarmtui.console.model.services import Outages, ServiceRow, ServiceState, TaskRow, brief, service_row, task_rows
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
+from swarmtui.objects.crashing import End, crash_loop, ends_of
+from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.jobs import job_words, run_of
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.wire.host_calls import HostReport
 
 
-class ServiceTable:
-    """Built when records or outages change, and read at every frame: a crash loop ends by time alone."""
+@attrs.frozen
+class Surroundings:
+    """What the rows of every service depend on. `names` are by node ID."""
 
-    def __init__(
-        self, records: RecordBook, tasks: Iterable[TaskRow], marks: Mapping[str, Mark], outages: Outages
-    ) -> None:
-        self._is_down = outages.is_down
-        nodes, services = records.stored(Node), sorted(records.stored(Service), key=lambda service: service.name)
-        self._standings = standings_of(services, records.stored(Task), nodes)
-        self._rows: list[ServiceRow] = []
-        task_rows: dict[str, list[TaskRow]] = defaultdict(list)
-        for task in tasks:
-            task_rows[task.service].append(task)
+    nodes: tuple[Node, ...]
+    names: Mapping[str, str]
+    outages: Outages
+    is_swarm: bool
+
+
+@attrs.frozen(slots=False)
+class _Entry:
+    """The rows for one service name. Tasks may outlive their `service`. `paths` and `waits` are by task ID."""
+
+    service: Service | None
+    mark: Mark | None
+    tasks: Sequence[Task]
+    paths: Mapping[str, str]
+    waits: Mapping[str, str]
+    around: Surroundings = attrs.field(eq=False)
+
+    @cached_property
+    def task_rows(self) -> tuple[TaskRow, ...]:
+        marks = {self.service.id: self.mark} if self.service and self.mark else {}
+        return task_rows(self.tasks, marks, self.around.names, self.around.outages, self.paths, self.waits)
+
+    @cached_property
+    def _standing(self) -> Standing:
+        assert self.service is not None
+        return standings_of([self.service], self.tasks, self.around.nodes)[0]
+
+    @cached_property
+    def _ends(self) -> list[End]:
+        return ends_of(*self._standing[:2])
+
+    @cached_property
+    def _progress(self) -> ServiceRow:
+        assert self.mark is not None
+        (service, own, convergence), nodes, outages = self._standing, self.around.nodes, self.around.outages
         down = down_nodes(nodes)
         halted = down | {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
-        for service, own, _ in self._standings:
-            running, _wanted = replica_counts(service, own, halted)  # the managers learn of a dead node later
-            _running, wanted = replica_counts(service, own, down)
-            completed = 0 if service.is_job else completed_count(own)
-            replicas = Replicas(service.name, running, wanted, completed, service.is_job)
-            row = service_row(service, replicas, task_rows[service.name], *marks[service.id])
-            self._rows.append(job_row(row, service, run_of(service, own)) if service.is_job else row)
+        running, _wanted = replica_counts(service, own, halted)  # the managers learn of a dead node later
+        _running, wanted = replica_counts(service, own, down)
+        completed = 0 if service.is_job else completed_count(own)
+        replicas = Replicas(service.name, running, wanted, completed, service.is_job)
+        row = service_row(service, replicas, list(self.task_rows), *self.mark)
+        if self.around.is_swarm:
+            row = attrs.evolve(row, address="")  # its ports are not on this machine
+            if row.state is ServiceState.UPDATING:  # Docker's message has no numbers
+                word, colon, message = row.text.removesuffix(": update in progress").partition(":")
+                row = attrs.evolve(row, text=f"{word}, {convergence.running} of {wanted} done{colon}{message}")
+        return job_row(row, service, run_of(service, own)) if service.is_job else row
+
+    @cached_property
+    def _steady_row(self) -> ServiceRow:
+        """The row once any crash loop is over."""
+        return self._judged(None, math.inf)
+
+    def _judged(self, host: HostReport | None, now: float) -> ServiceRow:
+        worst = next(iter(troubles_of([self._standing], host, now)), None)
+        return _with_trouble(self._progress, *self._standing[:2], worst, now)
+
+    def row(self, host: HostReport | None, now: float) -> ServiceRow:
+        if self.around.outages.is_down:
+            return attrs.evolve(self._progress, state=ServiceState.STOPPED, text="stopped with swarmtui down")
+        if (host is not None and self._progress.ports) or (self._ends and crash_loop(self._ends, now)):
+            return self._judged(host, now)
+        return self._steady_row
+
+
+class ServiceTable:
+    """The service and task rows for one state of the records. Services that are unchanged since `earlier` keep their rows."""
+
+    def __init__(
+        self,
+        records: RecordBook,
+        marks: Mapping[str, Mark],
+        paths: Mapping[str, str],
+        around: Surroundings,
+        changed_at: float,
+        earlier: ServiceTable | None,
+    ) -> None:
+        self.around = around
+        services = {service.name: service for service in records.stored(Service)}
+        known = known_from(services.values(), records.stored(Task), around.nodes, changed_at)
+        tasks: dict[str, list[Task]] = defaultdict(list)
+        for task in records.stored(Task):
+            tasks[task.service_name].append(task)
+        self._entries: dict[str, _Entry] = {}
+        reusable = earlier._entries if earlier is not None and earlier.around == around else {}
+        for name in sorted({*services, *tasks}):
+            service, own = services.get(name), tasks[name]
+            waits = {task.id: text for task in own if (text := why_not_running(task, known))}
+            own_paths = {task.id: paths[task.id] for task in own if task.id in paths}
+            entry = _Entry(service, marks[service.id] if service else None, own, own_paths, waits, around)
+            self._entries[name] = reusable[name] if reusable.get(name) == entry else entry
+        self.tasks_by_service = {name: entry.task_rows for name, entry in self._entries.items()}
+        self.tasks = tuple(chain.from_iterable(self.tasks_by_service.values()))
+
+    @cached_property
+    def tasks_by_node(self) -> Mapping[str, tuple[TaskRow, ...]]:
+        """The tasks that are, or may still be, on each node."""
+        found = defaultdict(list)
+        for task in self.tasks:
+            if not task.past or task.is_unknown:
+                found[task.node].append(task)
+        return {node: tuple(tasks) for node, tasks in found.items()}
 
     def rows(self, host: HostReport | None, now: float) -> tuple[ServiceRow, ...]:
-        if self._is_down:
-            text = "stopped with swarmtui down"
-            return tuple(attrs.evolve(row, state=ServiceState.STOPPED, text=text) for row in self._rows)
-        worst = {trouble.service: trouble for trouble in reversed(troubles_of(self._standings, host, now))}
-        return tuple(
-            _with_trouble(row, service, own, worst.get(row.name), now)
-            for row, (service, own, _) in zip(self._rows, self._standings, strict=True)
-        )
+        """Called for every frame, because a crash loop ends by time alone."""
+        return tuple(entry.row(host, now) for entry in self._entries.values() if entry.service is not None)
 
 
 def _with_trouble(

@@ -10,12 +10,14 @@ import enum
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
+from functools import lru_cache
 
 import attrs
 
 from swarmtui.commands.query.headline import Replicas
 from swarmtui.commands.query.service_health import Trouble
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update
 from swarmtui.objects.versions import version_of
@@ -70,6 +72,11 @@ class ServiceRow:
     address: str = ""  # of the first port that it publishes
     is_job: bool = False
     trouble: Trouble | None = None  # the worst
+    stack: str = ""
+
+    @property
+    def short_name(self) -> str:
+        return self.name.removeprefix(prefix_of(self.stack))
 
     @property
     def replicas(self) -> Replicas:
@@ -77,7 +84,7 @@ class ServiceRow:
 
     @property
     def is_short(self) -> bool:
-        return self.replicas.is_short
+        return self.running < self.wanted and self.replicas.is_short
 
 
 @attrs.frozen
@@ -136,6 +143,7 @@ class TaskRow:
         return self.past and not is_gone and TaskState.ASSIGNED <= self.state <= TaskState.RUNNING
 
 
+@lru_cache(maxsize=8192)  # a filter reads every event for every frame
 def brief(error: str) -> str:
     """A reason for a narrow column: what says most stands first, as `exit 1: why` for `task: non-zero exit (1): why`."""
     error = error.replace(_UPDATE_FAILED, ": ")
@@ -274,6 +282,7 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], lett
         is_job=replicas.is_job,
         restarts=sum({task.name: task.restarts for task in reversed(tasks)}.values()),  # the newest of each slot
         created_at=service.created_at,
+        stack=stack_of(spec.labels),
         version=version_of(spec.task_template),
         version_before=version_of(service.previous_spec.task_template) if service.previous_spec else "",
         address=next(

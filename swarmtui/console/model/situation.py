@@ -59,6 +59,10 @@ class Situation:
         """What each node is, seen together: a node that says that it leads is doubted unless it is the leader."""
         return {name: self._seen_together(name, alone) for name, alone in self.bare.items()}
 
+    def lane_condition(self, name: str) -> NodeCondition:
+        """What the node's history records for this moment."""
+        return self.conditions[name]
+
     def _seen_together(self, name: str, alone: NodeCondition) -> NodeCondition:
         if alone is NodeCondition.LEADER and self.nodes[name] is not self.leader:
             return NodeCondition.DOUBTED

@@ -24,6 +24,8 @@ def badge(picture: Picture, *, answers: bool = True) -> Span:
     """The cluster's headline. `answers`: some node answers now; otherwise nothing is known, even if the picture is held."""
     if picture.connection is Connection.DOWN:
         return " ■ STOPPED ", "quiet-fill"
+    if picture.swarm and picture.swarm.failure:
+        return " ✗ NO LEADER " if picture.swarm.is_leaderless else " ? NO CONNECTION ", "bad-fill"
     if not answers:
         return " ? UNKNOWN ", "quiet-fill"
     headline = picture.headline

@@ -43,6 +43,11 @@ class BannerLine(LineWidget):
 
     def _told(self, view: View, width: int, room: int) -> list[Line]:
         picture = view.picture
+        if picture.swarm and picture.connection is not Connection.LIVE:
+            if not picture.swarm.failure:
+                return _lines(["reading the swarm"], "quiet", "?", width)
+            kept = ["showing the last known state"] if picture.has_records else []
+            return _lines([one_line(picture.swarm.failure), *kept, "retrying"], "bad", "?", width)
         if picture.connection is Connection.STALE and picture.connection_since is not None:
             since = clock_text(picture.connection_since, utc=view.utc)
             parts = [f"all nodes unreachable since {since}", "showing the last known state"]
@@ -76,7 +81,7 @@ class BannerLine(LineWidget):
             Pen(width).skip(3).write(shorten(one_line(text), width - 4)).line()
             for text in _rows(banner.why, width, room - 1)[: room - 1]
         ]
-        parts = list(banner.parts)
+        parts = list(map(one_line, banner.parts))
         if banner.settled and banner.ink == "good":  # a green tick beside `n4 killed` read as praise
             parts[0] = re.sub(r"(killed|stopped|paused|cut off) → ", r"\1: cluster recovered → ", parts[0], count=1)
         if parts[-1].endswith("may fail") and _rows(parts, width, LINES_MAX)[-1].endswith("…"):

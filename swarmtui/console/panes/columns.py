@@ -10,6 +10,7 @@ from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.panes.ink import Pen, Span
 
+LOCAL_ONLY = ("cpu", "memory", "restarts", "pid", "port", "address", "path")  # a Docker manager does not report these
 NOT_MEASURED = {"cpu": -1.0, "memory": -1.0}  # sorts below every measured value
 
 
@@ -23,8 +24,9 @@ class Column:
     is_number: bool = True
 
 
-def fitting(columns: Sequence[Column], room: int) -> list[Column]:
+def fitting(columns: Sequence[Column], room: int, picture: Picture) -> list[Column]:
     """Those that fit into so many cells, in their order."""
+    columns = [column for column in columns if not (picture.swarm and column.title in LOCAL_ONLY)]
     kept = []
     for column in sorted(columns, key=lambda column: column.rank):
         room -= column.width + (1 if column.is_number else 2)

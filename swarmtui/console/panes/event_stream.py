@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from swarmtui.console.model.event_book import matching, seen_text
+from swarmtui.console.model.event_book import EVENTS_MAX, event_columns, matching, seen_text
 from swarmtui.console.panes.ink import Line, Pen
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
@@ -22,7 +22,6 @@ KIND_INKS = {
     "gap": "unsure",
     "host": "quiet",
 }
-FILTERED_MAX = 1000
 
 
 class EventStream(StreamPane):
@@ -42,12 +41,16 @@ class EventStream(StreamPane):
         if self.following and not self.filter:  # only what is in sight: the stream may be long
             self.events = matching(view.events, "", max(1, self.size.height))
         else:
-            self.events = matching(view.events, self.filter, FILTERED_MAX)
+            self.events = matching(view.events, self.filter, EVENTS_MAX)
         return len(self.events)
 
     def key(self, position: int) -> object:
         event = self.events[position]
         return event.time, event.node, event.seq
+
+    def fields(self, position: int) -> tuple[str, ...]:
+        event = self.events[position]
+        return clock_text(event.time, milliseconds=True, utc=self._utc), *event_columns(event)
 
     @property
     def chosen(self) -> Event | None:
@@ -61,5 +64,7 @@ class EventStream(StreamPane):
         event = self.events[position]
         pen = Pen(width).write(*self.pointer(position))
         pen.write(clock_text(event.time, milliseconds=True, utc=self._utc), "quiet").skip()
-        pen.field(event.node or "–", 5, "strong").skip().field(event.kind, 8, KIND_INKS.get(event.kind, "")).skip()
+        if self.view is not None and not self.view.picture.swarm:
+            pen.field(event.node or "–", 5, "strong").skip()
+        pen.field(event.kind, 8, KIND_INKS.get(event.kind, "")).skip()
         return pen.field(self.shifted(seen_text(event)), pen.room).line()

@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from itertools import chain
 from typing import ClassVar
 
 from textual import events
 
 from swarmtui.console.model.picture import Connection
-from swarmtui.console.panes.ink import Line, Pen, Span, one_line, rule
+from swarmtui.console.model.row_filter import row_filter
+from swarmtui.console.panes.ink import LITERAL_INK, Line, Pen, Span, one_line, rule, shorten
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.sorting import Sorting
 from swarmtui.console.view import View
 
 WHEEL_ROWS = 3
 SHIFT_LETTERS = 16
+SEARCH_SHOWN_MAX = 20
+LEFT_BUTTON = 1
+SELECTED_INK = f"{LITERAL_INK}reverse"
 MARGIN = 1  # cells at the right edge
 
 
@@ -41,6 +47,10 @@ class ListPane(LineWidget, can_focus=True):
         self.chosen_id = ""  # "" until there is a row
         self.is_gone = False  # what was chosen has gone
         self.filter = ""
+        self.search = ""
+        self.hit_text = ""  # `2 of 5`, as of the last jump
+        self.selection_start: object = None  # the key of a row; the selection ends at the cursor
+        self._pressed_key: object = None
         self.sorting = Sorting()
         self.titled = False  # stands alone under its own title, as side by side on a wide screen
         self.behind: tuple[ListPane, ...] = ()  # the panes that take turns with it in its place
@@ -58,6 +68,27 @@ class ListPane(LineWidget, can_focus=True):
     def identity(self, position: int) -> str:
         """What the row is about. Asked of panes with a cursor."""
         raise NotImplementedError
+
+    def key(self, position: int) -> object:
+        """Identifies the row while others come and go."""
+        return self.identity(position)
+
+    def find(self, key: object) -> int | None:
+        return next((at for at in range(self.count) if self.key(at) == key), None)
+
+    def fields(self, position: int) -> tuple[str, ...]:
+        """The row's text in full, for searching and copying."""
+        raise NotImplementedError
+
+    def line_starts(self, rows: range) -> Sequence[int]:
+        """The positions from which to read the `fields` of these rows."""
+        return rows
+
+    def selected_text(self, position: int) -> str:
+        return self.full_text(position)
+
+    def full_text(self, position: int) -> str:
+        return "  ".join(one_line(field) for field in self.fields(position) if field)
 
     def header(self, width: int) -> Line:
         """The names of the columns. Asked of panes with a header."""
@@ -78,6 +109,12 @@ class ListPane(LineWidget, can_focus=True):
             spans.append((f" /{self.filter} · {self.count:,} ", "warn"))
         elif self.HAS_CURSOR and self.count > self.window > 0:
             spans.append((f" {self.top + 1:,}–{min(self.count, self.top + self.window):,} of {self.count:,} ", "quiet"))
+        if self.search:
+            spans.insert(0, (f" {shorten(self.search, SEARCH_SHOWN_MAX)}: {self.hit_text} ", "warn"))
+        if self.selection_start is not None:
+            spans.insert(0, (" c copies the selection ", "warn"))
+        if problem := row_filter(self.filter).problem or row_filter(self.search).problem:
+            spans.append((f" {problem} ", "warn"))
         if self.shift:
             spans.append((f" ←{self.shift} ", "warn"))
         return spans + self.sorting.detail()
@@ -104,7 +141,10 @@ class ListPane(LineWidget, can_focus=True):
         if not self.count:
             lines.append(Pen(width).skip().write(self._empty_text(view), "quiet").line())
             return lines
-        lines.extend(self.row(position, width) for position in range(self.top, min(self.count, self.top + self.window)))
+        selected = self.selection()
+        for position in range(self.top, min(self.count, self.top + self.window)):
+            line = self.row(position, width)
+            lines.append(tuple((text, SELECTED_INK) for text, _ in line) if position in selected else line)
         return lines
 
     def _title(self, width: int) -> Line:
@@ -144,7 +184,8 @@ class ListPane(LineWidget, can_focus=True):
         if not self.chosen_id:
             self._choose(self.cursor)
             return
-        found = next((at for at in range(self.count) if self.identity(at) == self.chosen_id), None)
+        likeliest = [self.cursor] if self.cursor < self.count else []
+        found = next((at for at in chain(likeliest, range(self.count)) if self.identity(at) == self.chosen_id), None)
         self.is_gone = found is None
         if found is not None:
             self.cursor = found
@@ -202,6 +243,8 @@ class ListPane(LineWidget, can_focus=True):
 
     def on_click(self, event: events.Click) -> None:
         position = self.top + event.y - self._head
+        if self.selection_start is not None:
+            return  # the end of a drag
         if self.top <= position < self.count:
             self.clicked(position)
         elif self.SORTS and event.y == self._head - 1:
@@ -216,18 +259,59 @@ class ListPane(LineWidget, can_focus=True):
         self.action_move(position - self.cursor)
 
     def set_filter(self, words: str) -> None:
-        """Show only rows that hold all of these words. A choice that they hide is made anew, among those in sight."""
-        self.filter = words.strip()
+        """Show only rows that match this filter. A choice that it hides is made anew, among those in sight."""
+        self.filter, self.selection_start = words.strip(), None
         if self.view is not None and self.HAS_CURSOR:
             self.count = self.load(self.view)
             if self.chosen_id not in map(self.identity, range(self.count)):
                 self._choose(0)
         self.redraw()
 
+    # -------------------------------------------------------------------------------------------------- selecting
 
-def matches(words: str, *texts: str) -> bool:
-    """Whether the texts together hold all of the words, in any letter case, as they are seen on the screen."""
-    if not words:
-        return True
-    together = " ".join(map(one_line, texts)).lower()
-    return all(word in together for word in words.lower().split())
+    def stand_still(self) -> None:
+        """Loads all rows and makes sure that there is a cursor."""
+        if self.view is not None:
+            self.take(self.view)
+
+    def jump_to(self, position: int) -> None:
+        """Moves the cursor there, with the rows before and after it in view."""
+        self.top = max(0, position - self.window // 2)
+        self.action_move(position - self.cursor)
+
+    def toggle_selection(self) -> None:
+        self.stand_still()
+        self.selection_start = self.key(self.cursor) if self.selection_start is None and self.count else None
+        self.redraw()
+
+    def selection(self) -> range:
+        start = None if self.selection_start is None else self.find(self.selection_start)
+        if start is None:
+            return range(0)
+        return range(min(start, self.cursor), min(self.count, max(start, self.cursor) + 1))
+
+    def lines_to_copy(self) -> list[str]:
+        """The selection, or the row at the cursor, or else the last row in view."""
+        row = self.chosen_row
+        if row is None:
+            row = -1 if self.HAS_CURSOR else min(self.count, self.top + self.window) - 1
+        return list(map(self.selected_text, self.line_starts(self.selection() or range(max(0, row), row + 1))))
+
+    def all_lines(self) -> list[str]:
+        return list(map(self.full_text, self.line_starts(range(self.count))))
+
+    def on_mouse_down(self, event: events.MouseDown) -> None:
+        position = self.top + event.y - self._head
+        self.selection_start = None
+        self._pressed_key = self.key(position) if self.top <= position < self.count else None
+
+    def on_mouse_up(self) -> None:
+        self._pressed_key = None
+
+    def on_mouse_move(self, event: events.MouseMove) -> None:
+        position = self.top + event.y - self._head
+        if event.button != LEFT_BUTTON:
+            self._pressed_key = None
+        elif self._pressed_key is not None and 0 <= position < self.count:
+            self.selection_start = self._pressed_key
+            self.clicked(position)

@@ -14,8 +14,8 @@ import attrs
 
 from swarmtui.console.model.log_book import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.ink import Line, Pen, Span, fit, one_line, term_ink
-from swarmtui.console.panes.list_pane import matches
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
 
@@ -72,11 +72,8 @@ class LogGrid(StreamPane):
         if self.filter:
             rows = view.log.rows(self._managers, self._voters, self._leader, last, FILTER_DEPTH)
             rows = sorted([*rows, *conflicts], key=row_key)
-            indexes = {  # conflicting entries are shown together
-                row.index
-                for row in rows
-                if matches(self.filter, str(row.index), f"t{row.term}", entry_text(row), state_text(row))
-            }
+            # Conflicting entries are shown together.
+            indexes = {row.index for row in row_filter(self.filter).select(rows, _columns)}
             self._found = [row for row in rows if row.index in indexes]
             return len(self._found)
         # A live log may grow faster than it is read. A held one has nothing to wait for.
@@ -100,6 +97,16 @@ class LogGrid(StreamPane):
         if self.filter or not isinstance(key, tuple):
             return super().find(key)
         return bisect_left(range(self.count), key, key=self.key)
+
+    def fields(self, position: int) -> tuple[str, ...]:
+        assert self._book is not None
+        if row := self._found[position] if self.filter else self._conflicts.get(position):
+            return _columns(row)
+        rows = self._book.rows(self._managers, self._voters, self._leader, self.key(position)[0], 1)
+        return _columns(rows[0]) if rows else ()
+
+    def line_starts(self, rows: range) -> range:
+        return rows[-FILTER_DEPTH:]
 
     @property
     def chosen(self) -> int | None:
@@ -168,6 +175,10 @@ class LogGrid(StreamPane):
                 return ()
             row = found
         return log_line(row, self._fields_for(width), self.shift, self.pointer(position))
+
+
+def _columns(row: LogRow) -> tuple[str, ...]:
+    return str(row.index), f"t{row.term}", one_line(entry_text(row)), state_text(row)
 
 
 def row_key(row: LogRow) -> tuple[int, int]:

@@ -12,7 +12,7 @@ from swarmtui.console.model.lanes import LaneCell, lane_cells
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import TaskRow
-from swarmtui.console.panes.ink import Line, Pen, Span, fit, rule_stroke, service_ink, shorten, term_ink
+from swarmtui.console.panes.ink import Line, Pen, Span, fit, one_line, rule_stroke, service_ink, shorten, term_ink
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 from swarmtui.objects.states import Availability
@@ -61,6 +61,7 @@ class NodeStrip(LineWidget, can_focus=True):
         self.chosen = ""
         self.folded = False  # one line for all
         self._followed = True  # until a leader is known, or the user chooses, the cursor waits for one
+        self.top = 0  # the first node shown
         self._names: tuple[str, ...] = ()
 
     def show(self, view: View) -> None:
@@ -72,10 +73,17 @@ class NodeStrip(LineWidget, can_focus=True):
             self.chosen = self._names[0]
         elif self.chosen not in self._names:
             self.chosen = ""  # it has gone: no key that was meant for it shall meet its neighbour
-        height = 1 if self.folded else len(self._names) + 1
+        height = 1 if self.folded else self.rows_shown() + 1
         if self.styles.height is None or self.styles.height.value != height:
             self.styles.height = height
+        if self.chosen:
+            at = self._names.index(self.chosen)
+            self.top = max(min(self.top, at), at - self.rows_shown() + 1)
+        self.top = min(self.top, len(self._names) - self.rows_shown())
         super().show(view)
+
+    def rows_shown(self) -> int:
+        return len(self._names)
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
@@ -83,16 +91,21 @@ class NodeStrip(LineWidget, can_focus=True):
             pen = folded_line(picture.nodes, self.chosen, width, self.is_place)
             echo = [(f"$ {shorten(view.echo, max(1, pen.room - 5))} ", view.echo_ink)] if view.echo else []
             return [pen.right(echo).line()]
+        return self.table(picture, width)
+
+    def sign(self, node: NodeRow) -> str:
+        """The cursor, which is hollow while keys act elsewhere."""
+        return " " if node.name != self.chosen else "▸" if self.is_place else "▹"
+
+    def table(self, picture: Picture, width: int) -> list[Line]:
         columns = Columns.of(picture, width)
         newest = max((node.last for node in picture.nodes), default=0)
-        sign = "▸" if self.is_place else "▹"  # hollow while keys act elsewhere
         return [title(columns, width, self.is_place)] + [
-            node_line(node, picture, columns, newest, width, sign if node.name == self.chosen else " ")
-            for node in picture.nodes
+            node_line(node, picture, columns, newest, width, self.sign(node)) for node in picture.nodes
         ]
 
     def cursor_line(self) -> int | None:
-        return self._names.index(self.chosen) + 1 if self.chosen in self._names and not self.folded else None
+        return self._names.index(self.chosen) - self.top + 1 if self.chosen in self._names and not self.folded else None
 
     def choose(self, name: str) -> None:
         """Put the cursor on this node; from now on it follows no leader."""
@@ -120,11 +133,11 @@ class NodeStrip(LineWidget, can_focus=True):
 
     def on_click(self, event: object) -> None:
         line = getattr(event, "y", 0) - 1
-        if 0 <= line < len(self._names):
-            self.choose(self._names[line])
+        if 0 <= line < self.rows_shown():
+            self.choose(self._names[self.top + line])
 
 
-def _name(focused: bool) -> list[Span]:
+def strip_name(focused: bool) -> list[Span]:
     return [(" 0 Nodes ", "title-focus")] if focused else [(" 0", "key"), (" Nodes ", "title")]
 
 
@@ -133,14 +146,14 @@ def folded_line(nodes: Sequence[NodeRow], chosen: str, width: int, focused: bool
     entries = []
     for node in nodes:
         look = LOOKS[node.condition]
-        usual = node.condition in (NodeCondition.FOLLOWER, NodeCondition.WORKER)
+        usual = node.condition in (NodeCondition.FOLLOWER, NodeCondition.REACHABLE, NodeCondition.WORKER)
         word, ink = ("", "quiet") if usual else (look.word, look.ink)
         if node.condition.answers and node.cut_off:
             word, ink = "cut off", "down"
         elif node.condition.answers and node.availability is Availability.DRAIN:
             word, ink = "drained", "paused"
-        entries.append((node.name, f"{look.glyph} {node.name} {word}".rstrip(), ink))
-    pen = Pen(width).write(*rule_stroke(focused)).spans(_name(focused))
+        entries.append((node.name, f"{look.glyph} {one_line(node.name)} {word}".rstrip(), ink))
+    pen = Pen(width).write(*rule_stroke(focused)).spans(strip_name(focused))
     at = next((at for at, node in enumerate(nodes) if node.name == chosen), 0)
     first = at if sum(len(text) + 2 for _, text, _ in entries[: at + 1]) > pen.room else 0
     for name, text, ink in entries[first:]:
@@ -157,7 +170,7 @@ def managers_agree(picture: Picture) -> bool:
 def title(columns: Columns, width: int, focused: bool) -> Line:
     """The rule above the rows, with each column's name where the column begins."""
     stroke, ink = rule_stroke(focused)
-    pen = Pen(width).write(stroke, ink).spans(_name(focused))
+    pen = Pen(width).write(stroke, ink).spans(strip_name(focused))
 
     def at(column: int, text: str) -> None:
         if column + len(text) < width:
@@ -290,6 +303,9 @@ LANE_GLYPHS = {
     NodeCondition.WORKER: "─",
     NodeCondition.CANDIDATE: "▲",
     NodeCondition.PRE_CANDIDATE: "△",
+    NodeCondition.REACHABLE: "─",
+    NodeCondition.UNREACHABLE: "✗",
+    NodeCondition.UNKNOWN: "?",
     NodeCondition.SILENT: "?",
     NodeCondition.PAUSED: "‖",
     NodeCondition.KILLED: "✗",

@@ -6,15 +6,15 @@
 from __future__ import annotations
 
 from functools import lru_cache
-from itertools import islice
 from typing import ClassVar
 
 from rich.cells import chop_cells
 
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputRow
+from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.ink import Line, Pen, Span, fit_name, one_line, service_ink
-from swarmtui.console.panes.list_pane import MARGIN, matches
+from swarmtui.console.panes.list_pane import MARGIN
 from swarmtui.console.panes.output_colours import coloured
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
@@ -48,12 +48,12 @@ class OutputView(StreamPane):
         self._target, self._left_out, self._utc = book.target, book.left_out, view.utc
         self._missing = [f"{label}: {why}" for label, why in book.missing.items()]
         self._labels = min(LABEL_WIDTH_MAX, book.label_width)
-        found = (row for row in reversed(book.rows) if matches(self.filter, row.label, row.text))
-        newest = list(islice(found, self.size.height if self.following and not self.filter else None))
+        found = row_filter(self.filter).select(book.rows, lambda row: (row.label, row.text))
+        newest = found[max(0, len(found) - self.size.height) :] if self.following and not self.filter else found
         room = max(TEXT_WIDTH_MIN, self.size.width - MARGIN - PREFIX_WIDTH - self._labels)
         self.rows = [
             (row, number, piece)
-            for row in reversed(newest)
+            for row in newest
             for number, piece in enumerate(wrapped(row.text, room) if self.wraps else (self.shifted(row.text),))
         ]
         return len(self.rows)
@@ -61,6 +61,16 @@ class OutputView(StreamPane):
     def key(self, position: int) -> object:
         row, number, _ = self.rows[position]
         return id(row), number  # equal lines may come at the same moment
+
+    def fields(self, position: int) -> tuple[str, ...]:
+        row = self.rows[position][0]
+        return clock_text(row.time, utc=self._utc), row.label, row.text
+
+    def selected_text(self, position: int) -> str:
+        return self.rows[position][0].text
+
+    def line_starts(self, rows: range) -> list[int]:
+        return list(dict.fromkeys(position - self.rows[position][1] for position in rows))
 
     def toggle_wrap(self) -> None:
         self.wraps, self.shift = not self.wraps, 0
@@ -84,9 +94,11 @@ class OutputView(StreamPane):
         row, number, text = self.rows[position]
         start = self.shift + sum(len(piece) for _, _, piece in self.rows[position - number : position])
         pen, spans = Pen(width), coloured(row, start, start + len(text))
+        if position == self.chosen_row:
+            pen.write(*self.pointer(position))
         if number and position != self.top:
-            return pen.skip(PREFIX_WIDTH + self._labels).spans(spans).line()
-        pen.skip().write(clock_text(row.time, utc=self._utc), "quiet").skip()
+            return pen.to(PREFIX_WIDTH + self._labels).spans(spans).line()
+        pen.to(1).write(clock_text(row.time, utc=self._utc), "quiet").skip()
         pen.write(fit_name(row.label, self._labels), service_ink(row.ink)).skip()
         return pen.write("!" if row.error else " ", "strong").spans(spans).line()
 

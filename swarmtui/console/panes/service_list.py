@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from operator import attrgetter
 from typing import ClassVar
 
 from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting, usage_of, usage_values, write_columns
-from swarmtui.console.panes.ink import Line, Pen, one_line, service_ink
-from swarmtui.console.panes.list_pane import ListPane, matches
+from swarmtui.console.panes.ink import Line, Pen, Span, one_line, service_ink
+from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
 from swarmtui.util.durations import elapsed
@@ -35,7 +37,7 @@ def look_of(service: ServiceRow) -> tuple[str, str]:
 
 
 class ServiceList(ListPane):
-    """One row for each service."""
+    """One row for each service, grouped by stack."""
 
     HAS_CURSOR: ClassVar[bool] = True
     SORTS = True
@@ -47,31 +49,42 @@ class ServiceList(ListPane):
         super().__init__(id=id)
         self.services: list[ServiceRow] = []
         self._columns: list[Column] = []
+        self._loaded: object = None
+        self._longest: dict[str, int] = {}
 
     def load(self, view: View) -> int:
-        self.services = [
-            service
-            for service in view.picture.services
-            if matches(
-                self.filter, service.name, service.mode, service.ports, service.address, service.version, service.text
-            )
-        ]
-        self.sorting.sort(self.services, lambda service: _sort_values(service, view.picture))
+        picture = view.picture
+        inputs = (picture.services, picture.usage, self.filter, self.sorting.order)
+        if inputs != self._loaded:
+            self._loaded = inputs
+            self.services = sorted(row_filter(self.filter).select(picture.services, _columns), key=attrgetter("stack"))
+            self.sorting.sort(self.services, lambda service: _sort_values(service, picture))
+            self._longest = {
+                field: max((len(getattr(service, field)) for service in self.services), default=0)
+                for field in ("stack", "short_name", "version", "ports")
+            }
         return len(self.services)
 
     def identity(self, position: int) -> str:
         return self.services[position].id
+
+    def fields(self, position: int) -> tuple[str, ...]:
+        one = self.services[position]
+        return one.name, f"{one.running}/{one.wanted}", one.mode, one.version, one.address or one.ports, one.text
 
     def chosen(self) -> ServiceRow | None:
         """The service under the cursor."""
         return self.services[self.chosen_row] if self.chosen_row is not None else None
 
     def empty(self) -> str:
+        if self.view is not None and self.view.picture.swarm:
+            return "no services"
         return "no services   :service create adds one, U deploys the project file"
 
     def header(self, width: int) -> Line:
-        pen = Pen(width).skip(3).field("service", _name_width(width, self.services), "quiet").skip()
-        longest = max([7, *(len(service.version) for service in self.services)])
+        assert self.view is not None
+        picture, longest = self.view.picture, max(7, self._longest["version"])
+        pen = self._write_names(Pen(width).skip(3), ("stack", "quiet"), ("service", "quiet"))
         columns = [
             Column("tasks", 7, 0),
             Column("cpu", 4, 1),
@@ -82,7 +95,10 @@ class ServiceList(ListPane):
             Column("address", 15, 3, is_number=False) if width >= 100 else Column("port", 6, 3),
             *([Column("mode", 14, 6, is_number=False)] if width >= 140 else []),
         ]
-        self._columns = fitting(columns, pen.room - STATE_WIDTH_MIN)
+        if picture.swarm:
+            columns.append(Column("ports", min(max(5, self._longest["ports"]), width // 8), 3, is_number=False))
+            columns += [Column("image", width // 6, 7, is_number=False)] if width >= 120 else []
+        self._columns = fitting(columns, pen.room - STATE_WIDTH_MIN, picture)
         write_columns(pen, self._columns)
         return pen.write("state", "quiet").line()
 
@@ -92,32 +108,45 @@ class ServiceList(ListPane):
         pen = (
             Pen(width).write(*self.pointer(position)).write(service.letter, service_ink(service.ink, fill=True)).skip()
         )
-        pen.field(service.name, _name_width(width, self.services), "strong").skip()
+        continues = position > self.top and self.services[position - 1].stack == service.stack
+        stack = ("│" if service.stack else "", "faint") if continues else (service.stack or "–", "title")
+        self._write_names(pen, stack, (service.short_name, "strong"))
         assert self.view is not None
         picture = self.view.picture
         values = {
             "tasks": (f"{service.running}/{service.wanted}", ink if service.is_short else ""),
-            **usage_values((task for task in picture.tasks if task.service == service.name), picture),
+            **usage_values(picture.tasks_by_service[service.name], picture),
             "restarts": (str(service.restarts), "strong" if service.restarts else "quiet"),
             "age": (elapsed(picture.now - service.created_at) if service.created_at else "", "quiet"),
             "version": (one_line(service.version), "quiet"),
             "address": (service.address, ""),
             "port": (service.ports.partition(" ")[0], ""),
+            "ports": (service.ports, ""),
+            "image": (one_line(service.image.partition("@")[0].rpartition("/")[2]), "quiet"),
             "mode": (service.mode, "quiet"),
         }
         write_columns(pen, self._columns, values)
         return pen.write(f"{glyph} ", ink).field(self.shifted(one_line(service.text)), pen.room, ink).line()
 
+    def _write_names(self, pen: Pen, stack: Span, service: Span) -> Pen:
+        if longest := self._longest["stack"]:
+            pen.field(stack[0], min(max(5, longest), pen.width // 6), stack[1]).skip()
+        room = min(max(7, self._longest["short_name"]), max(10, pen.width // 3))
+        return pen.field(service[0], room, service[1]).skip()
 
-def _name_width(width: int, services: list[ServiceRow]) -> int:
-    longest = max([7, *(len(service.name) for service in services)])
-    return min(longest, max(10, width // 3))
+
+def _columns(service: ServiceRow) -> tuple[str, ...]:
+    names = (service.name, service.stack, service.short_name)
+    return *names, service.mode, service.ports, service.address, service.version, one_line(service.text)
 
 
 def _sort_values(service: ServiceRow, picture: Picture) -> SortValues:
     return {
-        **(usage_of((task for task in picture.tasks if task.service == service.name), picture) or NOT_MEASURED),
-        "service": service.name,
+        **(usage_of(picture.tasks_by_service[service.name], picture) or NOT_MEASURED),
+        "stack": service.stack,
+        "service": service.short_name,
+        "ports": service.ports,
+        "image": service.image.rpartition("/")[2],
         "tasks": service.running,
         "restarts": service.restarts,
         "age": picture.now - service.created_at,

@@ -21,6 +21,10 @@ class Sorting:
         self._title = ""
         self._is_reversed = False
 
+    @property
+    def order(self) -> tuple[str, bool]:
+        return self._title, self._is_reversed
+
     def choose(self, title: str) -> None:
         if title != self._title:
             self._title, self._is_reversed = title, False

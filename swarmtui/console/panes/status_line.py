@@ -11,7 +11,7 @@ from swarmtui.commands.framework.quorum import Health
 from swarmtui.console.model.picture import Connection, FaultRow, Picture
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.panes.badge import badge
-from swarmtui.console.panes.ink import Line, Pen, Span, fit, one_line, term_ink
+from swarmtui.console.panes.ink import Line, Pen, Span, fit, one_line, shorten, term_ink
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.service_list import look_of
 from swarmtui.console.panes.time_bar import past_span
@@ -28,6 +28,7 @@ CONNECTION_INKS = {
 
 
 NAME_SHARE = 6  # of the line goes to the cluster's name at most: health and whether this is live must be read
+CONTEXT_SHARE = 3  # a Docker context gets more, because its name tells production from staging
 FAULT_EXTRA = 18  # cells that one takes beside its text: glyph, age, and its key
 
 
@@ -55,7 +56,7 @@ def connection_span(view: View) -> Span:
         for fault in picture.faults:
             if fault.kind == "pace":
                 return f" SLOW {fault.text.removeprefix('pace ')}x{' · WATCH' if view.watch else ''} ", "held-fill"
-        return (" ● LIVE · WATCH " if view.watch else " ● LIVE "), "quiet-fill"
+        return (" ● LIVE · WATCH " if view.watch and not picture.swarm else " ● LIVE "), "quiet-fill"
     return f" ? {picture.connection.value} ", CONNECTION_INKS[picture.connection]
 
 
@@ -66,7 +67,7 @@ def health_line(view: View, width: int) -> Line:
     """Name, health with its arithmetic, and how the screen relates to the cluster."""
     picture = view.picture
     quorum = picture.quorum
-    name = picture.name if len(picture.name) <= width // NAME_SHARE else fit(picture.name, width // NAME_SHARE)
+    name = shorten(picture.name, width // (CONTEXT_SHARE if picture.swarm else NAME_SHARE))
     pen = Pen(width).write(f" {name} ", "name").skip()
     word = badge(picture, answers=view.answers)
     pen.write(*word).skip()
@@ -74,6 +75,9 @@ def health_line(view: View, width: int) -> Line:
     if view.is_recording:
         chip = f"{chip[0]}· REC ", chip[1]
     sentence = _SENTENCES.get(picture.connection, quorum.sentence)
+    if picture.swarm and picture.connection is not Connection.LIVE:
+        since = picture.connection_since
+        sentence = "" if since is None else f"last update {elapsed(picture.now - since)} ago"
     arithmetic, _, consequence = sentence.partition(": ")
     if consequence and consequence.upper() in word[0]:  # the badge says it already
         sentence = arithmetic

@@ -13,25 +13,22 @@ class StreamPane(ListPane):
     """While it does not follow, the window and the chosen row stay on their things, whatever comes and goes at the ends.
     While it follows nothing is chosen, and `load` need take no more than is in sight."""
 
-    CHOOSES: ClassVar[bool] = True  # else the arrows move the window
+    CHOOSES: ClassVar[bool] = True  # else the arrows move the window, except in a filter, search or selection
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
         self.following = True
+        self._wants_cursor = False
         self._top_key: object = None
         self._cursor_key: object = None
 
-    def key(self, position: int) -> object:
-        """What the row is about."""
-        raise NotImplementedError
-
-    def find(self, key: object) -> int | None:
-        """Where that is now."""
-        return next((at for at in range(self.count) if self.key(at) == key), None)
+    @property
+    def _chooses(self) -> bool:
+        return self.CHOOSES or self._wants_cursor or bool(self.filter)
 
     @property
     def chosen_row(self) -> int | None:
-        return self.cursor if self.CHOOSES and not self.following and self.cursor < self.count else None
+        return self.cursor if self._chooses and not self.following and self.cursor < self.count else None
 
     def detail(self) -> list[Span]:
         if self.following:
@@ -46,6 +43,7 @@ class StreamPane(ListPane):
     def _settle(self) -> None:
         if self.following:
             self.top = self.cursor = self.count
+            self._wants_cursor, self.selection_start = False, None
         else:
             top, cursor = self.find(self._top_key), self.find(self._cursor_key)
             self.top = self.top if top is None else top
@@ -54,7 +52,7 @@ class StreamPane(ListPane):
 
     def _anchor(self) -> None:
         self.cursor = max(0, min(self.cursor, self.count - 1))
-        self._frame(self.cursor if self.CHOOSES else None)
+        self._frame(self.cursor if self._chooses else None)
         if self.count:
             self._top_key, self._cursor_key = self.key(min(self.top, self.count - 1)), self.key(self.cursor)
 
@@ -72,9 +70,9 @@ class StreamPane(ListPane):
                 return
             self.follow(False)
             self.cursor += 1  # the first step up chooses the newest
-        if self.CHOOSES:
+        if self._chooses:
             self.cursor += rows
-            self.following = self.cursor >= self.count
+            self.following = self.cursor >= self.count and self.selection_start is None
         else:
             self.top += rows
             self.following = self.top >= self.count - self.window
@@ -86,10 +84,26 @@ class StreamPane(ListPane):
         self.action_move(-self.count)
 
     def clicked(self, position: int) -> None:
-        if self.CHOOSES:
-            self._cursor_key = self.key(position)
+        if self._chooses or not self.following or self.selection_start is not None:  # else a click only focuses
+            self._wants_cursor, self._cursor_key = True, self.key(position)
             self.follow(False)
 
+    def stand_still(self) -> None:
+        if self.chosen_row is None and self.count:
+            self._wants_cursor, self._cursor_key = True, self.key(min(self.count, self.top + self.window) - 1)
+            self.follow(False)
+
+    def all_lines(self) -> list[str]:
+        was_following = self.following
+        self.follow(False)
+        lines = super().all_lines()
+        self.follow(was_following)
+        return lines
+
     def set_filter(self, words: str) -> None:
-        self.following = True
+        """When the filter is cleared, the chosen row stays and its context appears."""
+        stays = bool(self.filter) and not words.strip() and self.chosen_row is not None
+        self.following, self._wants_cursor = not stays, stays
         super().set_filter(words)
+        if stays:
+            self.jump_to(self.cursor)

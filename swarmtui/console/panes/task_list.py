@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from operator import attrgetter
 from typing import ClassVar
 
 from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import Override, TaskRow, brief
 from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting, usage_of, usage_values, write_columns
 from swarmtui.console.panes.ink import Line, Pen, Span, fit_name, one_line, service_ink
-from swarmtui.console.panes.list_pane import ListPane, matches
+from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
 from swarmtui.objects.states import TaskState
@@ -37,21 +39,39 @@ class TaskList(ListPane):
         self._left_out = 0
         self._now = 0.0
         self._columns: list[Column] = []
+        self._loaded: object = None
+        self._longest: dict[str, int] = {}
+        self._is_swarm = False
 
     def load(self, view: View) -> int:
-        self._now = view.now
-        self.tasks = [
-            task
-            for task in view.picture.tasks
-            if (self.with_past or not task.past)
-            and matches(self.filter, task.name, task.node, task.version, task_look(task)[1], brief(task.why))
-        ]
+        picture = view.picture
+        self._now, self._is_swarm = view.now, bool(picture.swarm)
+        chosen = self.chosen() if self.is_place else None
+        kept = chosen.id if chosen is not None and chosen.state in ENDED_WELL else ""
+        settings = (self.filter, self.sorting.order, self.with_past, self._shows_all, self.window, kept)
+        if (inputs := (picture.tasks, picture.usage, settings)) != self._loaded:
+            self._loaded = inputs
+            self._arrange(picture)
+        return len(self.tasks)
+
+    def _why(self, task: TaskRow) -> str:
+        """Docker's errors are quoted unchanged, so that they can be looked up."""
+        return one_line(task.why if self._is_swarm else brief(task.why))
+
+    def _columns_of(self, task: TaskRow) -> tuple[str, ...]:
+        return task.name, task.node, task.version, task_look(task)[1], self._why(task)
+
+    def _arrange(self, picture: Picture) -> None:
+        tasks = (task for task in picture.tasks if self.with_past or not task.past)
+        self.tasks = row_filter(self.filter).select(tasks, self._columns_of)
         spare = self._spare()
         self._left_out = len(spare)
         if spare:
             self.tasks = [task for task in self.tasks if task.id not in spare]
-        self.sorting.sort(self.tasks, lambda task: _sort_values(task, view.picture))
-        return len(self.tasks)
+        self.sorting.sort(self.tasks, lambda task: _sort_values(task, picture))
+        self._longest = {
+            field: max(map(len, map(attrgetter(field), self.tasks)), default=0) for field in ("name", "node", "version")
+        }
 
     def _spare(self) -> set[str]:
         too_many = len(self.tasks) - self.window
@@ -63,6 +83,9 @@ class TaskList(ListPane):
 
     def identity(self, position: int) -> str:
         return self.tasks[position].id
+
+    def fields(self, position: int) -> tuple[str, ...]:
+        return self._columns_of(self.tasks[position])
 
     def chosen(self) -> TaskRow | None:
         """The task under the cursor."""
@@ -80,9 +103,16 @@ class TaskList(ListPane):
         return "no tasks"
 
     def header(self, width: int) -> Line:
-        pen = Pen(width).skip(3).field("task", self._name_width(width), "quiet").skip().field("node", 6, "quiet").skip()
+        pen = (
+            Pen(width)
+            .skip(3)
+            .field("task", self._name_width(width), "quiet")
+            .skip()
+            .field("node", self._node_width(width), "quiet")
+            .skip()
+        )
         pen.field("state", 12, "quiet").number("age", 6, "quiet").skip()
-        longest = max([7, *(len(task.version) for task in self.tasks)])
+        longest = max(7, self._longest["version"])
         columns = [
             Column("version", longest, 2, is_number=False),
             Column("cpu", 4, 1),
@@ -92,7 +122,8 @@ class TaskList(ListPane):
             Column("port", 5, 4),
             Column("path", 9, 6, is_number=False),
         ]
-        self._columns = fitting(columns, pen.room - max(WHY_WIDTH_MIN, width // 4))
+        assert self.view is not None
+        self._columns = fitting(columns, pen.room - max(WHY_WIDTH_MIN, width // 4), self.view.picture)
         return write_columns(pen, self._columns).write("why", "quiet").line()
 
     def row(self, position: int, width: int) -> Line:
@@ -106,8 +137,8 @@ class TaskList(ListPane):
             pen.write(task.letter, service_ink(task.ink, fill=task.is_running)).skip()
         is_under_its_slot = task.past and position > 0 and self.tasks[position - 1].name == task.name
         name = f"└ {task.name}" if is_under_its_slot else task.name
-        pen.write(fit_name(name, self._name_width(width)), quiet or "strong").skip().field(
-            task.node or "–", 6, quiet
+        pen.write(fit_name(one_line(name), self._name_width(width)), quiet or "strong").skip().field(
+            one_line(task.node) or "–", self._node_width(width), quiet
         ).skip()
         pen.field(f"{glyph} {word}", 12, ink)
         pen.number(elapsed(self._now - task.since) if task.since else "", 6, "quiet").skip()
@@ -128,12 +159,15 @@ class TaskList(ListPane):
             columns = [column for column in columns if column.title == "version"]
         write_columns(pen, columns, values)
         return pen.field(
-            self.shifted(one_line(brief(task.why))), pen.room, "warn" if task.error and not task.past else "quiet"
+            self.shifted(self._why(task)), pen.room, "warn" if task.error and not task.past else "quiet"
         ).line()
 
     def _name_width(self, width: int) -> int:
-        longest = max([8, *(len(task.name) + len("└ ") for task in self.tasks)])
+        longest = max(8, self._longest["name"] + len("└ "))
         return min(longest, max(12, width // 3))
+
+    def _node_width(self, width: int) -> int:
+        return max(6, min(self._longest["node"], width // 6))
 
     def turn_to(self, service: str) -> None:
         """Bring the tasks of this service into sight."""

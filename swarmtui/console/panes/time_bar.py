@@ -10,7 +10,13 @@ from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import TimeView, View
 from swarmtui.util.durations import clock_text
 
-LANDMARKS: dict[str, Span] = {"election": ("◆", "leader"), "fault": ("✗", "bad"), "marker": ("▪", "strong")}
+LANDMARKS: dict[str, Span] = {
+    "node": ("◆", "leader"),
+    "gap": ("✗", "bad"),
+    "election": ("◆", "leader"),
+    "fault": ("✗", "bad"),
+    "marker": ("▪", "strong"),
+}
 """By the kind of event; in one cell the last of them shows."""
 
 
@@ -18,18 +24,25 @@ class TimeBar(LineWidget):
     """Two lines."""
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        return [] if view.time is None else [keys_line(view.time, width), track_line(view.time, width, utc=view.utc)]
+        return (
+            []
+            if view.time is None
+            else [
+                keys_line(view.time, width, is_swarm=bool(view.picture.swarm)),
+                track_line(view.time, width, utc=view.utc),
+            ]
+        )
 
 
-def keys_line(time: TimeView, width: int) -> Line:
+def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
     """As many as fit."""
     keys = [
         ("space", "live" if time.speed is None else "pause" if time.is_playing else "play"),
         ("[ ]", "event"),
-        ("{ }", "election, fault" if time.speed is None else "election"),
+        ("{ }", "node, outage" if is_swarm else "election, fault" if time.speed is None else "election"),
         ("@", "go to"),
         *([] if time.speed is None else [("+ -", "speed")]),
-        ("e", "why"),
+        ("enter", "detail") if is_swarm else ("e", "why"),
         ("q", "quit"),
         ("?", "help"),
         ("m", "marker"),

@@ -1,0 +1,90 @@
+"""Handles the keys that search, select and copy the rows of a pane."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable
+
+from swarmtui.commands.framework.docker_text import counted
+from swarmtui.console.cluster_app import ClusterApp
+from swarmtui.console.model.node_condition import LOOKS
+from swarmtui.console.model.row_filter import row_filter
+from swarmtui.console.panes.ink import one_line
+from swarmtui.console.panes.list_pane import ListPane
+from swarmtui.console.panes.stream_pane import StreamPane
+from swarmtui.console.terminal.clipboard import copy_text
+
+SEARCH = "?"  # the prompt
+PATTERN_HINT = "words or patterns such as error|warn; !word excludes"
+
+
+class TextKeys:
+    """The action `text('NAME')` calls the method of that name. What is typed at the prompt is passed to `entered`."""
+
+    def __init__(self, app: ClusterApp, prompt: Callable[[str, str], None]) -> None:
+        self._app, self._screen, self._prompt = app, app.cluster, prompt
+
+    def search(self) -> None:
+        self._focused_pane()
+        self._prompt(SEARCH, f"search for {PATTERN_HINT}")
+
+    def entered(self, text: str) -> None:
+        pane = self._screen.panes[self._screen.active]
+        pane.search = text or pane.search
+        self._jump(pane, -1 if isinstance(pane, StreamPane) else 1, may_stay=True)  # in a stream, the newest first
+
+    def next(self) -> None:
+        self._jump(self._focused_pane(), 1)
+
+    def previous(self) -> None:
+        self._jump(self._focused_pane(), -1)
+
+    def select(self) -> None:
+        self._focused_pane().toggle_selection()
+
+    def copy(self) -> None:
+        place = self._screen.place
+        if isinstance(place, ListPane):
+            self._copy(place.lines_to_copy())
+            place.selection_start = None
+        else:
+            self._copy([line for name, line in self._node_lines().items() if name == place.chosen])
+
+    def copy_pane(self) -> None:
+        place = self._screen.place
+        self._copy(place.all_lines() if isinstance(place, ListPane) else list(self._node_lines().values()))
+
+    def _focused_pane(self) -> ListPane:
+        pane = self._screen.active_pane
+        self._screen.set_focus(pane)
+        return pane
+
+    def _jump(self, pane: ListPane, direction: int, *, may_stay: bool = False) -> None:
+        if not pane.search:
+            self._app.notify("no search yet: ctrl+f starts one")
+            return
+        was_following = isinstance(pane, StreamPane) and pane.following
+        pane.stand_still()
+        hits = row_filter(pane.search).select(pane.line_starts(range(pane.count)), pane.fields)
+        if hits:
+            start = pane.cursor - direction * may_stay
+            number = (bisect_right(hits, start) if direction > 0 else bisect_left(hits, start) - 1) % len(hits)
+            pane.hit_text = f"{number + 1:,} of {len(hits):,}"
+            pane.jump_to(hits[number])
+        else:
+            pane.hit_text = "no match"
+            if isinstance(pane, StreamPane):
+                pane.follow(was_following)
+        self._screen.show_again()
+
+    def _node_lines(self) -> dict[str, str]:
+        return {
+            node.name: one_line(f"{node.name}  {LOOKS[node.condition].word}  {node.availability}  {node.address}")
+            for node in self._app.view().picture.nodes
+        }
+
+    def _copy(self, lines: list[str]) -> None:
+        if lines:
+            self._app.run_worker(copy_text(self._app, "\n".join(lines), counted(len(lines), "line")))
+        else:
+            self._app.notify("nothing to copy")

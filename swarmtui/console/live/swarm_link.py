@@ -1,0 +1,100 @@
+"""Connects the console to a Docker swarm: turns polls into observations and runs commands."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+
+import attrs
+import trio
+
+from swarmtui.console.backend import Sink
+from swarmtui.console.history.journals import Journal
+from swarmtui.console.live.swarm_output import SwarmOutput
+from swarmtui.console.live.trio_host import TrioHost, TrioStopped
+from swarmtui.console.model.event_book import EVENTS_MAX
+from swarmtui.console.model.observations import EventSeen, Observation, RecordsSeen, SwarmSeen
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.poller import Link, Poller, PollTiming, Update
+from swarmtui.interpreter.answer import Answer
+from swarmtui.interpreter.captured_run import docker_command_words, run_docker_order
+from swarmtui.objects.events import Event
+from swarmtui.util.exception_groups import first_leaf
+from swarmtui.wire.node_calls import RecordsChanged
+
+
+class SwarmLink:
+    """A Backend. The caller opens and closes `swarm`."""
+
+    def __init__(self, swarm: DockerSwarm, timing: PollTiming | None = None) -> None:
+        self.swarm = swarm
+        self.poller = Poller(swarm, timing)
+        self._trio = TrioHost(self._ended)
+        self._sink: Sink = lambda _: None
+        self._last = Update(0, Link.LIVE)
+        self._output: SwarmOutput | None = None
+
+    def start(self, sink: Sink) -> None:
+        self._trio.start(partial(self.observe, sink))
+
+    async def stop(self) -> None:
+        await self._trio.stop()
+
+    def ask_log(self, node: str, first: int, last: int) -> None:
+        """Docker does not expose its log."""
+
+    def listen(self, tasks: Sequence[tuple[str, str]], *, anew: bool = True) -> None:
+        if self._output is not None and self._last.snapshot is not None:
+            self._output.follow({id for _, id in tasks}, self._last.snapshot, anew=anew)
+
+    async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
+        """A change is only made if `agreed` is the question that it returned before."""
+        if self._last.state is not Link.LIVE and not {"help", "--help"}.intersection(words):
+            return Answer(4, error=self._last.reason)  # Docker would take 20 s to say so
+        try:
+            answer = await self._trio.ask(partial(run_docker_order, self.swarm, words, agreed=agreed))
+        except TrioStopped as error:
+            return Answer(4, error=str(error))
+        self.poller.hurry()
+        return answer
+
+    async def journals(self) -> Mapping[str, Journal]:
+        return {}
+
+    async def names(self, kind: str, begun: str) -> Sequence[str]:
+        return ()
+
+    def suggestions(self) -> Sequence[str]:
+        return docker_command_words()
+
+    async def observe(self, sink: Sink) -> None:
+        """Runs until cancelled."""
+        self._sink = sink
+        async with trio.open_nursery() as nursery:
+            self._output = SwarmOutput(self.swarm, sink, nursery)
+            await self.poller.run(self._report)
+
+    def _report(self, update: Update) -> None:
+        before, self._last = self._last, update
+        for observation in _observations(before.state, update, self.swarm.context):
+            self._sink(observation)
+
+    def _ended(self, error: BaseException | None) -> None:
+        self._output = None
+        if error is not None:
+            reason = f"the console's connection failed; quit and reopen it: {first_leaf(error)!r}"
+            self._report(Update(self._last.number + 1, Link.UNREACHABLE, reason, self._last.snapshot))
+
+
+def _observations(before: Link, update: Update, context: str) -> Iterator[Observation]:
+    seen = SwarmSeen(failure=update.reason, is_leaderless=update.state is Link.NO_LEADER)
+    if update.snapshot is not None:
+        seen = attrs.evolve(seen, managers=update.snapshot.quorum.managers, read_at=update.snapshot.time)
+    yield seen
+    if update.changed or update.removed:
+        yield RecordsSeen("", RecordsChanged(update.number, False, update.changed, update.removed))
+    yield from map(EventSeen, update.events[:EVENTS_MAX])
+    if update.state is not before:
+        text = update.reason or "the swarm responds again"
+        yield EventSeen(Event(time.time(), context, 0, "gap", text, data={"derived": True}))

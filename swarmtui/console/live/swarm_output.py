@@ -1,0 +1,82 @@
+"""Follows task output on a Docker swarm with one stream per service, because each stream may be an ssh session."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter, deque
+from collections.abc import Collection
+
+import trio
+
+from swarmtui.console.backend import Sink
+from swarmtui.console.live.output_streams import OUTPUT_TAIL
+from swarmtui.console.model.observations import OutputSeen
+from swarmtui.console.model.output_book import OUTPUT_LINES_MAX
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.logs import STDOUT, LogGap, LogLine, follow_logs
+from swarmtui.docker_swarm.snapshot import Snapshot
+from swarmtui.objects.records import Service
+from swarmtui.wire.task_calls import OutputLine, OutputLines
+
+DELIVER_S = 0.1
+TAIL_MIN = 20  # lines of each task, however many the service has
+GAP_LABEL = "docker"
+
+
+class SwarmOutput:
+    def __init__(self, swarm: DockerSwarm, sink: Sink, nursery: trio.Nursery) -> None:
+        self._swarm, self._sink, self._nursery = swarm, sink, nursery
+        self._streams: dict[str, trio.CancelScope] = {}  # by service ID
+        self._task_ids: Collection[str] = ()
+        self._ready: deque[LogLine] = deque(maxlen=OUTPUT_LINES_MAX)
+        # A new task prints its first lines before a poll has found it.
+        self._unclaimed: deque[LogLine] = deque(maxlen=OUTPUT_LINES_MAX)
+        nursery.start_soon(self._deliver)
+
+    def follow(self, task_ids: Collection[str], snapshot: Snapshot, *, anew: bool) -> None:
+        """Follows these tasks and no others. With `anew`, their past lines are read again."""
+        self._task_ids = task_ids
+        waiting = [] if anew else [*self._ready, *self._unclaimed]
+        self._ready.clear()
+        self._unclaimed.clear()
+        for line in waiting:
+            self._queue(line)
+        wanted = {task.service_id for task in snapshot.tasks if task.id in task_ids}
+        if anew:
+            while self._streams:
+                self._streams.popitem()[1].cancel()
+        elif wanted:  # between two tasks of a service, its stream stays open so that no line is repeated
+            for id in self._streams.keys() - wanted:
+                self._streams.pop(id).cancel()
+        sizes = Counter(task.service_id for task in snapshot.tasks)
+        for service in snapshot.services:
+            if service.id in wanted and service.id not in self._streams:
+                scope = self._streams[service.id] = trio.CancelScope()
+                tail = min(OUTPUT_TAIL, max(TAIL_MIN, OUTPUT_LINES_MAX // sizes[service.id]))
+                self._nursery.start_soon(self._stream, service, tail, scope)
+
+    async def _stream(self, service: Service, tail: int, scope: trio.CancelScope) -> None:
+        with scope:
+            await follow_logs(self._swarm, "service", service.id, self._received, tail=tail)
+
+    async def _received(self, line: LogLine | LogGap) -> None:
+        await trio.lowlevel.checkpoint_if_cancelled()
+        if isinstance(line, LogLine):
+            self._queue(line)
+            return
+        self._sink(OutputSeen("", OutputLines(GAP_LABEL, (OutputLine(time.time(), "stderr", line.text),))))
+
+    def _queue(self, line: LogLine) -> None:
+        (self._ready if line.task_id in self._task_ids else self._unclaimed).append(line)
+
+    async def _deliver(self) -> None:
+        """Sends lines in batches, so that a flood cannot push records out of the console's buffer."""
+        while True:
+            await trio.sleep(DELIVER_S)
+            batches: dict[str, list[OutputLine]] = {}
+            while self._ready:
+                line = self._ready.popleft()
+                stream = "stdout" if line.stream == STDOUT else "stderr"
+                batches.setdefault(line.task_id, []).append(OutputLine(line.time, stream, line.text))
+            for task_id, lines in batches.items():
+                self._sink(OutputSeen("", OutputLines(task_id, tuple(lines))))

@@ -1,0 +1,55 @@
+"""Builds the rows of the node strip."""
+
+from __future__ import annotations
+
+from swarmtui.console.model.node_book import NodeKnowledge
+from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.picture import NodeRow
+from swarmtui.console.model.service_table import ServiceTable
+from swarmtui.console.model.services import TaskRow
+from swarmtui.console.model.situation import Situation
+from swarmtui.objects.records import Node
+
+
+def node_rows(situation: Situation, table: ServiceTable) -> tuple[NodeRow, ...]:
+    """Managers come first."""
+    records = {record.id: record for record in table.around.nodes}
+    nodes = sorted(situation.nodes.values(), key=lambda node: (not node.is_manager, len(node.name), node.name))
+    return tuple(
+        _node_row(node, records.get(node.id), table.tasks_by_node.get(node.name, ()), situation) for node in nodes
+    )
+
+
+def _node_row(node: NodeKnowledge, record: Node | None, tasks: tuple[TaskRow, ...], situation: Situation) -> NodeRow:
+    condition = situation.conditions[node.name]
+    mark = node.mark
+    return NodeRow(
+        id=node.id,
+        name=node.name,
+        is_manager=node.is_manager,
+        condition=condition,
+        term=node.term,
+        commit=mark.commit if mark else 0,
+        applied=mark.applied if mark else 0,
+        first=mark.first if mark else 0,
+        last=mark.last if mark else 0,
+        reached=len(situation.reached_by(node)) if node.is_manager and mark else 0,
+        timer=node.timer(situation.now) if condition.answers else None,
+        availability=node.availability,
+        cut_off=node.name in situation.far_side,
+        since=node.condition_since(condition),
+        reason=_why(node, condition),
+        address=node.address,
+        pid=node.pid,
+        tasks=tasks,
+        record=record,
+        lane=node.lane.as_of(node.became_at(condition, situation.now), situation.lane_condition(node.name), node.term),
+    )
+
+
+def _why(node: NodeKnowledge, condition: NodeCondition) -> str:
+    if node.disk:
+        return node.disk
+    if condition.is_dead and node.power is not None and node.power.text:
+        return node.power.text
+    return node.link_reason

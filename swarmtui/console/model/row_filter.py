@@ -1,0 +1,79 @@
+"""Matches rows against the text typed for a filter or a search.
+
+A row must match every word, in any letter case, and no word that starts with `!`. A word matches as plain text or as a
+regular expression, so `a+b` finds itself and a pattern that is half typed is no error.
+"""
+
+from __future__ import annotations
+
+import re
+import signal
+import warnings
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from functools import lru_cache
+from typing import TypeVar
+
+T = TypeVar("T")
+
+PATTERN_CPU_MAX_S = 0.25  # for all rows; a pattern such as `(a+)+$` could freeze the console for ever
+_PLAIN = re.compile(r"[\[(]?[\w.:@/=-]*[\])]?")  # `web.1`, `[error]` and `(1)` are not meant as patterns
+
+
+class RowFilter:
+    """`problem` says why a word is only matched as plain text."""
+
+    def __init__(self, text: str) -> None:
+        self.problem = ""
+        self._words = [(word[1:], False) if word[0] == "!" and word[1:] else (word, True) for word in text.split()]
+        self._patterns: dict[str, re.Pattern[str]] = {}
+        for word, _ in self._words:
+            if not _PLAIN.fullmatch(word):
+                try:
+                    with warnings.catch_warnings(action="ignore"):
+                        self._patterns[word] = re.compile(word, re.IGNORECASE | re.MULTILINE | re.DOTALL)
+                except (re.error, OverflowError, RecursionError, ValueError):
+                    self.problem = "invalid pattern"
+
+    def select(self, rows: Iterable[T], columns_of: Callable[[T], Iterable[str]]) -> list[T]:
+        """Returns the matching rows. `^` and `$` match at the ends of each column."""
+        if not self._words:
+            return list(rows)
+        found = [(row, "\n".join(columns_of(row)).lower()) for row in rows]
+        for word, is_wanted in self._words:
+            hits = self._hits(word, [text for _, text in found])
+            found = [pair for pair, is_hit in zip(found, hits, strict=True) if is_hit == is_wanted]
+        return [row for row, _ in found]
+
+    def _hits(self, word: str, texts: list[str]) -> list[bool]:
+        plain = word.lower()
+        if pattern := self._patterns.get(word):
+            try:
+                with _cpu_limit(PATTERN_CPU_MAX_S):
+                    return [plain in text or pattern.search(text) is not None for text in texts]
+            except TimeoutError:
+                del self._patterns[word]
+                self.problem = "pattern too slow"
+        return [plain in text for text in texts]
+
+
+@lru_cache(maxsize=32)
+def row_filter(text: str) -> RowFilter:
+    """Cached, so that a slow pattern is not tried again for every frame."""
+    return RowFilter(text)
+
+
+@contextmanager
+def _cpu_limit(seconds: float) -> Iterator[None]:
+    """Raises TimeoutError. Only a signal can interrupt `re`, so this needs the main thread."""
+
+    def expire(*_: object) -> None:
+        raise TimeoutError
+
+    before = signal.signal(signal.SIGVTALRM, expire)
+    signal.setitimer(signal.ITIMER_VIRTUAL, seconds)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        signal.signal(signal.SIGVTALRM, before)

@@ -1,0 +1,94 @@
+"""Assesses a Docker swarm from what its leader last reported. Docker exposes no terms, votes or log."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import cached_property
+
+from swarmtui.commands.framework.quorum import Quorum
+from swarmtui.console.model.node_book import NodeKnowledge
+from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.observations import SwarmSeen
+from swarmtui.console.model.picture import Banner, Connection, Leadership
+from swarmtui.console.model.situation import Situation
+from swarmtui.docker_swarm.quorum import REACHABLE, UNKNOWN, SwarmQuorum
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.records import Node
+from swarmtui.objects.states import NodeState
+
+SWARM_PROFILE = "docker"  # in the manifest, which is how a recording of a swarm is recognised
+WORKER_CONDITIONS = {NodeState.READY: NodeCondition.WORKER, NodeState.DOWN: NodeCondition.DOWN}
+
+
+def swarm_manifest(context: str, cluster_id: str) -> Manifest:
+    return Manifest(id=cluster_id, name=context, profile=SWARM_PROFILE, created_at=0.0, nodes=())
+
+
+class SwarmSituation(Situation):
+    def __init__(
+        self, nodes: Mapping[str, NodeKnowledge], records: Sequence[Node], seen: SwarmSeen, now: float
+    ) -> None:
+        super().__init__(nodes, {}, {}, now)
+        self._records, self._seen, self._managers = records, seen, SwarmQuorum(seen.managers)
+
+    @cached_property
+    def bare(self) -> Mapping[str, NodeCondition]:
+        return {name: self._condition(node) for name, node in self.nodes.items()}
+
+    def _condition(self, node: NodeKnowledge) -> NodeCondition:
+        manager = self._managers.of(node.id)
+        if manager is None:
+            return WORKER_CONDITIONS.get(node.stored or NodeState.UNKNOWN, NodeCondition.UNKNOWN)
+        if manager.is_leader:
+            return NodeCondition.LEADER
+        known = {REACHABLE: NodeCondition.REACHABLE, UNKNOWN: NodeCondition.UNKNOWN}
+        return known.get(manager.reachability, NodeCondition.UNREACHABLE)
+
+    def lane_condition(self, name: str) -> NodeCondition:
+        return NodeCondition.UNKNOWN if self._seen.failure else self.conditions[name]
+
+    @cached_property
+    def leader(self) -> NodeKnowledge | None:
+        leader = self._managers.leader
+        return None if leader is None or self._seen.failure else self.nodes.get(leader.name)
+
+    @cached_property
+    def leadership(self) -> Leadership:
+        return Leadership(self.leader.name if self.leader else "")
+
+    @cached_property
+    def answering(self) -> frozenset[str]:
+        return frozenset(name for name in self.nodes if self.lane_condition(name).answers)
+
+    @cached_property
+    def reachable(self) -> frozenset[str]:
+        return self.answering.intersection(self.voters)
+
+    @property
+    def died(self) -> Mapping[str, float]:
+        """An unreachable manager may still run its tasks, so only nodes that are down count."""
+        return {node.name: 0.0 for node in self._records if node.status.state is NodeState.DOWN}
+
+    @cached_property
+    def quorum(self) -> Quorum:
+        managers = self._managers
+        is_held = self.leader is not None and managers.held
+        return Quorum(managers.total, managers.reachable, held=is_held, known=not self._seen.failure)
+
+    @cached_property
+    def connection(self) -> tuple[Connection, float | None, str]:
+        seen = self._seen
+        if seen.read_at is None:
+            return Connection.CONNECTING, None, seen.failure
+        return (Connection.STALE, seen.read_at, seen.failure) if seen.failure else (Connection.LIVE, None, "")
+
+    @property
+    def banner(self) -> Banner | None:
+        """Names the nodes that are down, with Docker's reason."""
+        down = [node for node in self._records if node.status.state is NodeState.DOWN]
+        if not down:
+            return None
+        newest = max(down, key=lambda node: node.updated_at)
+        text = f"{newest.name} is down: {newest.status.message}".removesuffix(": ")
+        others = [f"{len(down) - 1} more down"] if len(down) > 1 else []
+        return Banner((text, *others), settled=True, ink="warn", since=newest.updated_at)

@@ -1,0 +1,58 @@
+"""Describes a service's spec and its last change, with the field names of `service inspect`."""
+
+from __future__ import annotations
+
+import shlex
+from typing import Any
+
+from swarmtui.commands.query.inspect_json import service_spec_to_engine
+from swarmtui.docker_swarm.spec_fields import Field, leaves, value_text
+from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.objects.specs import ServiceSpec
+
+IMPLIED = ("TaskTemplate", "ContainerSpec")  # most fields start with these
+DURATIONS = ("Delay", "Monitor", "Window", "StopGracePeriod", "Interval", "Timeout", "StartPeriod", "StartInterval")
+HIDDEN = "<hidden>"
+
+
+def spec_lines(spec: ServiceSpec, *, hides_values: bool) -> list[str]:
+    """Leaves out the fields that have their default value."""
+    defaults = _fields(ServiceSpec(name=spec.name))
+    return [
+        f"{_name(field)}: {_text(field, value, hides_values)}"
+        for field, value in _fields(spec).items()
+        if value != defaults.get(field)
+    ]
+
+
+def change_lines(before: ServiceSpec, after: ServiceSpec, *, hides_values: bool) -> list[str]:
+    old, new = _fields(before), _fields(after)
+    return [
+        f"{_name(field)}: {_text(field, old.get(field), hides_values)} → {_text(field, new.get(field), hides_values)}"
+        for field in new | old
+        if old.get(field) != new.get(field)
+    ]
+
+
+def _fields(spec: ServiceSpec) -> dict[Field, Any]:
+    fields = dict(leaves(service_spec_to_engine(spec)))
+    for entry in spec.task_template.container_spec.env:
+        if "=" not in entry:  # a read-only console or a recording has only the name
+            fields[(*IMPLIED, "Env", entry)] = HIDDEN
+    return fields
+
+
+def _name(field: Field) -> str:
+    if field[:3] == (*IMPLIED, "Labels"):
+        return ".".join(field[1:])  # the service has labels too
+    return ".".join([*(key for key in field[:2] if key not in IMPLIED), *field[2:]])
+
+
+def _text(field: Field, value: Any, hides_values: bool) -> str:
+    if hides_values and value is not None and field[:3] == (*IMPLIED, "Env"):
+        return HIDDEN
+    if field[-1] in DURATIONS and isinstance(value, int):
+        return f"{value / SECOND_NS:g}s"
+    if field[-1] in ("Command", "Args") and isinstance(value, list) and value:
+        return shlex.join(value)
+    return value_text(value)

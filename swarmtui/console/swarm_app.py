@@ -1,0 +1,46 @@
+"""Runs the console on a live Docker swarm."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from swarmtui.console.actions.dispatch import OrderDispatch
+from swarmtui.console.actions.swarm_orders import SwarmOrders
+from swarmtui.console.app import ConsoleApp
+from swarmtui.console.keys.commands import Target
+from swarmtui.console.live.swarm_link import SwarmLink
+from swarmtui.console.model.swarm_situation import swarm_manifest
+
+REST_S = 0.4  # how long the cursor must stay on a service before its output is opened
+
+
+class SwarmApp(ConsoleApp):
+    """What a swarm looks like is decided by the model, so that a replay looks the same."""
+
+    def __init__(self, link: SwarmLink, **options: Any) -> None:
+        self._link, swarm = link, link.swarm
+        self._selected: Target | None = None
+        self._open_output_at: float | None = None
+        super().__init__(swarm_manifest(swarm.context, swarm.cluster_id), link, watch=not swarm.write, **options)
+
+    def make_orders(self) -> OrderDispatch:
+        return SwarmOrders(self, self._link)
+
+    def choose_output(self) -> None:
+        """Follows the selected service, since the output of all would need a connection each."""
+        screen = self.cluster
+        if (service := screen.service_list.chosen()) is None:
+            return
+        target = Target("service", service.name, service.id)
+        if target != self._selected:
+            self._selected, self._open_output_at = target, self.now() + REST_S
+            self._link.poller.focus([service.id])
+        if self._open_output_at is not None and self.now() >= self._open_output_at and screen.output_view.display:
+            self._open_output_at = None
+            if target != self.listener.target:
+                self.open_output(target)
+
+    def listen_to(self, target: Target | None, *more: Target) -> None:
+        self.choose_output()
+        self._open_output_at = None  # the user's choice stays until another service is selected
+        super().listen_to(target, *more)
