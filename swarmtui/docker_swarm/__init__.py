@@ -12,6 +12,7 @@
     poller       keeps a snapshot up to date
     differences  changed records and events between two snapshots
     logs         the output of services and tasks
+    spec_fields  lists a spec's fields, to show what a change does
     changes      scale, restart, drain and other writes
 
 Records are for display only. They lack fields that Docker has, so a write always starts from Docker's own JSON.

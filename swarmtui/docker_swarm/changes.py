@@ -8,8 +8,7 @@ nobody else changed the same fields. A write that times out is never repeated.
 from __future__ import annotations
 
 import copy
-import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 import attrs
@@ -17,12 +16,10 @@ import attrs
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import Refused, SwarmError
 from swarmtui.docker_swarm.redaction import redacted
+from swarmtui.docker_swarm.spec_fields import Field, leaves, value_text
 
 ATTEMPTS_MAX = 5
 OUT_OF_SEQUENCE = "update out of sequence"
-
-Field = tuple[str, ...]
-"""The keys that lead to a value in a spec."""
 
 
 class Conflict(SwarmError):
@@ -53,8 +50,8 @@ class Change:
         """Returns a line for each field that changes. Environment values are left out."""
         spec = self.seen["Spec"]
         after = self.seen["PreviousSpec"] if self.is_rollback else _patched(spec, self.values)
-        old, new = dict(_leaves(spec)), dict(_leaves(after))
-        shown_old, shown_new = dict(_leaves(redacted(spec))), dict(_leaves(redacted(after)))
+        old, new = dict(leaves(spec)), dict(leaves(after))
+        shown_old, shown_new = dict(leaves(redacted(spec))), dict(leaves(redacted(after)))
         lines = []
         for field in sorted(old.keys() | new.keys()):
             if old.get(field) == new.get(field):
@@ -63,7 +60,7 @@ class Change:
             if name.startswith("Env."):
                 lines.append(f"{name}: {'added' if field not in old else 'changed' if field in new else 'removed'}")
             else:
-                lines.append(f"{name}: {_text(shown_old.get(field))} -> {_text(shown_new.get(field))}")
+                lines.append(f"{name}: {value_text(shown_old.get(field))} -> {value_text(shown_new.get(field))}")
         return lines
 
 
@@ -115,19 +112,3 @@ def _patched(spec: dict[str, Any], values: Mapping[Field, Any]) -> dict[str, Any
         else:
             parent[last] = value
     return spec
-
-
-def _leaves(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
-    if isinstance(value, list) and field[-1] == "Env":
-        value = dict(entry.partition("=")[::2] for entry in value)
-    if isinstance(value, dict):
-        for key, inner in value.items():
-            yield from _leaves(inner, (*field, key))
-    else:
-        yield field, value
-
-
-def _text(value: Any) -> str:
-    if value is None:
-        return "(none)"
-    return value if value and isinstance(value, str) else json.dumps(value, ensure_ascii=False)

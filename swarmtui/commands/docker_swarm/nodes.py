@@ -20,8 +20,9 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.drain_losses import losses_by_drain
 from swarmtui.commands.query.targets import resolve_node
-from swarmtui.docker_swarm.changes import Change, Field, begin_change
+from swarmtui.docker_swarm.changes import Change, begin_change
 from swarmtui.docker_swarm.errors import OutcomeUnknown, Refused
+from swarmtui.docker_swarm.spec_fields import Field
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole, NodeState, UpdateOrder
 
