@@ -1,0 +1,74 @@
+"""Runs `swarmtui --docker CONTEXT …` in this process, against the fake engine or a real one."""
+
+from __future__ import annotations
+
+import io
+import json
+from typing import NamedTuple
+
+import pytest
+
+from swarmtui.cli import run_command
+from swarmtui.interpreter.grammar import parse, split_line
+from swarmtui.interpreter.terminal import Terminal
+
+
+class Result(NamedTuple):
+    out: str
+    err: str
+
+    @property
+    def json(self):
+        return [json.loads(line) for line in self.out.splitlines()]
+
+
+class NoLocalCluster:
+    """A machine that fails the test when a command looks at it."""
+
+    def __getattr__(self, name):
+        pytest.fail(f"a command with --docker used the local machine's {name}")
+
+
+class Shell:
+    def __init__(self, context, monkeypatch):
+        self.context, self._monkeypatch = context, monkeypatch
+        self.questions = []
+
+    def __call__(self, line, expect=0):
+        return self.run(parse(["--docker", self.context, *split_line(line)]), expect)
+
+    def run(self, parsed, expect):
+        out, err = io.StringIO(), io.StringIO()
+        terminal = Terminal(out, err, parsed.format, parsed.arguments.flag("quiet"), 200)
+        code = run_command.run(parsed, terminal, NoLocalCluster())
+        assert code == expect, (parsed.command.words, out.getvalue(), err.getvalue())
+        return Result(out.getvalue(), err.getvalue())
+
+    def on_terminal(self, answer):
+        """From now on, `answer()` says yes or no to each question."""
+
+        def ask(question):
+            self.questions.append(question)
+            return answer()
+
+        self._monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+        self._monkeypatch.setattr("sys.stderr.isatty", lambda: True)
+        self._monkeypatch.setattr(run_command, "_ask_person", ask)
+
+
+@pytest.fixture
+def shell(fake_swarm, monkeypatch):
+    """The swarm has the managers n1 to n3, the worker n4, and the services shop_web and solo."""
+    fake_swarm.add_node("n4")
+    fake_swarm.add_service("shop_web", 4, {"PASSWORD": "hunter2"}, stack="shop")
+    fake_swarm.add_service("solo")
+    return Shell(fake_swarm.context, monkeypatch)
+
+
+@pytest.fixture
+def real_shell(one_node_swarm, monkeypatch):
+    return Shell(one_node_swarm.context, monkeypatch)
+
+
+def writes(engine):
+    return [request for request in engine.requests if request.method not in ("GET", "HEAD")]

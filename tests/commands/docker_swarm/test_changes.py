@@ -1,0 +1,126 @@
+"""The commands that change a Docker swarm: what they ask, and exactly what they write."""
+
+import copy
+
+import pytest
+
+from tests.commands.docker_swarm.conftest import writes
+
+CHANGES = (
+    "service scale shop_web=2",
+    "restart shop_web",
+    "service update --label-add tier=1 shop_web",
+    "service update --image box:2 shop_web",
+    "service rollback solo",
+    "service rm solo",
+    "stack rm shop",
+    "drain n2",
+    "node promote n4",
+    "node demote n3",
+    "node update --label-add disk=ssd n2",
+)
+
+
+def test_each_change_asks_with_the_context_and_the_quorum_and_no_writes_nothing(shell, fake_swarm):
+    shell("--write service scale -d solo=2")
+    fake_swarm.requests.clear()
+    shell.on_terminal(lambda: False)
+    for line in CHANGES:
+        assert "nothing was changed" in shell(f"--write {line}", expect=1).err
+        assert shell.questions[-1].startswith("Docker swarm prod: "), line
+        assert "needed" in shell.questions[-1], line
+    assert len(shell.questions) == len(CHANGES)
+    assert not writes(fake_swarm)
+
+
+def test_a_scale_changes_one_field_at_the_engines_version(shell, fake_swarm):
+    fake_swarm.api_version = "1.99"
+    service = fake_swarm.find("services", "shop_web")
+    service["Spec"]["TaskTemplate"]["FromTheFuture"] = {"Empty": {}, "Large": 2**63 - 1}
+    expected, tasks = copy.deepcopy(service["Spec"]), set(fake_swarm.tasks)
+    shell("--write service scale shop_web=5")
+    expected["Mode"]["Replicated"]["Replicas"] = 5
+    assert [(request.version, request.body) for request in writes(fake_swarm)] == [("1.99", expected)]
+    assert tasks < set(fake_swarm.tasks)
+
+
+def test_a_change_that_changes_nothing_keeps_the_spec_for_a_rollback(shell, fake_swarm):
+    shell("--write service scale shop_web=4")
+    shell("--write activate n1")
+    assert not writes(fake_swarm)
+
+
+def test_one_wrong_name_changes_nothing(shell, fake_swarm):
+    for line in (
+        "service scale solo=2 nothing=1",
+        "restart solo nothing",
+        "drain n2 nothing",
+        "service rm solo nothing",
+    ):
+        assert "nothing" in shell(f"--write {line}", expect=1).err
+    assert not writes(fake_swarm)
+
+
+@pytest.mark.parametrize(("other", "code", "replicas"), [("Labels", 0, 5), ("Mode", 1, 9)])
+def test_a_change_made_while_the_question_is_open_is_kept(shell, fake_swarm, other, code, replicas):
+    service = fake_swarm.find("services", "solo")
+    theirs = {other: {"Labels": {"by": "them"}, "Mode": {"Replicated": {"Replicas": 9}}}[other]}
+    shell.on_terminal(lambda: fake_swarm.update_service(service, service["Spec"] | theirs) or True)
+    shell("--write service scale solo=5", expect=code)
+    assert service["Spec"] == service["Spec"] | theirs | {"Mode": {"Replicated": {"Replicas": replicas}}}
+
+
+def test_a_rollback_names_its_changes_without_values(shell, fake_swarm):
+    service = fake_swarm.find("services", "shop_web")
+    spec = copy.deepcopy(service["Spec"])
+    spec["TaskTemplate"]["ContainerSpec"] |= {"Image": "box:2", "Env": ["PASSWORD=swordfish"]}
+    fake_swarm.update_service(service, spec)
+    shell.on_terminal(lambda: True)
+    shell("--write service rollback shop_web")
+    assert shell.questions[0].splitlines()[1:3] == ["  Env.PASSWORD: changed", "  Image: box:2 -> box:1"]
+    assert service["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] == ["PASSWORD=hunter2"]
+
+
+def test_nodes_are_drained_labelled_promoted_and_demoted(shell, fake_swarm):
+    shell("--write drain n4")
+    shell("--write node update --label-add disk=ssd n4")
+    shell("--write node promote n4")
+    node = fake_swarm.find("nodes", "n4")
+    assert node["Spec"] == {"Labels": {"disk": "ssd"}, "Role": "manager", "Availability": "drain"}
+    shell("--write node update --label-rm disk --availability active n4")
+    shell("--write node demote n4")
+    assert node["Spec"] == {"Labels": {}, "Role": "worker", "Availability": "active"}
+
+
+def test_a_manager_that_fails_while_the_question_is_open_stops_a_demotion(shell, fake_swarm):
+    shell.on_terminal(lambda: fake_swarm.kill_node("n2") or True)
+    assert "cannot demote n3" in shell("--write node demote n3", expect=1).err
+    assert "managers 3 -> 2" in shell.questions[0]
+    assert not writes(fake_swarm)
+
+
+def test_a_leader_lost_during_the_write_gives_exit_code_3(shell, fake_swarm):
+    fake_swarm.intercept = lambda request: fake_swarm.lose_leader() if request.method == "POST" else None
+    assert "may or may not" in shell("--write service scale solo=2", expect=3).err
+    assert len(writes(fake_swarm)) == 1
+
+
+@pytest.mark.slow
+def test_a_real_service_keeps_its_settings_and_tasks(real_shell, one_node_swarm):
+    swarm = one_node_swarm
+    settings = ("--cap-add=NET_ADMIN", "--ulimit=nofile=999", "--host=db:192.0.2.1", "--log-driver=local")
+    swarm.create_service("web", "--env=MODE=old", "--update-monitor=100ms", *settings)
+    real_shell("--write service scale web=1")
+    before, tasks = swarm.inspect("service", "web")["Spec"], swarm.running_tasks("web")
+
+    real_shell("--write service scale web=2")
+    scaled = swarm.inspect("service", "web")["Spec"]
+    assert scaled == before | {"Mode": {"Replicated": {"Replicas": 2}}}
+    assert set() < tasks < swarm.running_tasks("web")
+
+    real_shell("--write service update --env-add MODE=new web")
+    assert swarm.inspect("service", "web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] == ["MODE=new"]
+    assert not tasks & swarm.running_tasks("web")
+    real_shell("--write service rollback web")
+    assert swarm.inspect("service", "web")["Spec"] == scaled
+    assert "cannot demote n1" in real_shell("--write node demote n1", expect=1).err

@@ -1,0 +1,117 @@
+"""The commands that read a Docker swarm, and those that are refused there."""
+
+import json
+
+import pytest
+
+from swarmtui.commands.framework.command import Risk
+from swarmtui.commands.registry import REGISTRY
+from swarmtui.interpreter.grammar import UsageProblem, parse
+from tests.commands.docker_swarm.conftest import writes
+
+READS = (
+    "status",
+    "ps",
+    "node ls",
+    "node ps n1",
+    "node inspect n1",
+    "node inspect --pretty self",
+    "service ls",
+    "service ps --no-trunc shop_web",
+    "service inspect shop_web",
+    "service inspect --pretty shop_web",
+    "service logs shop_web",
+    "logs",
+    "stack ls",
+    "stack ps shop",
+    "stack services shop",
+    "events --no-follow",
+)
+
+
+def test_reading_sends_no_write_and_shows_no_environment_value(shell, fake_swarm):
+    fake_swarm.log(fake_swarm.tasks_of("shop_web")[0], "listening")
+    for line in READS:
+        result = shell(line)
+        assert result.out, line
+        assert "hunter2" not in result.out + result.err, line
+    assert not writes(fake_swarm)
+    assert not [request for request in fake_swarm.requests if request.path.startswith("/swarm")]
+
+
+def test_status_has_the_quorum_and_no_term(shell, fake_swarm):
+    fake_swarm.kill_node("n1")
+    (status,) = shell("status --format json").json
+    assert (status["leader"], status["term"]) == ("n2", None)
+    assert status["quorum"] | {"voters": 3, "needed": 2, "reachable": 2, "held": True} == status["quorum"]
+    text = shell("status").out
+    assert "AT RISK" in text
+    assert "term" not in text.lower()
+
+
+def test_tasks_of_a_dead_node_do_not_count_and_its_logs_are_named(shell, fake_swarm):
+    for task in fake_swarm.tasks_of("shop_web"):
+        fake_swarm.log(task, f"slot {task['Slot']}")
+    fake_swarm.kill_node("n4")
+    assert shell("service ls --filter name=shop_web --format {{.Replicas}}").out == "4/4\n"
+    result = shell("logs --raw shop_web")
+    assert result.out.splitlines() == ["slot 1", "slot 2", "slot 3"]
+    assert "cannot read the logs on n4" in result.err
+
+
+def test_a_task_has_dockers_own_error(shell, fake_swarm):
+    fake_swarm.set_task(fake_swarm.tasks_of("solo")[0], "rejected", "No such image: box:1")
+    assert "No such image: box:1" in shell("service ps --no-trunc solo").out
+
+
+def test_without_a_leader_status_says_so_and_the_rest_exits_with_4(shell, fake_swarm):
+    fake_swarm.lose_leader()
+    assert "prod: NO LEADER" in shell("status").out
+    assert shell("status --format json").json[0]["quorum"]["held"] is False
+    assert "has no leader" in shell("service ls", expect=4).err
+
+
+def test_a_suggested_command_names_the_context(shell):
+    assert "use: swarmtui --docker prod --write stack deploy" in shell("up", expect=1).err
+
+
+def test_every_other_command_is_refused_in_one_line_without_connecting(shell, fake_swarm):
+    refused = [command for command in REGISTRY.values() if command.on_docker is None or command.risk is not Risk.READ]
+    assert len(refused) > 60
+    for command in refused:
+        (line,) = shell.run(parse(["--docker", "prod"])._replace(name=command.name), expect=1).err.splitlines()
+        assert ("is not available" if command.on_docker is None else "needs --write") in line, command.words
+    assert not fake_swarm.requests
+
+
+@pytest.mark.parametrize(
+    "line", ["--write status", "--docker a --cluster b status", "--docker a -f x.yaml ps", "--docker a --docker b ps"]
+)
+def test_options_that_contradict_each_other(line):
+    with pytest.raises(UsageProblem, match=r"--docker"):
+        parse(line.split())
+
+
+@pytest.mark.slow
+def test_listings_agree_with_the_docker_command(real_shell, one_node_swarm):
+    swarm = one_node_swarm
+    swarm.create_service("web", "--replicas=2", "--env=PASSWORD=hunter2", "--label=com.docker.stack.namespace=shop")
+    swarm.create_service("stuck", "--constraint=node.role==worker")
+    real_shell("--write service scale web=2")
+    listings = {
+        "node ls": "{{.Hostname}} {{.Status}} {{.Availability}} {{.ManagerStatus}} {{.EngineVersion}}",
+        "service ls": "{{.ID}} {{.Name}} {{.Mode}} {{.Replicas}} {{.Image}}",
+        "service ps --no-trunc web stuck": "{{.ID}} {{.Error}}",
+        "service ps web stuck": "{{.Name}} {{.Image}} {{.Node}} {{.DesiredState}}",
+        "stack ls": "{{.Name}} {{.Services}}",
+    }
+    for line, template in listings.items():
+        ours, dockers = (
+            real_shell(f"{line} --format '{template}'").out,
+            swarm.docker(*line.split(), "--format", template),
+        )
+        assert sorted(map(str.split, ours.splitlines())) == sorted(map(str.split, dockers.splitlines())), line
+    (ours,), dockers = json.loads(real_shell("service inspect web").out), swarm.inspect("service", "web")
+    assert ours["Spec"]["TaskTemplate"]["ContainerSpec"].pop("Env")[0].startswith("PASSWORD=<hidden ")
+    del dockers["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"]
+    assert ours == dockers
