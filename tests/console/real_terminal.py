@@ -33,11 +33,11 @@ class RealTerminal:
                 self._stream.feed(data)
         return "\n".join(self._screen.display)
 
-    def type(self, keys: str, *until: str) -> None:
+    def type(self, keys: str, *until: str, patience_s: float = PATIENCE_S) -> None:
         """Then wait until the screen holds all of these."""
         os.write(self._descriptor, keys.encode())
         try:
-            wait_for(f"{until} on the screen", lambda: all(map(self.read().__contains__, until)))
+            wait_for(f"{until} on the screen", lambda: all(map(self.read().__contains__, until)), patience_s)
         except BaseException as error:
             error.add_note(self.read())
             raise

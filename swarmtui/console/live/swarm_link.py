@@ -16,7 +16,7 @@ from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 from swarmtui.console.model.event_book import EVENTS_MAX
 from swarmtui.console.model.observations import EventSeen, Observation, RecordsSeen, SwarmSeen
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.docker_swarm.poller import Link, Poller, PollTiming, Update
+from swarmtui.docker_swarm.poller import Link, Poller, Update
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import docker_command_words, run_docker_order
 from swarmtui.objects.events import Event
@@ -27,9 +27,9 @@ from swarmtui.wire.node_calls import RecordsChanged
 class SwarmLink:
     """A Backend. The caller opens and closes `swarm`."""
 
-    def __init__(self, swarm: DockerSwarm, timing: PollTiming | None = None) -> None:
+    def __init__(self, swarm: DockerSwarm) -> None:
         self.swarm = swarm
-        self.poller = Poller(swarm, timing)
+        self.poller = Poller(swarm)
         self._trio = TrioHost(self._ended)
         self._sink: Sink = lambda _: None
         self._last = Update(0, Link.LIVE)
@@ -77,7 +77,7 @@ class SwarmLink:
 
     def _report(self, update: Update) -> None:
         before, self._last = self._last, update
-        for observation in _observations(before.state, update, self.swarm.context):
+        for observation in _observations(before, update, self.swarm.context):
             self._sink(observation)
 
     def _ended(self, error: BaseException | None) -> None:
@@ -87,7 +87,7 @@ class SwarmLink:
             self._report(Update(self._last.number + 1, Link.UNREACHABLE, reason, self._last.snapshot))
 
 
-def _observations(before: Link, update: Update, context: str) -> Iterator[Observation]:
+def _observations(before: Update, update: Update, context: str) -> Iterator[Observation]:
     seen = SwarmSeen(failure=update.reason, is_leaderless=update.state is Link.NO_LEADER)
     if update.snapshot is not None:
         seen = attrs.evolve(seen, managers=update.snapshot.quorum.managers, read_at=update.snapshot.time)
@@ -95,6 +95,7 @@ def _observations(before: Link, update: Update, context: str) -> Iterator[Observ
     if update.changed or update.removed:
         yield RecordsSeen("", RecordsChanged(update.number, False, update.changed, update.removed))
     yield from map(EventSeen, update.events[:EVENTS_MAX])
-    if update.state is not before:
-        text = update.reason or "the swarm responds again"
+    is_first = before.snapshot is None and update.snapshot is not None  # an event, so that `[` can go back this far
+    if is_first or update.state is not before.state:
+        text = update.reason or ("connected to the swarm" if is_first else "the swarm responds again")
         yield EventSeen(Event(time.time(), context, 0, "gap", text, data={"derived": True}))

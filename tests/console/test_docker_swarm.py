@@ -1,0 +1,206 @@
+"""The console on a Docker swarm: the fake engine for each key and outage, a real one from a terminal."""
+
+import asyncio
+import copy
+import gzip
+import re
+import time
+
+import pytest
+import trio
+
+from swarmtui.console.keys.table import ALIASES, KEYS
+from swarmtui.console.live.swarm_link import SwarmLink
+from swarmtui.console.swarm_app import SwarmApp
+from swarmtui.console.terminal.screen_files import screen_text
+from swarmtui.docker_swarm.client import DockerSwarm
+from tests.cluster.conftest import PATIENCE_S, RealCluster
+from tests.commands.docker_swarm.conftest import writes
+from tests.console.real_terminal import on_terminal
+from tests.container_engine import why_none
+from tests.docker_swarm.real_swarm import real_swarm
+
+
+class Screen:
+    def __init__(self, app, pilot):
+        self.app, self.press = app, pilot.press
+
+    async def shows(self, *texts):
+        deadline = time.monotonic() + PATIENCE_S
+        while True:
+            self.app.paint()
+            await asyncio.sleep(0.02)
+            screen = screen_text(self.app)
+            if all(text in screen for text in texts):
+                return screen
+            assert time.monotonic() < deadline, f"not all of {texts} in\n{screen}"
+
+    async def type(self, line):
+        await self.press("colon", *line, "enter")
+
+
+@pytest.fixture
+def console(fake_swarm, tmp_path, monkeypatch):
+    """Runs a scene on a swarm with the managers n1 to n3, the worker n4, and the services solo and shop_web."""
+    monkeypatch.chdir(tmp_path)
+    fake_swarm.add_node("n4")
+    fake_swarm.add_service("shop_web", 4, {"PASSWORD": "hunter2"}, stack="shop")
+    fake_swarm.add_service("solo")
+
+    def run(scene, *, write=False, size=(160, 48)):
+        swarm = DockerSwarm(fake_swarm.context, write)
+        trio.run(swarm.open)
+        app = SwarmApp(SwarmLink(swarm), ascii_only=False, paint_interval_s=None)
+
+        async def perform():
+            async with app.run_test(size=size, notifications=True) as pilot:
+                screen = Screen(app, pilot)
+                await screen.shows("HEALTHY", "solo")
+                await scene(screen)
+
+        try:
+            asyncio.run(perform())
+        finally:
+            trio.run(swarm.aclose)
+
+    return run
+
+
+@pytest.mark.parametrize("size", [(80, 24), (160, 48)])
+def test_the_screen_has_dockers_facts_and_nothing_of_raft(console, fake_swarm, size):
+    async def scene(screen):
+        text = await screen.shows("prod", "read-only", "n1 leads", "3 of 3", "4/4")
+        assert not re.search(r"\bterm\b|Raft|commit", text)
+        fake_swarm.kill_node("n1")
+        text = await screen.shows("n2 leads", "AT RISK", "UNREACHABLE", "n1 is down: heartbeat failure", "4/4")
+        assert "5/4" not in text
+
+    console(scene, size=size)
+
+
+def test_errors_updates_and_logs_are_shown(console, fake_swarm):
+    async def scene(screen):
+        fake_swarm.set_task(fake_swarm.tasks_of("solo")[0], "rejected", "No such image: box:1")
+        await screen.shows("No such image: box:1")
+        await screen.press("end")
+        fake_swarm.log(fake_swarm.tasks_of("shop_web")[1], "GET /cart 200")
+        await screen.shows("shop_web.2@n2", "GET /cart 200")
+        with fake_swarm.changed:
+            service = fake_swarm.find("services", "shop_web")
+            spec = copy.deepcopy(service["Spec"])
+            spec["TaskTemplate"]["ContainerSpec"] |= {"Image": "box:2", "Env": ["PASSWORD=swordfish"]}
+            fake_swarm.update_service(service, spec)
+            service["UpdateStatus"] |= {"State": "updating", "Message": "update in progress"}
+        await screen.shows("updating, 4 of 4 done")
+        await screen.press("enter")
+        text = await screen.shows("Image: box:1 → box:2", "Env.PASSWORD: <hidden> → <hidden>")
+        assert not re.search("hunter2|swordfish", text)
+
+    console(scene)
+
+
+@pytest.mark.parametrize(("fault", "word"), [("lose_leader", "NO LEADER"), ("disconnect", "NO CONNECTION")])
+def test_the_last_picture_stays_and_keys_answer(console, fake_swarm, fault, word):
+    async def scene(screen):
+        getattr(fake_swarm, fault)()
+        text = await screen.shows(word, "solo", "4/4")
+        assert "n1 leads" not in text
+        await screen.press("end", "enter")
+        await screen.shows("service shop_web", "spec, without defaults")
+        await screen.press("escape", "R")
+        await screen.shows("swarmtui --docker prod --write restart shop_web")
+        fake_swarm.recover()
+        await screen.shows("HEALTHY", "n1 leads")
+
+    console(scene, write=True)
+    assert not writes(fake_swarm)
+
+
+@pytest.mark.slow
+def test_without_write_no_key_or_command_sends_a_change(console, fake_swarm):
+    changing = [key.key for key in KEYS if key.changes] + list(ALIASES) + ["s"]
+
+    async def scene(screen):
+        for pane in "023":
+            for key in changing:
+                await screen.press(pane, key)
+                assert screen.app.screen is screen.app.cluster, key
+        for line, answer in {
+            "scale solo=2": "needs --write",
+            "up": "not available",
+            "kill n1": "not available",
+        }.items():
+            await screen.type(line)
+            await screen.shows(line.split()[0], answer)
+        await screen.type("--write drain n2")
+        await screen.shows("--write needs --docker")
+
+    console(scene)
+    assert not writes(fake_swarm)
+
+
+def test_with_write_each_key_asks_first(console, fake_swarm):
+    async def scene(screen):
+        await screen.press("N", "3", "enter")
+        await screen.shows("Change prod?", "scale solo from 1 to 3", "quorum is not affected")
+        await screen.press("n")
+        await screen.shows("solo", "1/1")
+        assert not writes(fake_swarm)
+        await screen.press("0", "down", "down", "M")
+        await screen.shows("demote n3", "managers 3 -> 2")
+        await screen.press("y")
+        await screen.shows("2 of 2")
+
+    console(scene, write=True)
+    assert [request.body["Role"] for request in writes(fake_swarm)] == ["worker"]
+
+
+def test_the_past_and_a_recording_show_a_failover_without_values(console, fake_swarm, tmp_path):
+    async def scene(screen):
+        await screen.type("record incident.rec")
+        fake_swarm.kill_node("n1")
+        await screen.shows("n2 leads")
+        await screen.press("left_curly_bracket")
+        await screen.shows("PAST", "n2 leads")
+        await screen.press("at", *"connected", "enter")
+        await screen.shows("PAST", "n1 leads")
+        await screen.press("space")
+        await screen.shows("n2 leads")
+
+    console(scene)
+    assert b"hunter2" not in gzip.decompress((tmp_path / "incident.rec").read_bytes())
+    shell = RealCluster(tmp_path)
+    assert "node n1 is down" in shell.run("replay", "incident.rec", "--events").stdout
+    for at, leader in ((), "n1"), (("--at", "is the leader"), "n2"):
+        shell.run("replay", "incident.rec", *at, "--save", f"{leader}.txt")
+        assert f"{leader} leads" in (tmp_path / f"{leader}.txt").read_text()
+
+
+@pytest.mark.slow
+def test_a_real_swarm_is_scaled_from_a_terminal(one_node_swarm, tmp_path):
+    one_node_swarm.create_service("web", command="echo ready to serve; exec sleep 1000")
+    with on_terminal(RealCluster(tmp_path), "--docker n1 --write", 120, 35) as terminal:
+        terminal.type("", "n1 leads", "1/1", "web.1@n1", "ready to serve")
+        terminal.type("N2\r", "Change n1?")
+        terminal.type("y", "2/2", "web.2@n1")
+    assert len(one_node_swarm.running_tasks("web")) == 2
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(600)
+@pytest.mark.skipif(bool(why_none()), reason=why_none())
+def test_three_real_managers_lose_their_leader_and_then_the_quorum(tmp_path):
+    with real_swarm(managers=3) as swarm:
+        swarm.create_service("web", "--replicas=3")
+        shell = RealCluster(tmp_path)
+        shell.environment |= swarm.environment
+        with on_terminal(shell, "--docker n2", 120, 35) as terminal:
+            terminal.type("", "HEALTHY", "n1 leads", "3/3")
+            swarm.nodes[0].kill()
+            terminal.type("", "NO LEADER", "3/3")
+            terminal.type("", "AT RISK", " leads", patience_s=120)
+            swarm.nodes[2].kill()
+            terminal.type("", "NO LEADER", "web")
+            terminal.type("?", "Keys and symbols")
+            swarm.nodes[2].start()
+            terminal.type("\r", "AT RISK", " leads", patience_s=120)
