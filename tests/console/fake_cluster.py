@@ -94,6 +94,11 @@ class FakeCluster(FakeNodes):
 
     # ------------------------------------------------------------------------------------------------------- acts
 
+    def prints(self, *texts: str) -> None:
+        """The first task that is listened to prints these lines."""
+        lines = tuple(OutputLine(self.now + 1, "stdout", text) for text in texts)
+        self.say(OutputSeen("n1", OutputLines(self.listened[0][1], lines)))
+
     def step(self, seconds: float, *, writes: int = 0) -> None:
         """Let time pass, with some writes committed, and let every living node say where it is."""
         self.now += seconds

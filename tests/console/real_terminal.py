@@ -8,6 +8,7 @@ import select
 import subprocess
 import sys
 import termios
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
@@ -32,6 +33,18 @@ class RealTerminal:
                 self.bytes_read += len(data)
                 self._stream.feed(data)
         return "\n".join(self._screen.display)
+
+    def seconds_until(self, keys: str, text: str) -> float:
+        """For benchmarks: the time from typing until the bytes arrive that put this text on the screen."""
+        assert text not in self.read()
+        began = arrived = time.monotonic()
+        os.write(self._descriptor, keys.encode())
+        while text not in "\n".join(self._screen.display):
+            assert time.monotonic() < began + PATIENCE_S, f"no {text!r} in\n{self.read()}"
+            while select.select([self._descriptor], [], [], 0.005)[0]:
+                arrived = time.monotonic()
+                self._stream.feed(os.read(self._descriptor, 65536))
+        return arrived - began
 
     def type(self, keys: str, *until: str, patience_s: float = PATIENCE_S) -> None:
         """Then wait until the screen holds all of these."""

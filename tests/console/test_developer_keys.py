@@ -11,7 +11,7 @@ from swarmtui.console.actions.answers import sentences
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.keys.user_keys import parse_own_keys
 from swarmtui.console.layouts import Layout, first_layout
-from swarmtui.console.model.observations import OutputSeen, TaskUsage, UsageSeen
+from swarmtui.console.model.observations import TaskUsage, UsageSeen
 from swarmtui.console.panes.ink import needs_ascii
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.terminal.screen_files import screen_text
@@ -20,7 +20,6 @@ from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.specs import ContainerSpec, Runtime, TaskSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.versions import version_of
-from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.fake_nodes import fake_manifest
 
 
@@ -67,17 +66,13 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
 
 def test_output_wraps_fills_the_screen_and_stays_where_it_is_read(ui):
     async def scene(app, cluster, pilot):
-        def prints(*texts):
-            lines = tuple(OutputLine(cluster.now + 1, "stdout", text) for text in texts)
-            cluster.say(OutputSeen("n1", OutputLines(cluster.listened[0][1], lines)))
-
         await pilot.press("4", "f")
         assert "Nodes" not in await see(app, pilot, "GET / 200")
-        prints("x" * 100 + "END")
+        cluster.prints("x" * 100 + "END")
         await see(app, pilot, "END")
         await pilot.press("w", "s")
         before = await see(app, pilot, "xx…")
-        prints(*["more"] * 2950)  # the oldest lines are dropped
+        cluster.prints(*["more"] * 2950)  # the oldest lines are dropped
         assert (await see(app, pilot, "2,950 newer")).splitlines()[4:] == before.splitlines()[4:]
         await pilot.press("end", "escape")
         assert "more" in await see(app, pilot, "Nodes")
