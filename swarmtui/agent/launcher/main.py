@@ -160,6 +160,8 @@ class Launcher:
                 return False
             for frame in self._frames.feed(data):
                 self._tell(self._answer(frame))
+        except ConnectionError:  # the node died before it had read an answer
+            return False
         except (OSError, launcher_frames.BadFrame) as error:
             print(f"launcher: the connection to the node ended: {error}", file=sys.stderr, flush=True)
             return False

@@ -265,6 +265,15 @@ async def test_what_cannot_be_started_is_refused_with_the_step(tmp_path: Path) -
             await link.signal("task1", 15)
 
 
+def test_a_node_that_dies_with_an_unread_answer_is_no_error() -> None:
+    ours, theirs = socket.socketpair()
+    with ours, theirs, launcher_program() as (command, descriptors):
+        process = subprocess.Popen([*command, "test"], stdin=theirs, stderr=subprocess.PIPE, pass_fds=descriptors)
+        ours.sendall(pack({"do": "nothing"}))
+        assert ours.recv(1, socket.MSG_PEEK)
+    assert process.communicate(timeout=30)[1] == b""
+
+
 def test_bad_requests_are_answered_and_do_no_harm() -> None:
     ours, theirs = socket.socketpair()
     with ours:
