@@ -24,8 +24,7 @@ from swarmtui.project.compose.volumes import is_path
 from swarmtui.project.export.cluster_toml import escaped
 from swarmtui.project.export.stack_schema import (
     DECLARED,
-    LATER_KEYS,
-    LATER_VERSION,
+    LATER_VERSIONS,
     SERVICE,
     SHORT_FORMS,
     VERSION,
@@ -116,8 +115,9 @@ def _tables(root: Written, project: str, profiles: Collection[str], how: Transla
         raise InvalidClusterFile("", "none of its services is a container, and Docker needs an image for each")
     if any(_part(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes")):
         how.notes.append("cluster and node settings are left out: see docker swarm init")
-    is_later = any(key in {*one, *one.get("healthcheck", ())} for one in services.values() for key in LATER_KEYS)
-    tables = {"version": LATER_VERSION if is_later else VERSION, "services": services}
+    keys = {key for one in services.values() for key in (*one, *one.get("healthcheck", ()))}
+    version = next((later for key, later in LATER_VERSIONS.items() if key in keys), VERSION)
+    tables = {"version": version, "services": services}
     for kind, shape in DECLARED.items():
         declared = {
             name: _cut(_declared(kind, name, root, how), shape, f"{kind}.{name}", how)

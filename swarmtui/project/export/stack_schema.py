@@ -18,8 +18,8 @@ from swarmtui.project.compose.modes import check_mode
 
 Shape = dict[str, Any] | list[Any] | Callable[[Any], Any]
 
-VERSION = "3.9"  # Docker 20.10, the first with jobs
-LATER_VERSION, LATER_KEYS = "3.13", ("start_interval", "oom_score_adj")
+VERSION = "3.9"  # docker 20.10
+LATER_VERSIONS = {"oom_score_adj": "3.13", "start_interval": "3.12"}  # by the key that needs it; the newest first
 
 
 def integer(value: Any) -> int:

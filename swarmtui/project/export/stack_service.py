@@ -127,6 +127,9 @@ def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[st
     if has_schedule:  # not a job: one that was deployed with 0 tasks runs none when it is scaled
         said.append("Docker has no schedules: the job is exported with 0 replicas; scale it to 1 to run it once")
         deploy = deploy.with_keys(mode="replicated", replicas=0)
+    if (mode := deploy.get("mode")) and str(mode.value).endswith("-job") and deploy.get("update_config"):
+        said.append("update_config is left out: Docker does not allow it for a job")
+        deploy = deploy.without("update_config")
     return service.without("scale", "restart", *_RESOURCES).with_keys(deploy=deploy)
 
 

@@ -46,12 +46,24 @@ def of_web(keys: str, more: str = "") -> SwarmFile:
         ("healthcheck: {tcp: 80}", {}, "healthcheck is left out"),
         ("environment: ['P={{.Task.Port}}']", {}, "environment P is left out"),
         ("build: .", {}, "push box"),
+        (
+            "deploy: {mode: global-job, update_config: {delay: 1s}}",
+            {"deploy": {"mode": "global-job"}},
+            "update_config is left out",
+        ),
     ],
 )
 def test_a_key_is_translated_or_named(keys, there, note):
     made = of_web(keys)
     assert made.tables == {"version": "3.9", "services": {"web": {"image": "box", **there}}}
     assert note in made.notes[0] if note else made.notes == ()
+
+
+@pytest.mark.parametrize(
+    ("keys", "version"), [("healthcheck: {test: 'true', start_interval: 1s}", "3.12"), ("oom_score_adj: 1", "3.13")]
+)
+def test_the_version_is_the_oldest_that_has_every_key(keys, version):
+    assert of_web(keys).tables["version"] == version
 
 
 def test_no_secret_is_printed():
