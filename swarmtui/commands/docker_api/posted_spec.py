@@ -42,7 +42,7 @@ def read_spec(
 ) -> tuple[ServiceSpec, list[str]]:
     """Returns the spec and the fields that it ignores. Raises ApiError."""
     is_container = runtime is Runtime.CONTAINER
-    fields, ignored = known_fields(body, service_shape(is_container))
+    fields, ignored = known_fields(_with_task_networks(body), service_shape(is_container))
     if refused := [path for path in ignored if path.rpartition(".")[2].lower() in CONFINING]:
         raise ApiError(f"not supported for a {runtime}: {', '.join(refused)}", HTTPStatus.NOT_IMPLEMENTED)
     for key in ("UpdateConfig", "RollbackConfig"):
@@ -67,6 +67,14 @@ def read_spec(
     template = attrs.evolve(spec.task_template, container_spec=program, runtime=runtime)
     ports = tuple(_port(port, is_container) for port in spec.endpoint_spec.ports)
     return attrs.evolve(spec, task_template=template, endpoint_spec=EndpointSpec(ports)), ignored
+
+
+def _with_task_networks(body: Json) -> Json:
+    """Before API 1.44, a service's networks could stand beside its task template. The SDK for Python still sends them there."""
+    task, rest = body.get("TaskTemplate"), {key: value for key, value in body.items() if key != "Networks"}
+    if not isinstance(task, dict) or task.get("Networks"):
+        return rest
+    return rest | {"TaskTemplate": task | {"Networks": body.get("Networks")}}
 
 
 def _container(spec: ContainerSpec, task: Json) -> ContainerSpec:

@@ -51,6 +51,11 @@ def test_an_invalid_spec_is_refused(posted, message):
         read(posted)
 
 
+def test_networks_may_stand_where_api_versions_before_1_44_had_them():
+    networks = {"Networks": [{"Target": "backend"}]}
+    assert read_spec(body() | networks, Runtime.CONTAINER, NETWORKS, MANIFEST) == (read(body(networks)), [])
+
+
 def with_each_field(shape, value):
     yield value
     if isinstance(shape, list):
