@@ -1,8 +1,9 @@
 """Converts the Engine API's nodes, services and tasks to our records.
 
 The API has no spec versions, so they are derived. A service's `spec_version` and a task's `service_spec_version` are a
-checksum of the task template, and only say whether two templates are equal. A task's `spec_version` is its creation time in
-microseconds, which orders the attempts in a slot.
+checksum of the task template, and only say whether two templates are equal. The checksum leaves out the placement: Docker
+keeps a task after a change of placement if its node still fits. A task's `spec_version` is its creation time in microseconds,
+which orders the attempts in a slot.
 """
 
 from __future__ import annotations
@@ -162,7 +163,8 @@ def _template(spec: Fields) -> tuple[TaskSpec, int]:
 
 @lru_cache(TEMPLATES_CACHED_MAX)
 def _shared_template(encoded: bytes) -> tuple[TaskSpec, int]:
-    return read_task_spec(Fields(msgspec.json.decode(encoded))), zlib.crc32(encoded)
+    template = msgspec.json.decode(encoded)
+    return read_task_spec(Fields(template)), zlib.crc32(msgspec.json.encode({**template, "Placement": None}))
 
 
 def _iteration(owner: Fields) -> int:

@@ -78,6 +78,14 @@ async def test_a_changed_value_makes_tasks_outdated():
         assert is_clean(snapshot.tasks[0], snapshot.services[0]) is is_current
 
 
+@pytest.mark.parametrize("placement", [{"MaxReplicas": 2}, {"Constraints": ["engine.labels.disk==ssd"]}])
+async def test_a_task_that_docker_keeps_after_a_change_of_placement_is_current(placement):
+    state = FakeState()
+    state.add_service("web")["Spec"]["TaskTemplate"]["Placement"] = placement
+    snapshot = await snapshot_of(state)
+    assert is_clean(snapshot.tasks[0], snapshot.services[0], snapshot.nodes[0])
+
+
 @pytest.mark.parametrize("mode", ["replicated-job", "global-job"])
 async def test_job_progress(mode):
     state = FakeState()
