@@ -46,7 +46,7 @@ def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, s
 class Dialer(httpcore.AsyncNetworkBackend):
     """Only the first connection may prompt for a password or a host key. After that, the console owns the terminal.
 
-    Docker 28 starts ssh without a terminal in any case, so there a prompt needs SSH_ASKPASS.
+    Docker starts ssh without a terminal, so a prompt needs SSH_ASKPASS.
     """
 
     def __init__(self, context: str) -> None:

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests.cluster.conftest import RealCluster
-from tests.container_engine import IMAGE, why_none
+from tests.container_engine import IMAGE, busybox_archive, why_none
 from tests.docker_swarm.real_swarm import BRIDGE_ADDRESS, real_swarm, wait_until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
@@ -116,6 +116,7 @@ def test_only_a_changed_secret_replaces_tasks_and_values_arrive_as_written(proje
 
 def test_every_problem_is_named_before_anything_changes(project):
     project.swarm.create_service("app_taken", "--replicas=0")
+    project.swarm.create_service("proxy", "--replicas=0", "--publish=mode=host,published=8000,target=80")
     services = {
         "process": {"command": "serve"},
         "web": box(ports=["8000-8001:80-81"], volumes=["./site:/site", "data:/data"], depends_on=["nightly"]),
@@ -141,6 +142,7 @@ def test_every_problem_is_named_before_anything_changes(project):
         "each node has its own volume app_data",
         "depends_on is left out",
         "Docker has no schedules",
+        "web: port 8000-8001/tcp is already published by proxy",
         "twin: port 8001/tcp is already published by app_web",
         "external network edge is not in the swarm",
         "external secret gone is not in the swarm",
@@ -154,7 +156,37 @@ def test_every_problem_is_named_before_anything_changes(project):
         "nothing was changed",
     ):
         assert text in said
-    assert (project.names("service"), project.names("secret")) == (["app_taken"], [])
+    assert (project.names("service"), project.names("secret")) == (["app_taken", "proxy"], [])
+
+
+def test_a_service_gets_the_users_login_and_never_loses_its_own(project):
+    swarm, image = project.swarm, f"{REGISTRY}/private"
+    colleague = Project(project.directory, swarm)
+    colleague.environment["DOCKER_CONFIG"] = str(shutil.copytree(swarm.config, project.directory / "colleague"))
+
+    def pulls(image_id):
+        """Whether a node that lacks the image can start a task."""
+        swarm.docker("service", "scale", "--detach", "app_web=0")
+        wait_until("the image to be unused", lambda: not swarm.docker("ps", "-aq", f"--filter=ancestor={image_id}"))
+        swarm.docker("image", "rm", "--force", image_id)
+        return project.run(*project.options, "service", "scale", "app_web=1", expect=None).returncode == 0
+
+    with private_registry(swarm):
+        swarm.docker("login", "--username=tester", "--password-stdin", REGISTRY, stdin=PASSWORD.encode())
+        swarm.docker("import", "--change=ENV PRIVATE=1", "-", image, stdin=busybox_archive())
+        swarm.docker("push", image)
+        project.write({"web": box()})
+        project.deploy()
+        project.run(*project.options, "service", "update", "--image", image, "app_web")
+        swarm.docker("logout", REGISTRY)
+        project.write({"web": box(image=image)})
+        assert "keeps the image it has" in colleague.deploy()
+        assert pulls(swarm.inspect("image", image)["Id"])
+
+        config = project.directory / "colleague/config.json"
+        config.write_text(json.dumps({"auths": {"https://index.docker.io/v1/": {"auth": "YTpi"}}}))
+        project.write({"web": box(image=image), "other": box()})
+        assert "would erase the login" in colleague.deploy(expect=1)
 
 
 def test_prune_keeps_inactive_profiles_and_the_secret_of_a_rollback(project):

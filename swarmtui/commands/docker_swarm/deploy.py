@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from swarmtui.commands.deploy.stack_files import translate_project
 from swarmtui.commands.docker_swarm.confirmation import confirm
-from swarmtui.commands.docker_swarm.deploy_images import check_images
+from swarmtui.commands.docker_swarm.deploy_images import check_images, find_login
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, plan_services
 from swarmtui.commands.docker_swarm.deploy_secrets import NewValue, plan_values
 from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
@@ -70,8 +70,11 @@ async def _make_plan(context: Context, arguments: Arguments) -> tuple[Plan, list
     plan = Plan(stack, unescaped(file.tables), existing, warnings=list(file.notes))
     plan_services(plan, file, prune=prune)
     values = plan_values(plan, file.sources, swarm.cluster_id, prune=prune)
+    images = {service.get("image", "") for service in plan.tables["services"].values()}
+    logins = {image: await find_login(image, context.place.environment) for image in images}
+    plan.sends_logins = any(login.header for login in logins.values())
     if arguments.get("resolve_image") != "never":
-        await check_images(plan, swarm, file.built, context.place.environment)
+        await check_images(plan, swarm, file.built, logins)
     if built := ", ".join(sorted(file.built - file.left_out)):
         plan.warnings.append(f"{built}: a deploy does not build images; after a change, run: swarmtui build --push")
     if warning := await swarm.client_warning():
@@ -90,10 +93,11 @@ async def _hand_over(context: Context, arguments: Arguments, plan: Plan, values:
         await context.swarm.delete(f"/{kind}s/{one['ID']}")
         if not quiet:
             context.out.show(Line(f"Removing {kind} {one['Spec']['Name']}"))
-    resolve = arguments.text("resolve_image") or "always"
+    options = [f"--resolve-image={arguments.text('resolve_image') or 'always'}"]
+    options += ["--with-registry-auth"] if plan.sends_logins else []
     await run_docker(
         context,
-        ("stack", "deploy", "--with-registry-auth", f"--resolve-image={resolve}", "--compose-file=-", plan.stack),
+        ("stack", "deploy", *options, "--compose-file=-", plan.stack),
         stdin=as_yaml(escaped(plan.tables)).encode(),
         quiet=quiet,
         ignore=_REDUNDANT_WARNINGS,

@@ -9,22 +9,31 @@ import trio
 from swarmtui.commands.docker_swarm.deploy_plan import Plan
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import Refused, Unreachable
-from swarmtui.engine.registry_login import login_for
+from swarmtui.engine.registry_login import Login, login_for
 
 
-async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], environment: Mapping[str, str]) -> None:
-    refusals: dict[str, str] = {}
+async def find_login(image: str, environment: Mapping[str, str]) -> Login:
+    """Pass --with-registry-auth only if there is a login: docker would replace the one that a service has by an empty one."""
+    return await trio.to_thread.run_sync(login_for, image, environment, abandon_on_cancel=True)
+
+
+async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], logins: Mapping[str, Login]) -> None:
+    """`logins` are by image."""
+    refusals = {image: await _ask_registry(swarm, image, login) for image, login in logins.items()}
     deployed = plan.in_stack("services")
     for key, service in plan.tables["services"].items():
         image = service.get("image", "")
-        if image not in refusals:
-            refusals[image] = await _ask_registry(swarm, image, environment)
         if not refusals[image]:
             continue
         problem = f"{key}: the swarm cannot pull {image} ({refusals[image]})"
         old = deployed.get(plan.name_of(key))
         in_use = old["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] if old else ""
-        if {image, f"{image}:latest"} & {in_use, in_use.partition("@")[0]}:
+        is_unchanged = bool({image, f"{image}:latest"} & {in_use, in_use.partition("@")[0]})
+        if is_unchanged and "@" in in_use and plan.sends_logins and not logins[image].header:
+            plan.errors.append(
+                f"{problem}; run docker login, or this deploy would erase the login that the service has"
+            )
+        elif is_unchanged:
             service["image"] = in_use  # Docker would drop the digest, and replace every task for that
             plan.warnings.append(f"{problem}; the service keeps the image it has")
         elif await _is_on_manager(swarm, image):
@@ -37,9 +46,8 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], e
             )
 
 
-async def _ask_registry(swarm: DockerSwarm, image: str, environment: Mapping[str, str]) -> str:
+async def _ask_registry(swarm: DockerSwarm, image: str, login: Login) -> str:
     """Returns Docker's error, or nothing if the image can be pulled."""
-    login = await trio.to_thread.run_sync(login_for, image, environment, abandon_on_cancel=True)
     headers = {"X-Registry-Auth": login.header} if login.header else {}
     try:
         await swarm.get(f"/distribution/{image}/json", headers=headers)

@@ -7,6 +7,7 @@ are found here first.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from itertools import product
 from typing import Any
 
 import attrs
@@ -33,6 +34,7 @@ class Plan:
     warnings: list[str] = attrs.field(factory=list)
     errors: list[str] = attrs.field(factory=list)
     removals: list[tuple[str, Mapping[str, Any]]] = attrs.field(factory=list)  # kind and JSON
+    sends_logins: bool = False
 
     def name_of(self, key: str) -> str:
         return prefix_of(self.stack) + key
@@ -101,13 +103,13 @@ def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[st
 
 
 def _check_ports(plan: Plan) -> None:
+    """Two services may only share a port if both publish it in host mode."""
     names = set(map(plan.name_of, plan.tables["services"]))
     owners = {
-        (port.get("PublishedPort"), port.get("Protocol")): name
+        (port.get("PublishedPort"), port.get("Protocol"), port.get("PublishMode")): name
         for name, one in plan.existing["services"].items()
         if name not in names and ("service", one) not in plan.removals
         for port in one.get("Endpoint", {}).get("Ports", ())
-        if port.get("PublishMode") == "ingress"
     }
     for key, service in plan.tables["services"].items():
         for port in service.get("ports", ()):
@@ -115,11 +117,10 @@ def _check_ports(plan: Plan) -> None:
             what = f"port {published}/{protocol}" if published else "a port that Docker chooses"
             nodes = "the nodes that run it" if mode == "host" else "every node"
             plan.warnings.append(f"{key}: {what} is public on all addresses of {nodes}")
-            wanted = [(number, protocol) for number in _port_numbers(published)]
-            for owner in sorted({owners[one] for one in wanted if one in owners}):
+            numbers, rivals = _port_numbers(published), {"ingress"} if mode == "host" else {"ingress", "host"}
+            for owner in sorted({owners[one] for one in product(numbers, [protocol], rivals) if one in owners}):
                 plan.errors.append(f"{key}: {what} is already published by {owner}")
-            if mode != "host":
-                owners |= dict.fromkeys(wanted, plan.name_of(key))
+            owners |= dict.fromkeys(product(numbers, [protocol], [mode]), plan.name_of(key))
 
 
 def _read_port(port: str | Mapping[str, Any]) -> tuple[str, str, str]:

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.commands.docker_swarm.confirmation import confirm, with_effect
+from swarmtui.commands.docker_swarm.deploy_images import find_login
 from swarmtui.commands.docker_swarm.docker_cli import docker_line, run_docker
 from swarmtui.commands.docker_swarm.patching import with_labels, write
 from swarmtui.commands.docker_swarm.reader import read_view
@@ -112,8 +113,10 @@ async def update(context: Context, arguments: Arguments) -> None:
         details = [*change.describe(), *handed_over, *_warnings([change])]
         await confirm(context, arguments, f"update {service.name}", details, with_effect(update_effect, arguments))
         if handed_over:
-            words = ("service", "update", "--detach", *_docker_options(arguments, options), service.id)
-            await run_docker(context, words, quiet=True)
+            words = _docker_options(arguments, options)
+            if (image := arguments.get("image")) and (await find_login(image, context.place.environment)).header:
+                words.append("--with-registry-auth")
+            await run_docker(context, ("service", "update", "--detach", *words, service.id), quiet=True)
         else:
             await write(context, change)
     context.out.show(Line(arguments.text("service")))
