@@ -78,7 +78,8 @@ class Console:
 
     async def whole(self) -> None:
         def is_whole(picture: Any) -> bool:
-            return picture.quorum.health is Health.HEALTHY and bool(picture.services) and not picture.services_short
+            is_short = any(service.is_short for service in picture.services)
+            return picture.quorum.health is Health.HEALTHY and bool(picture.services) and not is_short
 
         await self.until("a healthy cluster with all its services", is_whole)
 

@@ -76,7 +76,7 @@ def test_a_healthy_cluster_says_who_leads_and_that_services_run(observed) -> Non
     assert picture.quorum.health is Health.HEALTHY
     assert (picture.leadership.name, picture.leadership.term) == ("n1", 7)
     assert [service.name for service in picture.services] == ["agent", "flaky", "ticker", "web"]
-    assert not picture.services_short
+    assert not any(service.is_short for service in picture.services)
     assert picture.connection is Connection.LIVE
 
 
@@ -245,7 +245,8 @@ def test_a_service_whose_work_is_done_is_complete_and_lacks_nothing(observed) ->
             observed.cluster.tasks[task.id] = attrs.evolve(task, desired_state=TaskState.SHUTDOWN, status=status)
     observed.cluster.say_records()
     picture = observed.picture()
-    assert (picture.service("ticker").text, picture.services_short) == ("complete", ())
+    assert picture.service("ticker").text == "complete"
+    assert not any(service.is_short for service in picture.services)
     assert "".join(text for text, _ in service_spans(picture)) == "● 3/3 services running, 1 complete"
 
 

@@ -13,6 +13,7 @@ from swarmtui.objects.records import Cluster, Node, Record, Service, Task
 from swarmtui.wire.node_calls import RecordsChanged
 
 R = TypeVar("R", bound=Record)
+EVERYTHING = "*"  # the cache key for the records of all tables
 
 
 class RecordBook:
@@ -35,7 +36,9 @@ class RecordBook:
         return self._sorted[cls.TABLE]
 
     def everything(self) -> tuple[Record, ...]:
-        return tuple(chain.from_iterable(table.values() for table in self._tables.values()))
+        if EVERYTHING not in self._sorted:
+            self._sorted[EVERYTHING] = tuple(chain.from_iterable(table.values() for table in self._tables.values()))
+        return self._sorted[EVERYTHING]
 
     def take(self, change: RecordsChanged) -> None:
         """One step of what a manager tells."""
