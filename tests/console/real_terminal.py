@@ -41,9 +41,10 @@ class RealTerminal:
         os.write(self._descriptor, keys.encode())
         while text not in "\n".join(self._screen.display):
             assert time.monotonic() < began + PATIENCE_S, f"no {text!r} in\n{self.read()}"
+            frame = b""  # emulated afterwards, or the program would wait for that
             while select.select([self._descriptor], [], [], 0.005)[0]:
-                arrived = time.monotonic()
-                self._stream.feed(os.read(self._descriptor, 65536))
+                frame, arrived = frame + os.read(self._descriptor, 65536), time.monotonic()
+            self._stream.feed(frame)
         return arrived - began
 
     def type(self, keys: str, *until: str, patience_s: float = PATIENCE_S) -> None:
