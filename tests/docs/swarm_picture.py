@@ -1,0 +1,50 @@
+"""Regenerate the picture of the console on a real Docker swarm: `python -m tests.docs.swarm_picture`. Needs root and dockerd."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+
+import trio
+
+from swarmtui.console.live.swarm_link import SwarmLink
+from swarmtui.console.swarm_app import SwarmApp
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.objects.stacks import STACK_LABEL
+from tests.cluster.conftest import ROOT
+from tests.docker_swarm.real_swarm import RealSwarm, real_swarm
+from tests.docs.pictures import CELL_PIXELS, as_png
+
+BEFORE_S, AFTER_S = 20, 35  # Docker needs about 20 s to notice a dead node and replace its tasks
+SERVICES = {
+    "shop_api": ("--replicas=4",),
+    "shop_db": ("--constraint=node.hostname==n1",),
+    "shop_search": ("--constraint=node.labels.disk==ssd",),
+    "metrics_agent": ("--mode=global",),
+}
+
+
+async def draw(real: RealSwarm, swarm: DockerSwarm) -> bytes:
+    app = SwarmApp(SwarmLink(swarm))
+    async with app.run_test(size=(120, 35)) as pilot:
+        await asyncio.sleep(BEFORE_S)
+        await asyncio.to_thread(real.nodes[2].kill)
+        await pilot.press("down")
+        await asyncio.sleep(AFTER_S)
+        return as_png(app.export_screenshot(title="swarmtui --docker n1"), CELL_PIXELS)
+
+
+def main() -> None:
+    with real_swarm(managers=3, workers=1) as real:
+        os.environ.update(real.environment, XDG_CONFIG_HOME=str(real.directory), XDG_STATE_HOME=str(real.directory))
+        for name, options in SERVICES.items():
+            stack = f"--label={STACK_LABEL}={name.partition('_')[0]}"
+            real.create_service(name, stack, *options, command="while :; do echo request $((n=n+1)); sleep 2; done")
+        swarm = DockerSwarm(real.context)
+        trio.run(swarm.open)
+        (ROOT / "docs/images/docker-swarm.png").write_bytes(asyncio.run(draw(real, swarm)))
+        trio.run(swarm.aclose)
+
+
+if __name__ == "__main__":
+    main()
