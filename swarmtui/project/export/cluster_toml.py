@@ -13,6 +13,7 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.keys import SERVICE_KEYS
 from swarmtui.project.compose.networks import NETWORK_KEYS
+from swarmtui.project.export.declared_volumes import with_declared_volumes
 
 
 def tables_of(file: ClusterFile) -> dict[str, Any]:
@@ -40,7 +41,9 @@ def tables_of(file: ClusterFile) -> dict[str, Any]:
         for key in ("raft", "nodes", "networks", "secrets", "configs")
         if file.tables.get(key)
     }
-    return {"cluster": cluster, **others, **({"services": services} if services else {})}
+    services, volumes = with_declared_volumes(services)
+    tables = {"cluster": cluster, **others, "volumes": volumes, "services": services}
+    return {key: table for key, table in tables.items() if table}
 
 
 def _as_written(value: Any) -> Any:

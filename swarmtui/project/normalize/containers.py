@@ -57,6 +57,8 @@ def _declared(volume: Written | None) -> dict[str, Written]:
     if volume is None:
         return {}
     keys = {key: item for key, item in volume.table().items() if key in (*VOLUME_KEYS, "labels")}
+    if (driver := keys.get("driver")) and driver.value == "local":  # the default
+        del keys["driver"]
     if (external := keys.get("external")) and isinstance(external.value, dict):  # the older `external: {name: NAME}`
         keys |= {**external.table(), "external": external.with_value(True)}
     if options := keys.get("driver_opts"):

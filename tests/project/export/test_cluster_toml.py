@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.project.cluster_file import ClusterFile, parse_cluster_file
-from swarmtui.project.export.cluster_toml import as_toml
+from swarmtui.project.export.cluster_toml import as_toml, tables_of
 from tests.objects.project_files import project
 
 PROJECTS = {
@@ -49,3 +49,28 @@ def test_a_project_and_its_cluster_toml_are_the_same(name: str) -> None:
     assert compared(again) == compared(file)
     assert again.notes == ()
     assert as_toml(again) == as_toml(file)
+
+
+def test_a_mount_names_its_volume_which_is_declared_at_the_top() -> None:
+    file = project(
+        "services: {db: {image: x, volumes: [a:/a, b:/b, c:/c, d:/d]}}\n"
+        "volumes: {a: {driver: local}, b: {name: shared}, c: {external: true}, d: {driver_opts: {type: tmpfs}}}"
+    )
+    tables = tables_of(file)
+    assert tables["services"]["db"]["volumes"] == [
+        "a:/a",
+        {"type": "volume", "source": "shared", "target": "/b"},
+        {"type": "volume", "source": "c", "target": "/c", "external": True},
+        {"type": "volume", "source": "d", "target": "/d"},
+    ]
+    assert tables["volumes"] == {"shared": {"name": "shared"}, "d": {"driver_opts": {"type": "tmpfs"}}}
+    assert parse_cluster_file(as_toml(file), environment={}, name="other").services == file.services
+
+
+@pytest.mark.parametrize("other", ["image: x", "command: x"])
+def test_a_volume_is_not_confused_with_one_whose_key_is_its_name(other: str) -> None:
+    file = project(
+        f"services: {{one: {{image: x, volumes: [a:/a]}}, two: {{{other}, volumes: [b:/b]}}}}\n"
+        "volumes: {a: {name: b}, b: }"
+    )
+    assert parse_cluster_file(as_toml(file), environment={}, name="other").services == file.services
