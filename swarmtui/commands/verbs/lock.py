@@ -71,7 +71,7 @@ COMMANDS: tuple[Command, ...] = (
                 reader=parse_duration_s,
             ),
             positional("name", "Lock name: letters, digits and . _ : -", reader=parse_lock_name),
-            Parameter(name="command", rest=True, metavar="Command to run", help="What to run"),
+            Parameter(name="command", rest=True, metavar="COMMAND [ARG...]", help="What to run"),
         ),
         run=run_lock,
         risk=Risk.CHANGE,

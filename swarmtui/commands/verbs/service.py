@@ -215,7 +215,7 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(
             *CREATE,
             positional("image", "Version label", required=False),
-            Parameter(name="command", rest=True, metavar="New command", help="Command that each task runs"),
+            Parameter(name="command", rest=True, metavar="COMMAND [ARG...]", help="Command that each task runs"),
         ),
         run=run_create,
         foreign=FOREIGN,
@@ -264,7 +264,7 @@ COMMANDS: tuple[Command, ...] = (
             *UPDATE,
             YES,
             SERVICE,
-            Parameter(name="command", rest=True, required=False, metavar="New command", help="A new program"),
+            Parameter(name="command", rest=True, required=False, metavar="COMMAND [ARG...]", help="A new program"),
         ),
         run=run_update,
         on_docker=docker_handler("services.update"),
