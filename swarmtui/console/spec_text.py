@@ -7,6 +7,7 @@ from typing import Any
 
 from swarmtui.commands.query.inspect_json import service_spec_to_engine
 from swarmtui.docker_swarm.spec_fields import Field, leaves, value_text
+from swarmtui.objects.engine_options import SWARM_NAMES
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import ServiceSpec
 
@@ -35,11 +36,16 @@ def change_lines(before: ServiceSpec, after: ServiceSpec, *, hides_values: bool)
 
 
 def _fields(spec: ServiceSpec) -> dict[Field, Any]:
-    fields = dict(leaves(service_spec_to_engine(spec)))
+    fields = {field: value for field, value in leaves(service_spec_to_engine(spec)) if not _is_repeated(field)}
     for entry in spec.task_template.container_spec.env:
         if "=" not in entry:  # a read-only console or a recording has only the name
             fields[(*IMPLIED, "Env", entry)] = HIDDEN
     return fields
+
+
+def _is_repeated(field: Field) -> bool:
+    """`EngineOptions` also has the options that stand under Docker's own names."""
+    return field[2:3] == ("EngineOptions",) and ".".join(field[3:5]) in (*SWARM_NAMES, "HostConfig.ExtraHosts")
 
 
 def _name(field: Field) -> str:

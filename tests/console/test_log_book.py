@@ -241,8 +241,17 @@ def test_output_of_several_tasks_is_merged_by_time() -> None:
 def test_a_line_in_pieces_says_that_it_goes_on() -> None:
     book = OutputBook()
     pieces = (OutputLine(1.0, "stdout", "\x1b[36mlong", partial=True), OutputLine(1.0, "stdout", " line"))
-    book.add(OutputLines("a", pieces))
-    assert [row.text for row in book.rows] == ["long…", " line"]
+    book.add(OutputLines("a", pieces[:1]))
+    book.add(OutputLines("b", (OutputLine(2.0, "stdout", "other"),)))
+    assert [row.text for row in book.rows] == ["long…", "other"]
+    book.add(OutputLines("a", pieces[1:]))
+    assert [row.text for row in book.rows] == ["long line", "other"]
+
+
+def test_an_endless_line_is_split_without_loss() -> None:
+    book = OutputBook()
+    book.add(OutputLines("a", (OutputLine(1.0, "stdout", "x" * 16384, partial=True),) * 9))
+    assert [row.text.count("x") // 16384 for row in book.rows] == [4, 4, 1]
 
 
 def test_a_flood_sheds_overtaken_marks_first_and_says_how_many() -> None:

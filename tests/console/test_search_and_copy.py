@@ -24,6 +24,8 @@ ROWS = [("web.1", "GET /healthz 200"), ("web.10", "[error] a+b"), ("webx1", "WAR
         (r"^web\.1$", [0], ""),
         (r"^get\s/", [0], ""),
         ("[error]", [1], ""),
+        ("2..", [0], ""),
+        ("[2-5]", [0], ""),
         ("a+b", [1], ""),
         ("!", [2], ""),
         ("error(", [], "invalid pattern"),
@@ -61,6 +63,26 @@ def test_a_search_stays_at_its_hit_with_context_while_output_continues(ui):
     ui(scene)
 
 
+def test_a_search_shows_the_hit_in_a_long_line_and_ignores_the_time(ui):
+    async def scene(app, cluster, pilot):
+        await pilot.press("4", "f")
+        await see(app, pilot, "GET / 200")
+        cluster.prints("short needle", "x" * 5000 + "<needle>" + "y" * 5000)
+        await see(app, pilot, "yyy")
+        await pilot.press("ctrl+f", *"needle", "enter")
+        assert "<needle>" in await see(app, pilot, "needle: 2 of 2")
+        await pilot.press("b")
+        await see(app, pilot, "needle: 1 of 2")
+        await pilot.press("w", "ctrl+f", *"<needle", "enter")
+        await see(app, pilot, "x<needle>y")
+        cluster.prints(*["flood"] * 3000)
+        assert "1 of 1" not in await see(app, pilot, "newer")
+        await pilot.press("ctrl+f", "colon", "enter")
+        await see(app, pilot, "no match")
+
+    ui(scene)
+
+
 def test_clearing_a_filter_shows_the_context_of_the_selected_line(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
@@ -86,7 +108,9 @@ def test_a_line_a_selection_and_a_pane_are_copied_whole_and_without_colours(ui):
         assert app.clipboard == f"job {long}"
         await pilot.press("x", "up", "up", "up", "up", "c")
         assert app.clipboard == f"job two\njob {long}"
-        await pilot.press("slash", *"job", "space", "exclamation_mark", *"end", "enter", "ctrl+x")
+        await pilot.press("slash", *"job", "enter")
+        await see(app, pilot, "/job · 3")
+        await pilot.press("slash", "end", "space", "exclamation_mark", *"end", "enter", "ctrl+x")
         assert [line.split("  ")[-1] for line in app.clipboard.splitlines()] == ["job one", "job two"]
 
     ui(scene)
@@ -134,5 +158,10 @@ def test_a_spec_and_its_last_change_are_listed_by_field():
         "Env.A: 1 → 3",
         "Env.B: 2 → (none)",
         "Image: web:1 → web:2",
+    ]
+    dropped = spec(engine_options={"HostConfig.CapDrop": ["ALL"], "HostConfig.ExtraHosts": ["a:192.0.2.1"]})
+    assert [line.split(":")[0] for line in change_lines(spec(), dropped, hides_values=False)] == [
+        "Hosts",
+        "CapabilityDrop",
     ]
     assert "Env.A: <hidden> → <hidden>" in change_lines(old, new, hides_values=True)

@@ -65,14 +65,15 @@ class TextKeys:
             return
         was_following = isinstance(pane, StreamPane) and pane.following
         pane.stand_still()
-        hits = row_filter(pane.search).select(pane.line_starts(range(pane.count)), pane.fields)
+        hits = row_filter(pane.search).select(pane.line_starts(range(pane.count)), pane.searched_fields)
         if hits:
-            start = pane.cursor - direction * may_stay
+            start = pane.line_starts(range(pane.cursor, pane.cursor + 1))[0] - direction * may_stay
             number = (bisect_right(hits, start) if direction > 0 else bisect_left(hits, start) - 1) % len(hits)
             pane.hit_text = f"{number + 1:,} of {len(hits):,}"
-            pane.jump_to(hits[number])
+            pane.show_hit(hits[number])
+            pane.hit_key = pane.key(pane.cursor)
         else:
-            pane.hit_text = "no match"
+            pane.hit_text, pane.hit_key = "no match", None
             if isinstance(pane, StreamPane):
                 pane.follow(was_following)
         self._screen.show_again()

@@ -12,6 +12,7 @@ from swarmtui.util.screen_text import for_terminal, one_line
 from swarmtui.wire.task_calls import OutputLines
 
 OUTPUT_LINES_MAX = 3000
+LINE_CHARACTERS_MAX = 64 * 1024  # the pieces of a line are joined up to this length
 LABELS_MAX = 1000  # tasks whose lines may still be on their way
 
 
@@ -36,12 +37,14 @@ class OutputBook:
         self.label_width = 0
         self.missing: dict[str, str] = {}
         self._labels: dict[str, tuple[str, str, int]] = {}
+        self._unfinished: dict[tuple[str, str], tuple[OutputRow, str]] = {}  # the row and its text, by task and stream
 
     def begin(self, target: str) -> None:
         """Forget what was shown: `target` (a node, task or service by name) is listened to now."""
         self.rows.clear()
         self.missing.clear()
         self._labels.clear()
+        self._unfinished.clear()
         self.target, self.label_width = target, 0
 
     def label(self, task_id: str, label: str, letter: str, ink: int) -> None:
@@ -57,16 +60,30 @@ class OutputBook:
         if lines.missing:
             self.missing[label] = lines.missing
         for line in lines.lines:
-            safe = for_terminal(line.text).replace("\t", "    ")
-            shown = one_line(safe)
-            shown += "…" if line.partial else ""  # a long line, in pieces
+            begun, text = self._unfinished.pop((lines.task_id, line.stream), (None, ""))
+            text, position = text + line.text, self._position_of(begun) if begun else None
+            safe = for_terminal(text).replace("\t", "    ")
+            shown = one_line(safe) + ("…" if line.partial else "")
             row = OutputRow(
-                line.time, label, letter, ink, shown, line.stream == "stderr", safe if "\x1b" in safe else ""
+                line.time if position is None else self.rows[position].time,
+                label,
+                letter,
+                ink,
+                shown,
+                line.stream == "stderr",
+                safe if "\x1b" in safe else "",
             )
-            if self.rows and line.time < self.rows[-1].time:
+            if line.partial and len(text) < LINE_CHARACTERS_MAX:
+                self._unfinished[lines.task_id, line.stream] = row, text
+            if position is not None:
+                self.rows[position] = row
+            elif self.rows and row.time < self.rows[-1].time:
                 self._insert(row)
             else:
                 self.rows.append(row)
+
+    def _position_of(self, wanted: OutputRow) -> int | None:
+        return next((-distance for distance, row in enumerate(reversed(self.rows), 1) if row is wanted), None)
 
     def _insert(self, row: OutputRow) -> None:
         position = bisect_right(self.rows, row.time, key=lambda other: other.time)
@@ -80,5 +97,5 @@ class OutputBook:
     def copy(self) -> OutputBook:
         other = copy.copy(self)
         other.rows = deque(self.rows, maxlen=OUTPUT_LINES_MAX)
-        other.missing, other._labels = dict(self.missing), dict(self._labels)
+        other.missing, other._labels, other._unfinished = dict(self.missing), dict(self._labels), {}
         return other

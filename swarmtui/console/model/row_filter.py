@@ -18,6 +18,7 @@ T = TypeVar("T")
 
 PATTERN_CPU_MAX_S = 0.25  # for all rows; a pattern such as `(a+)+$` could freeze the console for ever
 _PLAIN = re.compile(r"[\[(]?[\w.:@/=-]*[\])]?")  # `web.1`, `[error]` and `(1)` are not meant as patterns
+_WILDCARD = re.compile(r"\d\.\.$|\[(\d-\d|a-[fz])+\]", re.IGNORECASE)  # but `5..` and `[0-9]` are
 
 
 class RowFilter:
@@ -28,7 +29,7 @@ class RowFilter:
         self._words = [(word[1:], False) if word[0] == "!" and word[1:] else (word, True) for word in text.split()]
         self._patterns: dict[str, re.Pattern[str]] = {}
         for word, _ in self._words:
-            if not _PLAIN.fullmatch(word):
+            if not _PLAIN.fullmatch(word) or _WILDCARD.search(word):
                 try:
                     with warnings.catch_warnings(action="ignore"):
                         self._patterns[word] = re.compile(word, re.IGNORECASE | re.MULTILINE | re.DOTALL)
@@ -44,6 +45,15 @@ class RowFilter:
             hits = self._hits(word, [text for _, text in found])
             found = [pair for pair, is_hit in zip(found, hits, strict=True) if is_hit == is_wanted]
         return [row for row, _ in found]
+
+    def offset_in(self, text: str) -> int:
+        """Returns where a wanted word starts in the text of a matching row, or 0."""
+        for word in (word for word, is_wanted in self._words if is_wanted):
+            if (offset := text.lower().find(word.lower())) >= 0:
+                return offset
+            if (pattern := self._patterns.get(word)) and (found := pattern.search(text)):
+                return found.start()
+        return 0
 
     def _hits(self, word: str, texts: list[str]) -> list[bool]:
         plain = word.lower()

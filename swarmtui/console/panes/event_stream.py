@@ -52,6 +52,9 @@ class EventStream(StreamPane):
         event = self.events[position]
         return clock_text(event.time, milliseconds=True, utc=self._utc), *event_columns(event)
 
+    def searched_fields(self, position: int) -> tuple[str, ...]:
+        return event_columns(self.events[position])
+
     @property
     def chosen(self) -> Event | None:
         """The event under the cursor."""

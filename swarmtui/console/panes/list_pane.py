@@ -49,6 +49,7 @@ class ListPane(LineWidget, can_focus=True):
         self.filter = ""
         self.search = ""
         self.hit_text = ""  # `2 of 5`, as of the last jump
+        self.hit_key: object = None  # of the row that it led to, if any
         self.selection_start: object = None  # the key of a row; the selection ends at the cursor
         self._pressed_key: object = None
         self.sorting = Sorting()
@@ -77,8 +78,16 @@ class ListPane(LineWidget, can_focus=True):
         return next((at for at in range(self.count) if self.key(at) == key), None)
 
     def fields(self, position: int) -> tuple[str, ...]:
-        """The row's text in full, for searching and copying."""
+        """The row's text in full, for copying."""
         raise NotImplementedError
+
+    def searched_fields(self, position: int) -> tuple[str, ...]:
+        return self.fields(position)
+
+    @property
+    def line_count(self) -> int:
+        """Less than `count` if lines are wrapped."""
+        return self.count
 
     def line_starts(self, rows: range) -> Sequence[int]:
         """The positions from which to read the `fields` of these rows."""
@@ -106,11 +115,13 @@ class ListPane(LineWidget, can_focus=True):
         """What stands at the right end of the title: the filter, and how much there is."""
         spans: list[Span] = []
         if self.filter:
-            spans.append((f" /{self.filter} · {self.count:,} ", "warn"))
+            spans.append((f" /{self.filter} · {self.line_count:,} ", "warn"))
         elif self.HAS_CURSOR and self.count > self.window > 0:
             spans.append((f" {self.top + 1:,}–{min(self.count, self.top + self.window):,} of {self.count:,} ", "quiet"))
         if self.search:
-            spans.insert(0, (f" {shorten(self.search, SEARCH_SHOWN_MAX)}: {self.hit_text} ", "warn"))
+            is_current = self.hit_key is None or (self.chosen_row is not None and self.key(self.cursor) == self.hit_key)
+            result = f": {self.hit_text}" if is_current else ""
+            spans.insert(0, (f" {shorten(self.search, SEARCH_SHOWN_MAX)}{result} ", "warn"))
         if self.selection_start is not None:
             spans.insert(0, (" c copies the selection ", "warn"))
         if problem := row_filter(self.filter).problem or row_filter(self.search).problem:
@@ -278,6 +289,10 @@ class ListPane(LineWidget, can_focus=True):
         """Moves the cursor there, with the rows before and after it in view."""
         self.top = max(0, position - self.window // 2)
         self.action_move(position - self.cursor)
+
+    def show_hit(self, position: int) -> None:
+        """Jumps to a row that matches the search."""
+        self.jump_to(position)
 
     def toggle_selection(self) -> None:
         self.stand_still()

@@ -14,7 +14,7 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputRow
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.ink import Line, Pen, Span, fit_name, one_line, service_ink
-from swarmtui.console.panes.list_pane import MARGIN
+from swarmtui.console.panes.list_pane import MARGIN, SHIFT_LETTERS
 from swarmtui.console.panes.output_colours import coloured
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
@@ -40,6 +40,7 @@ class OutputView(StreamPane):
         self._target = ""
         self._left_out = 0
         self._labels = 0
+        self._line_count = 0
         self._missing: list[str] = []
         self._utc = False
 
@@ -48,9 +49,10 @@ class OutputView(StreamPane):
         self._target, self._left_out, self._utc = book.target, book.left_out, view.utc
         self._missing = [f"{label}: {why}" for label, why in book.missing.items()]
         self._labels = min(LABEL_WIDTH_MAX, book.label_width)
-        found = row_filter(self.filter).select(book.rows, lambda row: (row.label, row.text))
+        found = row_filter(self.filter).select(book.rows, _columns)
+        self._line_count = len(found)
         newest = found[max(0, len(found) - self.size.height) :] if self.following and not self.filter else found
-        room = max(TEXT_WIDTH_MIN, self.size.width - MARGIN - PREFIX_WIDTH - self._labels)
+        room = self._room
         self.rows = [
             (row, number, piece)
             for row in newest
@@ -65,6 +67,28 @@ class OutputView(StreamPane):
     def fields(self, position: int) -> tuple[str, ...]:
         row = self.rows[position][0]
         return clock_text(row.time, utc=self._utc), row.label, row.text
+
+    def searched_fields(self, position: int) -> tuple[str, ...]:
+        return _columns(self.rows[position][0])
+
+    @property
+    def line_count(self) -> int:
+        return self._line_count
+
+    def show_hit(self, position: int) -> None:
+        """Also brings the matching part of a long line into view."""
+        offset = row_filter(self.search).offset_in(self.rows[position][0].text)
+        if self.wraps:
+            while position + 1 < self.count and self.rows[position + 1][1] and offset >= len(self.rows[position][2]):
+                offset -= len(self.rows[position][2])
+                position += 1
+        else:
+            self.shift = max(0, offset - self._room // 2) if offset >= self._room - SHIFT_LETTERS else 0
+        self.jump_to(position)
+
+    @property
+    def _room(self) -> int:
+        return max(TEXT_WIDTH_MIN, self.size.width - MARGIN - PREFIX_WIDTH - self._labels)
 
     def selected_text(self, position: int) -> str:
         return self.rows[position][0].text
@@ -101,6 +125,10 @@ class OutputView(StreamPane):
         pen.to(1).write(clock_text(row.time, utc=self._utc), "quiet").skip()
         pen.write(fit_name(row.label, self._labels), service_ink(row.ink)).skip()
         return pen.write("!" if row.error else " ", "strong").spans(spans).line()
+
+
+def _columns(row: OutputRow) -> tuple[str, str]:
+    return row.label, row.text
 
 
 @lru_cache(maxsize=OUTPUT_LINES_MAX)
