@@ -172,7 +172,9 @@ def _restart(cluster: Cluster, id: str) -> str:
     core = node.running
     cluster.advance(node)
     vote = f"a vote for {core.vote}" if core.vote else "no vote"
-    return f"{id} restarts as a follower; its disk has term {core.term}, {vote} and a log up to index {core.log.last}."
+    commit = f", which it knows is committed up to {core.log.commit}" if core.log.commit else ""
+    disk = f"term {core.term}, {vote} and a log up to index {core.log.last}{commit}"
+    return f"{id} restarts as a follower; its disk has {disk}."
 
 
 def _partition(cluster: Cluster, *ids: str) -> str:

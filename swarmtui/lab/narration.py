@@ -98,6 +98,8 @@ class Receipt:
                 yield self._read_request(effects)
         if core.log.commit > self.commit:
             reason = "a majority has that entry" if core.role.kind is Role.LEADER else "the leader has done so"
+            if isinstance(message, Append) and core.log.commit > message.previous_index + len(message.entries):
+                reason += " and an earlier AppendEntries showed that their logs match that far"
             yield f"commits up to index {core.log.commit}, because {reason}"
 
     def _vote(self, request: VoteRequest, refusal: Why | None) -> str:

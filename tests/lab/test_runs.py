@@ -127,3 +127,16 @@ def test_random_moves_without_a_rule_replay_to_the_same_verdict(rule):
         again = Run(parse_script("", run.text()))
         again.play_all()
         assert again.played == run.played
+
+
+def test_the_sentences_say_where_commit_index_differs_from_figure_2():
+    votes = "timeout n1, deliver n1>n2, deliver n1>n3, deliver n2>n1, deliver n3>n1"
+    run = Run(parse_script("test", ""))
+    for move in f"{votes}, read n1, deliver n1>n2, deliver n1>n3, deliver n2>n1".split(", "):
+        run.make(move)
+    while "n3 accepts the heartbeat" not in " ".join(drawn(run)):
+        run.make(natural_move(run.cluster))
+    assert "an earlier AppendEntries showed" in " ".join(" ".join(drawn(run, 300)).split())
+    run.make("crash n3")
+    run.make("restart n3")
+    assert "which it knows is committed up to" in " ".join(drawn(run, 300))
