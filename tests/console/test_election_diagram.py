@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
+import attrs
 import pytest
 
 from swarmtui.client.recording_file import RecordingReader
@@ -35,6 +36,13 @@ def test_a_request_is_drawn_before_the_new_term_that_it_causes():
     newer = Why("newer-term/candidate", seen=7, of="n5", mine=6)
     events = [became("n4", Role.FOLLOWER, newer), said("n4", "vote granted", to="n5")]
     assert [row.text for _, row in election_rows(events)] == ["RequestVote", "n4 moves to term 7", "vote granted"]
+
+
+def test_a_leader_is_drawn_before_a_follower_that_reported_it_sooner():
+    heard = attrs.evolve(became("n4", Role.FOLLOWER, Why("leader-heard", leader="n5")), time=1.006)
+    won = attrs.evolve(became("n5", Role.LEADER), time=1.007)
+    rows = [(time, row.text) for time, row in election_rows([heard, won])]
+    assert rows == [(1.006, "n5 becomes leader"), (1.006, "n4 hears from leader n5")]
 
 
 def test_a_refusal_is_drawn_once_whichever_end_reports_it():

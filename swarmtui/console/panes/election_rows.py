@@ -5,8 +5,11 @@ Nodes report decisions, not messages. A request is drawn only if its answer was 
 
 from __future__ import annotations
 
+import math
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+
+import attrs
 
 from swarmtui.console.panes.sequence_diagram import Row
 from swarmtui.explain.elections import because, role_of
@@ -53,7 +56,7 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
     # A voter reports its new term just before its answer, but the request caused both and is drawn first.
     answers = {(one.node, one.seq, one.data.get("to")) for one in events if _step(one) in ANSWERS}
     in_new_term: set[tuple[str, int]] = set()
-    for event in events:
+    for event in _leader_first(events):
         sender = event.data.get("operands", {}).get("of", "")
         refusal = (event.data.get("by", ""), event.node, _step(event))
         if by_voters[refusal]:
@@ -65,6 +68,13 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
             if (event.node, event.seq) in in_new_term:
                 rows.insert(1, Row(event.node, "", f"{event.node} moves to term {event.term}", ink="follower"))
             yield from ((event.time, row) for row in rows)
+
+
+def _leader_first(events: Sequence[Event]) -> list[Event]:
+    """A leader sends its first heartbeat before it reports its win, so a follower's report can be older."""
+    heard = min((one.time for one in events if one.data.get("rule") == "leader-heard"), default=math.inf)
+    moved = [attrs.evolve(one, time=min(one.time, heard)) if _step(one) == "leader" else one for one in events]
+    return sorted(moved, key=lambda one: (one.time, one.data.get("rule") == "leader-heard"))
 
 
 def _step(event: Event) -> str:
