@@ -55,6 +55,9 @@ def read_cluster(cluster: Fields, context: str) -> Cluster:
 
 def read_node(node: Fields) -> Node:
     description, status = node["Description"], node["Status"]
+    address = status.text("Addr")
+    if address == "0.0.0.0":  # as Docker reports a manager that is connected to itself
+        address = node["ManagerStatus"].text("Addr").rpartition(":")[0] or address
     return Node(
         id=node.text("ID"),
         version=node["Version"].get("Index", 0),
@@ -68,7 +71,7 @@ def read_node(node: Fields) -> Node:
             resources=read_resources(description["Resources"]),
             engine_version=description["Engine"].text("EngineVersion"),
         ),
-        status=NodeStatus(status.choice("State", NodeState.UNKNOWN), status.text("Message"), status.text("Addr")),
+        status=NodeStatus(status.choice("State", NodeState.UNKNOWN), status.text("Message"), address),
         role=NodeRole.MANAGER if "ManagerStatus" in node else NodeRole.WORKER,
     )
 

@@ -99,6 +99,29 @@ def test_errors_updates_and_logs_are_shown(console, fake_swarm):
     console(scene)
 
 
+def test_a_task_that_moves_is_not_blamed_on_an_older_failure(console, fake_swarm):
+    async def scene(screen):
+        with fake_swarm.changed:
+            service = fake_swarm.find("services", "solo")
+            fake_swarm.set_task(fake_swarm.tasks_of("solo")[0], "failed", "task: non-zero exit (3)")
+            fake_swarm.update_service(service, service["Spec"])
+            fake_swarm.kill_node("n1")
+            fake_swarm.set_task(fake_swarm.tasks_of("solo")[-1], "preparing")
+        assert "restarting" not in await screen.shows("0/1", "preparing")
+
+    console(scene)
+
+
+def test_a_manager_without_a_reported_address_and_a_pending_promotion(console, fake_swarm):
+    async def scene(screen):
+        with fake_swarm.changed:
+            fake_swarm.find("nodes", "n1")["Status"]["Addr"] = "0.0.0.0"
+            fake_swarm.find("nodes", "n4")["Spec"]["Role"] = "manager"
+        assert "192.0.2.1" in await screen.shows("promoting")
+
+    console(scene)
+
+
 @pytest.mark.parametrize(("fault", "word"), [("lose_leader", "NO LEADER"), ("disconnect", "NO CONNECTION")])
 def test_the_last_picture_stays_and_keys_answer(console, fake_swarm, fault, word):
     async def scene(screen):
@@ -142,7 +165,7 @@ def test_without_write_no_key_or_command_sends_a_change(console, fake_swarm):
 def test_with_write_each_key_asks_first(console, fake_swarm):
     async def scene(screen):
         await screen.press("N", "3", "enter")
-        await screen.shows("Change prod?", "scale solo from 1 to 3", "quorum is not affected")
+        await screen.shows("Change the swarm at prod?", "scale solo from 1 to 3", "quorum is not affected")
         await screen.press("n")
         await screen.shows("solo", "1/1")
         assert not writes(fake_swarm)
@@ -181,7 +204,7 @@ def test_a_real_swarm_is_scaled_from_a_terminal(one_node_swarm, tmp_path):
     one_node_swarm.create_service("web", command="echo ready to serve; exec sleep 1000")
     with on_terminal(RealCluster(tmp_path), "--docker n1 --write", 120, 35) as terminal:
         terminal.type("", "n1 leads", "1/1", "web.1@n1", "ready to serve")
-        terminal.type("N2\r", "Change n1?")
+        terminal.type("N2\r", "Change the swarm at n1?")
         terminal.type("y", "2/2", "web.2@n1")
     assert len(one_node_swarm.running_tasks("web")) == 2
 

@@ -15,6 +15,7 @@ A service that is merely on its way, or stopped, has no trouble.
 from __future__ import annotations
 
 import enum
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
@@ -34,6 +35,8 @@ from swarmtui.wire.host_calls import HostReport
 
 if TYPE_CHECKING:  # it loads trio, which the console's first frame does not wait for
     from swarmtui.commands.query.views import Tables
+
+_ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")  # Docker does not say why that task failed
 
 Standing = tuple[Service, Sequence[Task], Convergence]
 """A service, its tasks, and how far it is."""
@@ -78,6 +81,8 @@ def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now
     if (update := current_update(service)) is not None and update.state.is_paused:
         was_only_restarted = service.previous_spec is None and service.spec.task_template.force_update > 0
         why = " (start and restart count as updates)" if was_only_restarted and not update.state.is_rollback else ""
+        if _ENDS_WITH_TASK_ID.search(update.message) and (cause := why_behind(service, own, standing)):
+            why = f": {cause}{why}"
         return Trouble(name, Kind.PAUSED, f"{name}: {update.message}{why}", ways_on(service, own, standing))
     loop = crash_loop_of(service, own, now) if standing.wanted else None
     if loop is not None and loop.failed:
@@ -88,7 +93,9 @@ def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now
     if standing.stuck:
         return Trouble(name, Kind.STUCK, f"{name}: {'; '.join(standing.stuck)}", f"see: swarmtui service ps {name}")
     if standing.failures:
-        return Trouble(name, Kind.FAILED, f"{name}: {standing.what_failed}", where_to_look(service, own))
+        has_crashed = any(task.status.state in (TaskState.FAILED, TaskState.REJECTED) for task in own)
+        advice = where_to_look(service, own) if has_crashed else f"its restart policy is no; use: swarmtui start {name}"
+        return Trouble(name, Kind.FAILED, f"{name}: {standing.what_failed}", advice)
     return None
 
 

@@ -36,7 +36,7 @@ class SwarmOrders(OrderDispatch):
                 held = ["The view is paused; this acts on the current swarm."] if app.held else []
                 lines = (*held, *answer.question.splitlines())
                 if not await app.push_screen_wait(
-                    Confirm(Question(f"Change {swarm.context}?", "change it", lines, "", shown))
+                    Confirm(Question(f"Change the swarm at {swarm.context}?", "change it", lines, "", shown))
                 ):
                     app.echo("")
                     return

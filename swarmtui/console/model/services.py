@@ -146,12 +146,12 @@ class TaskRow:
 @lru_cache(maxsize=8192)  # a filter reads every event for every frame
 def brief(error: str) -> str:
     """A reason for a narrow column: what says most stands first, as `exit 1: why` for `task: non-zero exit (1): why`."""
-    error = error.replace(_UPDATE_FAILED, ": ")
+    error = _UPDATE_FAILED.sub(": ", error)
     return _NO_NODE.sub(r"no node fits: \1", _EXIT.sub(r"exit \1", error))
 
 
 _EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)")  # as the agent words it
-_UPDATE_FAILED = " due to failure or early termination of task "  # as the updater does
+_UPDATE_FAILED = re.compile(r" due to failure or early termination of task (\w{25}: )?")  # Docker's updater gives an ID
 _NO_NODE = re.compile(r"^no suitable node \((.*)\)$")  # as the scheduler does
 
 
@@ -323,7 +323,8 @@ def _why_short(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[Servi
     if paused:
         return ServiceState.STARTING, f"paused with {' '.join(sorted({task.node for task in paused}))}"
     waiting = {task.name for task in wanted_tasks if not task.is_running}
-    ended = [task for task in tasks if task.name in waiting and task.state in (TaskState.FAILED, TaskState.REJECTED)]
+    replaced = {task.name: task for task in reversed(tasks) if task.past and task.name in waiting}  # the newest of each
+    ended = [task for task in replaced.values() if task.state in (TaskState.FAILED, TaskState.REJECTED)]
     if ended:
         latest = max(ended, key=lambda task: task.since)
         return ServiceState.RESTARTING, f"restarting: {brief(latest.error)}" if latest.error else "restarting"

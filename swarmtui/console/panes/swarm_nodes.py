@@ -55,8 +55,11 @@ class SwarmNodes(NodeStrip):
 def _values(node: NodeRow) -> dict[str, Span]:
     assert node.record is not None
     look, state = LOOKS[node.condition], node.record.status.state
+    role = (look.word, look.ink) if node.is_manager else ("worker", "follower")
+    if node.record.spec.role is not node.record.role and node.condition.answers:
+        role = ("demoting" if node.is_manager else "promoting", "warn")
     return {
-        "role": (look.word, look.ink) if node.is_manager else ("worker", "follower"),
+        "role": role,
         "status": (state.value, STATE_INKS.get(state, "unsure")),
         "availability": (node.availability.value, "quiet" if node.availability is Availability.ACTIVE else "paused"),
         "address": (node.address, "quiet"),

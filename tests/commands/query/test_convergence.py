@@ -7,6 +7,7 @@ import attrs
 from swarmtui.commands.deploy.apply_file import ended_services
 from swarmtui.commands.framework.output import SlotMark
 from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.service_health import trouble_of
 from swarmtui.commands.query.views import Tables
 from swarmtui.commands.waiting.services import _progress
 from swarmtui.objects.counting import replica_counts
@@ -211,6 +212,7 @@ def test_a_task_that_is_never_restarted_has_failed_with_its_node():
     for node, state, why in ((down, TaskState.RUNNING, "n1 is down"), (drained, TaskState.SHUTDOWN, "n1 is drained")):
         lost = task(1, state, desired=TaskState.SHUTDOWN, spec=once)
         assert convergence_of(web, [lost], [node]).failures == (why,)
+        assert trouble_of(web, [lost], convergence_of(web, [lost], [node]), 0).see.endswith("swarmtui start web")
         assert convergence_of(web, [lost, successor], [node, NODES[1]]).failures == ()
 
 
