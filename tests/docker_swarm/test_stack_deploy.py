@@ -12,7 +12,10 @@ from contextlib import contextmanager
 
 import pytest
 
+from swarmtui.commands.machine.machine import ThisMachine
+from swarmtui.objects.stacks import STACK_LABEL
 from tests.cluster.conftest import RealCluster
+from tests.commands.docker_swarm.conftest import Shell
 from tests.container_engine import IMAGE, busybox_archive, why_none
 from tests.docker_swarm.real_swarm import BRIDGE_ADDRESS, real_swarm, wait_until
 
@@ -217,6 +220,17 @@ def test_a_terminal_is_asked_and_no_changes_nothing(project):
     assert b"n1: deploy stack app" in question
     assert b"create service app_web" in question
     assert project.names("service") == []
+
+
+def test_the_question_names_a_new_image_and_variables_but_no_values(project, monkeypatch):
+    project.swarm.create_service("app_web", "--replicas=1", "--env=A=1", "--env=B=old", f"--label={STACK_LABEL}=app")
+    project.write({"web": box(image="box:2", environment={"A": "1", "B": "new", "C": "$$"})})
+    monkeypatch.chdir(project.directory)
+    shell = Shell("n1", monkeypatch, machine=ThisMachine())
+    shell.on_terminal(lambda: False)
+    shell("--write stack deploy --resolve-image never", expect=1)
+    assert "update service app_web: image box:1 -> box:2; variables B, C\n" in shell.questions[0]
+    assert "overwrites the spec that a rollback returns to" in shell.questions[0]
 
 
 def test_a_timeout_and_ctrl_c_leave_the_deploy_to_docker(project):

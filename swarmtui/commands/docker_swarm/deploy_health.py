@@ -87,13 +87,14 @@ def _count(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Count:
     activity += ["stopping" for task in tasks if task.state == "running" and not task.is_live]
     obstacles = [task.error for task in current if task.is_unplaceable]
     obstacles += [f"not restarted after: {task.error or 'exit code 0'}" for task in ended if task not in completed]
+    has_old_tasks = any(task.state == "running" and not task.is_current for task in tasks)
     has_no_node = mode.startswith("Global") and not wanted
     obstacles += ["no node is eligible"] if has_no_node else []
     return _Count(
         ready,
         wanted,
         is_reached=len(running) == len(live) <= wanted <= len(ready) and not activity and not has_no_node,
-        word="completed" if is_job or (completed and not running) else "running",
+        word="completed" if is_job or (completed and not running) else "updated" if has_old_tasks else "running",
         activity=", ".join(f"{number} {state}" for state, number in sorted(Counter(activity).items())),
         obstacle="" if activity else "; ".join(dict.fromkeys(obstacles)),
     )

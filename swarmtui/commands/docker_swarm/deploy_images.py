@@ -39,7 +39,7 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], l
         elif await _is_on_manager(swarm, image):
             plan.warnings.append(f"{problem}; the manager has a copy, and tasks fail on nodes that do not")
         elif key in built:
-            plan.errors.append(f"{problem}; set image to a name in a registry, then run: swarmtui build --push")
+            plan.errors.append(f"{problem}; name a registry in image and log in to it, then run: swarmtui build --push")
         else:
             plan.errors.append(
                 f"{problem}; push it or run docker login, or use --resolve-image never if the nodes have it"

@@ -12,12 +12,17 @@ from typing import Any
 
 import attrs
 
+from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.project.compose.volumes import is_path
 from swarmtui.project.export.stack_file import SwarmFile, is_refused_name
 
 NAME_LENGTH_MAX = 63
 PORT_DIGITS_MAX = 5
+UPDATE_NOTES = (
+    "Docker replaces tasks only where these or other container settings differ",
+    "every update, even without a difference, overwrites the spec that a rollback returns to",
+)
 BUILT_IN_NETWORKS = ("host", "bridge", "none")
 
 
@@ -61,7 +66,9 @@ def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
             plan.warnings.append(f"{name} is not in the file and keeps running; remove it with --prune")
     for key, service in plan.tables["services"].items():
         name = plan.name_of(key)
-        plan.changes.append(f"{'update' if name in deployed else 'create'} service {name}")
+        plan.changes.append(
+            _update_text(name, service, deployed[name]) if name in deployed else f"create service {name}"
+        )
         if name in deployed:
             _check_mode(plan, key, service.get("deploy", {}), deployed[name])
         elif name in plan.existing["services"]:
@@ -70,8 +77,22 @@ def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
             rule = f"use at most {NAME_LENGTH_MAX} characters and no dot, and end with a letter or digit"
             plan.errors.append(f"{key}: invalid service name {name!r}: {rule}")
         plan.warnings += [f"{key}: {text}" for text in _mount_warnings(plan, service, deployed.get(name))]
+    if deployed.keys() & map(plan.name_of, plan.tables["services"]):
+        plan.changes += UPDATE_NOTES
     _check_ports(plan)
     _check_external(plan)
+
+
+def _update_text(name: str, service: Mapping[str, Any], deployed: Mapping[str, Any]) -> str:
+    """Only the docker command knows the whole new spec, so just the image and the variables are compared."""
+    container = deployed["Spec"]["TaskTemplate"]["ContainerSpec"]
+    old, new = container["Image"].partition("@")[0], service.get("image", "").partition("@")[0]
+    entries = redacted({"Env": [f"{key}={value}" for key, value in service.get("environment", {}).items()]})["Env"]
+    changed = sorted({entry.partition("=")[0] for entry in {*entries} ^ {*container.get("Env", ())}})
+    parts = [f"image {old} -> {new}"] * (old not in (new, f"{new}:latest")) + [
+        f"variables {', '.join(changed)}"
+    ] * bool(changed)
+    return f"update service {name}: {'; '.join(parts) or 'same image name and variables'}"
 
 
 def _check_mode(plan: Plan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:

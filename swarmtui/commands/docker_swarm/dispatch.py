@@ -20,21 +20,25 @@ WORKS_WITHOUT_LEADER = (("status",), ("events",))
 IN_DOCKER = {
     "service create",
     "node rm",
+    "swarm init",
     *(f"{kind} {verb}" for kind in ("secret", "config") for verb in ("create", "ls", "inspect", "rm")),
 }
 """The refused commands that the docker command has under the same name."""
 ON_THE_NODE = {"exec", "attach", "cp", "top", "stats"}
 ALTERNATIVES = {
-    "up": "--write stack deploy STACK",
-    "down": "--write stack rm STACK",
-    "start": "--write service scale SERVICE=1",
-    "stop": "--write service scale SERVICE=0",
-    "service rebalance": "--write restart SERVICE",
+    "up": "stack deploy STACK",
+    "down": "stack rm STACK",
+    "start": "service scale SERVICE=1",
+    "stop": "service scale SERVICE=0",
+    "service rebalance": "restart SERVICE",
     "explain": "service ps --no-trunc SERVICE",
     "port": "service ls",
     "ls": "stack ls",
 }
 _HINT = re.compile(r"\b(see:?|with:|use:) swarmtui (?!--docker)")
+_CHANGE = re.compile(
+    r"service (scale|update|rollback|rm)|stack (deploy|rm)|node (update|promote|demote)|scale|restart|drain|activate"
+)
 
 
 async def run_on_docker(command: Command, context: Context, arguments: Arguments) -> None:
@@ -68,8 +72,12 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
 
 
 def with_context(text: str, name: str) -> str:
-    """Adds `--docker NAME` to the commands that a message suggests, which would otherwise go to a local cluster."""
-    return _HINT.sub(lambda hint: f"{hint[0]}--docker {shlex.quote(name)} ", text)
+    """Adds `--docker NAME` and any `--write` to the commands that a message suggests, so that they can be pasted."""
+
+    def completed(hint: re.Match[str]) -> str:
+        return f"{hint[0]}--docker {shlex.quote(name)} " + ("--write " if _CHANGE.match(text, hint.end()) else "")
+
+    return _HINT.sub(completed, text)
 
 
 def _refusal(words: str, name: str) -> str:

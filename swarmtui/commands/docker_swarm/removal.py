@@ -101,4 +101,4 @@ async def _have_stopped(context: Context, stack: str) -> bool:
 async def _wait(context: Context, stack: str, condition: Callable[[], Awaitable[bool]]) -> None:
     with trio.move_on_after(STOP_TIMEOUT_S):
         return await wait_until(context, condition)
-    raise CommandFailed(f"timed out waiting for {stack} to stop; try again with: swarmtui --write stack rm {stack}")
+    raise CommandFailed(f"timed out waiting for {stack} to stop; try again with: swarmtui stack rm {stack}")

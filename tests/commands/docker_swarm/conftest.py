@@ -30,8 +30,8 @@ class NoLocalCluster:
 
 
 class Shell:
-    def __init__(self, context, monkeypatch):
-        self.context, self._monkeypatch = context, monkeypatch
+    def __init__(self, context, monkeypatch, machine=None):
+        self.context, self._monkeypatch, self._machine = context, monkeypatch, machine or NoLocalCluster()
         self.questions = []
 
     def __call__(self, line, expect=0):
@@ -40,7 +40,7 @@ class Shell:
     def run(self, parsed, expect):
         out, err = io.StringIO(), io.StringIO()
         terminal = Terminal(out, err, parsed.format, parsed.arguments.flag("quiet"), 200)
-        code = run_command.run(parsed, terminal, NoLocalCluster())
+        code = run_command.run(parsed, terminal, self._machine)
         assert code == expect, (parsed.command.words, out.getvalue(), err.getvalue())
         return Result(out.getvalue(), err.getvalue())
 

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from swarmtui.commands.docker_swarm.dispatch import with_context
 from swarmtui.commands.framework.command import Risk
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.grammar import UsageProblem, parse
@@ -62,6 +63,24 @@ def test_tasks_of_a_dead_node_do_not_count_and_its_logs_are_named(shell, fake_sw
 def test_a_task_has_dockers_own_error(shell, fake_swarm):
     fake_swarm.set_task(fake_swarm.tasks_of("solo")[0], "rejected", "No such image: box:1")
     assert "No such image: box:1" in shell("service ps --no-trunc solo").out
+
+
+def test_a_paused_update_has_its_cause_and_commands_that_can_be_pasted(shell, fake_swarm):
+    service = fake_swarm.find("services", "solo")
+    fake_swarm.update_service(service, service["Spec"] | {"TaskTemplate": {"ContainerSpec": {"Image": "nope"}}})
+    task = fake_swarm.tasks_of("solo")[-1]
+    fake_swarm.set_task(task, "rejected", "No such image: nope")
+    message = f"update paused due to failure or early termination of task {task['ID']}"
+    service["UpdateStatus"] |= {"State": "paused", "Message": message}
+    text = shell("status").out
+    assert f"{message}: No such image: nope" in text
+    assert "roll back with: swarmtui --docker prod --write service rollback solo" in text
+
+
+def test_exactly_the_suggested_changes_get_write():
+    for command in filter(lambda command: command.on_docker, REGISTRY.values()):
+        hint = with_context(f"see: swarmtui {command.words} x", "prod")
+        assert ("--write" in hint) == (command.risk is not Risk.READ), hint
 
 
 def test_without_a_leader_status_says_so_and_the_rest_exits_with_4(shell, fake_swarm):
