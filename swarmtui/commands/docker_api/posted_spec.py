@@ -71,10 +71,10 @@ def read_spec(
 
 def _with_task_networks(body: Json) -> Json:
     """Before API 1.44, a service's networks could stand beside its task template. The SDK for Python still sends them there."""
-    task, rest = body.get("TaskTemplate"), {key: value for key, value in body.items() if key != "Networks"}
-    if not isinstance(task, dict) or task.get("Networks"):
-        return rest
-    return rest | {"TaskTemplate": task | {"Networks": body.get("Networks")}}
+    match body:
+        case {"Networks": networks, "TaskTemplate": dict(task), **rest}:
+            return {**rest, "TaskTemplate": task | {"Networks": task.get("Networks") or networks}}
+    return body
 
 
 def _container(spec: ContainerSpec, task: Json) -> ContainerSpec:
