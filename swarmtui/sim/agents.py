@@ -45,6 +45,9 @@ class Process:
     task: Task
     status: TaskStatus
     execution: Execution | None = None
+    state_since: float = (
+        0.0  # in simulated time: as in a real agent, setting the clock does not affect the monitor period
+    )
 
 
 @attrs.define(eq=False)
@@ -208,6 +211,7 @@ class SimulatedAgent:
     def _set(self, process: Process, state: TaskState, error: str = "") -> None:
         wall = max(self.scheduling.wall, process.status.timestamp + 1e-6)
         process.status = attrs.evolve(process.status, state=state, timestamp=wall, error=error)
+        process.state_since = self.cluster.now
         self.unsaid[process.task.id] = None
 
     def _varied_step(self, process: Process) -> TaskState | None:
@@ -251,7 +255,7 @@ class SimulatedAgent:
         may_fail = self.scheduling.trouble_goes_on and not self.cluster.parameters.updates
         if may_fail and self.rng.random() < FAILURE_SHARE:
             self._set(process, TaskState.FAILED, error="it ended by itself")
-        elif not status.passed_monitor and 0 < process.task.monitor_s <= self.scheduling.wall - status.timestamp:
+        elif not status.passed_monitor and 0 < process.task.monitor_s <= self.cluster.now - process.state_since:
             process.status = attrs.evolve(status, timestamp=status.timestamp + 1e-6, passed_monitor=True)
             self.unsaid[process.task.id] = None
 

@@ -163,7 +163,7 @@ class Scheduling:
                 return f"{service.name}: {found} of {wanted}"
             if service.is_job and places and (owed := unfinished(service, len(places))):
                 return owed
-            if old := _outdated(store, service, store.index):
+            if places and (old := _outdated(store, service, store.index)):  # without a node, an update has to wait
                 return f"{service.name}: {old} replaced"
         if self.operator.is_varied and (left := _unreaped(store)):
             return left
