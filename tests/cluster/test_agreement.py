@@ -62,7 +62,7 @@ CREATED = {
 # By service: the headline's word, and words of the reason. The worst comes last.
 BROKEN = {
     "failed": ("FAILED", "tasks failed"),
-    "nowhere": ("STUCK", "do not satisfy"),
+    "nowhere": ("STUCK", "no suitable node"),
     "sick": ("UNHEALTHY", "unhealthy"),
     "crashes": ("CRASHING", "crashing"),
     "updated": ("UPDATE PAUSED", "update paused"),
@@ -82,6 +82,7 @@ class Story:
 
 
 def reason_in(text: str) -> str:
+    text = text.replace("no node fits", "no suitable node")  # the console's short form; the rest may be cut off
     return next((words for _, words in BROKEN.values() if words in text), text)
 
 

@@ -203,7 +203,9 @@ def _slot_progress(name: str, service: Service, tasks: Sequence[Task], nodes: Ma
     state = task.status.state
     if clean and _runs(task):
         return SlotProgress(name, SlotMark.RUNNING, "running")
-    if state <= TaskState.PENDING and task.status.error:
+    own_node = None if task.slot else nodes.get(task.node_id)
+    awaits_own_node = own_node is not None and own_node.status.state is not NodeState.READY
+    if state <= TaskState.PENDING and task.status.error and not awaits_own_node:
         return SlotProgress(name, SlotMark.FAILED, task.status.error, trouble=True)
     if state.is_terminal:
         text = f"{state.name.lower()}: {task.status.error or 'to be replaced'}"

@@ -239,3 +239,12 @@ def test_a_global_service_has_not_failed_on_a_node_where_it_is_not_to_run():
     for case, other in others.items():
         standing = convergence_of(service, tasks, [NODES[0], *other])
         assert (standing.is_reached, standing.wanted, standing.what_failed) == (True, 1, ""), case
+
+
+def test_a_global_task_that_waits_for_its_own_node_is_not_stuck():
+    """A node that is being stopped gets a replacement until it is marked down, which never happens if the quorum goes with it."""
+    agent = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=GlobalMode()))
+    waiting = task(0, TaskState.PENDING, status=TaskStatus(TaskState.PENDING, error="no suitable node"))
+    stopping = attrs.evolve(NODES[0], status=NodeStatus(NodeState.DISCONNECTED))
+    assert convergence_of(agent, [waiting], [stopping]).stuck == ()
+    assert convergence_of(agent, [waiting], NODES).stuck == ("no suitable node",)
