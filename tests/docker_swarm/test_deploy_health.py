@@ -73,3 +73,11 @@ async def test_a_lasting_outage_is_reported_once_and_ends_the_wait(autojump_cloc
     with pytest.raises(TryLater, match="its state is unknown: no leader"):
         await StackWatch(Leaderless(), "shop", out, quiet=False).wait(["shop_web"], float("inf"))
     assert out.items == [Note("no leader; still waiting")]
+
+
+def test_a_rejected_task_that_docker_is_about_to_replace_is_part_of_a_crash_loop():
+    """Docker waits for the restart delay before it replaces a task that was rejected while it was being prepared."""
+    health = ServiceHealth("web", ())
+    for attempt in range(3):
+        state = health.observe(WEB, [task(str(attempt), "rejected", "ready", error="No such image")], 5.0 * attempt)
+    assert (state.mark, state.text) == (SlotMark.FAILED, "0/1 running; keeps failing: No such image")

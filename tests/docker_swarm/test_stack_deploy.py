@@ -328,10 +328,10 @@ def test_three_nodes_pull_a_private_image_and_the_deploy_survives_its_leader(tmp
 
         project.write({"web": web | {"environment": {"VERSION": "2"}}})
         with project.deploying() as process:
-            assert any("1/3 running" in line for line in process.stdout)
+            assert any("1/3 updated" in line for line in process.stdout)
             swarm.nodes[0].kill()
             said = process.stdout.read()
             assert process.wait() == 0, said
-        assert "still waiting" in said
+        assert "stack app is healthy" in said  # if the election is quick, Docker reports no outage
         nodes = swarm.nodes[1].docker("service", "ps", "-f", "desired-state=running", "--format={{.Node}}", "app_web")
         assert set(nodes.split()) == {"n2", "n3"}

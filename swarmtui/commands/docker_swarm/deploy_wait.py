@@ -64,11 +64,11 @@ class StackWatch:
                 for state in states:
                     if not self._quiet and state not in self._states and state.mark is not SlotMark.FAILED:
                         self._out.show(Line(f"{state.name}: {state.text}"))
-                marks = {state.mark for state in states}
+                marks, before = [state.mark for state in states], [state.mark for state in self._states]
                 # A failure must hold for two polls: a service that has just become healthy may be its cure.
-                has_failed = marks <= {SlotMark.RUNNING, SlotMark.FAILED} and states == self._states
+                has_failed = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == before
                 self._states, self._outage, answered_at = states, "", trio.current_time()
-                if has_failed or marks == {SlotMark.RUNNING}:
+                if has_failed or {*marks} == {SlotMark.RUNNING}:
                     return
             await trio.sleep(POLL_S)
 
