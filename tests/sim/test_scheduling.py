@@ -72,8 +72,9 @@ def test_the_table_of_transitions_holds_and_every_row_is_met(monkeypatch: pytest
 )
 def test_a_transition_that_is_not_in_the_table_is_noticed(monkeypatch: pytest.MonkeyPatch, name: str, wrong: object):
     monkeypatch.setattr(f"swarmtui.manager.{name}", wrong)
+    clusters = (SimulatedCluster(seed, attrs.evolve(CALM, varied=True)) for seed in range(1, 6))
     with pytest.raises(SimulationFailure, match="changes by the table"):
-        SimulatedCluster(1, attrs.evolve(CALM, varied=True)).run()
+        list(map(SimulatedCluster.run, clusters))  # not every run scales a service down
 
 
 def test_in_a_calm_cluster_one_leadership_schedules():
