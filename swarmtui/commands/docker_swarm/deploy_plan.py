@@ -89,9 +89,11 @@ def _update_text(name: str, service: Mapping[str, Any], deployed: Mapping[str, A
     old, new = container["Image"].partition("@")[0], service.get("image", "").partition("@")[0]
     entries = redacted({"Env": [f"{key}={value}" for key, value in service.get("environment", {}).items()]})["Env"]
     changed = sorted({entry.partition("=")[0] for entry in {*entries} ^ {*container.get("Env", ())}})
-    parts = [f"image {old} -> {new}"] * (old not in (new, f"{new}:latest")) + [
-        f"variables {', '.join(changed)}"
-    ] * bool(changed)
+    parts = []
+    if old not in (new, f"{new}:latest"):
+        parts.append(f"image {old} -> {new}")
+    if changed:
+        parts.append(f"variables {', '.join(changed)}")
     return f"update service {name}: {'; '.join(parts) or 'same image name and variables'}"
 
 
