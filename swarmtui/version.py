@@ -1,6 +1,6 @@
 """The version of this program, which imports nothing else."""
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 FIRST_RELEASE = "0.1.0"
 
