@@ -86,8 +86,8 @@ def needs_own_port(health: HealthConfig | None) -> bool:
     match health.test if health is not None else ():
         case (Kind.TCP,):
             return True
-        case (Kind.HTTP, address):
-            return address.startswith("/")
+        case (Kind.TCP | Kind.HTTP, address):
+            return address.startswith("/") or "Task.Port" in address
     return False
 
 

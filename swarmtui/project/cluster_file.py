@@ -41,7 +41,7 @@ from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.depends_on import check_dependencies, with_jobs
 from swarmtui.project.compose.ignored import ignored_notes
 from swarmtui.project.compose.networks import with_networks
-from swarmtui.project.compose.ports import refuse_shared_ports, sharing_notes, start_first_notes
+from swarmtui.project.compose.ports import sharing_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
 from swarmtui.project.compose.service import ReadFile, Surroundings, read_service
 from swarmtui.project.loader import FileText, ProjectReader, is_cluster_file
@@ -257,7 +257,6 @@ def _services(top: Table, surroundings: Surroundings) -> dict[str, ServiceSpec]:
         with top.problems.collecting():
             services[key] = read_service(key, value, f"services.{key}", surroundings, top.problems)
     services = with_networks(services, top, surroundings.notes)
-    refuse_shared_ports(services, top.problems)
     check_dependencies(services, top.problems)
     return with_jobs(services)
 

@@ -130,3 +130,15 @@ async def test_a_containers_check_goes_only_to_ports_that_lead_into_it(tmp_path:
         assert await check(address, PortConfig(other, 80), bound) == "/ returned 503"
         assert await check("http://localhost/", bound) == await check("/", bound) == "/ returned 503"
         assert await check(address, bound) == f"container port {other} is not published; add it to `ports`"
+
+
+@pytest.mark.parametrize("test", [("TCP", "{{.Task.Port}}"), ("HTTP", "http://localhost:{{.Task.Port}}/")])
+async def test_a_check_may_name_its_port_with_a_template(tmp_path: Path, test: tuple[str, ...]) -> None:
+    async with running(tmp_path, f"{SERVE} 127.0.0.1 $PORT", test, PortConfig(free_port())) as task:
+        await until_well(task.probe)
+
+
+@pytest.mark.parametrize("test", [("TCP", "x{{.Task.Slot}}"), ("HTTP", "http://localhost:x{{.Task.Slot}}/")])
+async def test_a_template_that_gives_no_port_fails_the_check(tmp_path: Path, test: tuple[str, ...]) -> None:
+    async with running(tmp_path, "true", test, PortConfig(free_port())) as task:
+        assert (await task.probe()).startswith("invalid port in the health check: ")

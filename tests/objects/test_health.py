@@ -39,6 +39,9 @@ def refusal(text: str) -> str:
         ('{ http = "http://localhost:9200/" }', ("HTTP", "http://localhost:9200/")),
         ("{ tcp = true }", ("TCP",)),
         ('{ tcp = "5432" }', ("TCP", "5432")),
+        ('{ tcp = "{{add 4999 .Task.Slot}}" }', ("TCP", "{{add 4999 .Task.Slot}}")),
+        ('{ http = "http://localhost:{{ .Task.Port }}/" }', ("HTTP", "http://localhost:{{ .Task.Port }}/")),
+        ('{ http = "/{{ .Service.Name }}" }', ("HTTP", "/{{ .Service.Name }}")),
         ('{ output = "ready to accept connections" }', ("OUTPUT", "ready to accept connections")),
     ],
 )
@@ -65,6 +68,9 @@ def test_the_times_of_a_health_check() -> None:
         ('{ http = "https://localhost/" }', "unsupported URL"),
         ('{ http = "http://example.com/" }', "unsupported URL"),
         ('{ http = "health" }', "unsupported URL"),
+        ('{ tcp = "{{.Task.Prot}}" }', "did you mean {{.Task.Port}}?"),
+        ('{ tcp = "{{.Service.Name}}" }', "from 1 to 65535, not '{{.Service.Name}}'"),
+        ('{ http = "http://{{.Node.Hostname}}/" }', "unsupported URL"),
         ("{ tcp = 70000 }", "from 1 to 65535"),
         ("{ tcp = false }", "omit it for no health check"),
         ('{ tcp = true, interval = "often" }', "services.web.healthcheck.interval: invalid duration 'often'"),
@@ -79,6 +85,7 @@ def test_a_check_of_the_tasks_port_needs_one() -> None:
     assert "the service has none; publish one with ports, or specify it" in refusal(
         f"{DB}healthcheck = {{ tcp = true }}\n"
     )
+    assert "the service has none" in refusal(DB + 'healthcheck.http = "http://localhost:{{.Task.Port}}/"')
     services(f"{DB}healthcheck = {{ tcp = 5432 }}\n")
     services('[services.db]\ncommand = "postgres -p {{.Task.Port}}"\nhealthcheck = { tcp = true }\n')
 

@@ -8,6 +8,7 @@ import pytest
 
 from swarmtui.objects.specs import PortConfig, ServiceSpec
 from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file
+from swarmtui.project.compose.ports import port_conflicts
 
 
 def services(text: str, **environment: str) -> dict[str, ServiceSpec]:
@@ -95,17 +96,18 @@ def test_tasks_that_would_share_a_port_are_told_of() -> None:
 @pytest.mark.parametrize(
     ("first", "second", "said"),
     [
-        ("8000:8000", "8000:auto", "port 8000 is already published by a"),
-        ("8000:80", "8001:80", "service a already listens on port 80"),
-        ("8000:80", "80:auto", "service a already listens on port 80"),
-        ("80:auto", "8000:80", "port 80 is already published by a"),
+        ("8000:8000", "8000:auto", "both need port 8000; start one"),
+        ("8000:80", "8001:80", 'both need port 80; use "8001:auto"'),
+        ("8000:80", "80:auto", "both need port 80; start one"),
+        ("80:auto", "8000:80", 'both need port 80; use "8000:auto"'),
     ],
 )
-def test_two_services_that_need_the_same_port_are_refused(first: str, second: str, said: str) -> None:
+def test_two_services_that_need_the_same_port_cannot_run_together(first: str, second: str, said: str) -> None:
     text = "".join(
         f"[services.{name}]\ncommand = 'x'\nports = ['{port}']\n" for name, port in (("a", first), ("b", second))
     )
-    assert f"line 6: services.b.ports: {said}" in refusal(text)
+    (conflict,) = port_conflicts(services(text))
+    assert conflict.startswith(f"a and b cannot run together: {said}")
 
 
 @pytest.mark.parametrize("runtime", ["process", "container"])

@@ -223,10 +223,6 @@ def test_variables_are_replaced_everywhere_and_missing_ones_noted():
         ("[nodes.n1]\nlabels = 3", 'nodes.n1.labels: must be a table or a list of "KEY=value"'),
         ("[cluster]\nname = '${'", "cluster.name: missing variable name after ${"),
         ("[services]\nweb = 3", "services.web: must be a table, not 3"),
-        (
-            "[services.a]\ncommand='x'\nports=[80]\n[services.b]\ncommand='x'\nports=['80:auto']",
-            "services.b.ports: port 80 is already published by a",
-        ),
     ],
 )
 def test_wrong_files_are_refused_by_key(text, sentence):

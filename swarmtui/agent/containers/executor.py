@@ -81,9 +81,9 @@ class ContainerExecutor:
         )
 
     def _expand_check(self, task: Task) -> HealthConfig | None:
-        """Returns the service's health check with the templates in its command expanded."""
+        """Returns the service's health check with its templates expanded. `Task.Port` gives 0, which stands for the first port."""
         check = task.spec.container_spec.healthcheck
-        if check is None or check.test[:1] not in ((Kind.COMMAND,), (Kind.SHELL,)):
+        if check is None or check.test[:1] == (Kind.OUTPUT,):
             return check
         return attrs.evolve(
             check, test=tuple(fill_for_task(word, task, self._around.node, 0, str) for word in check.test)

@@ -80,7 +80,7 @@ def probe_from_outside(test: tuple[str, ...], connect: Connect, directory: Path,
     """A check that runs no command. A `tcp` check passes if its connection stays open for `open_for_s`."""
     match test:
         case (Kind.TCP, *rest):
-            return partial(check_tcp, connect, int(rest[0]) if rest else 0, open_for_s)
+            return partial(check_tcp, connect, rest[0] if rest else "0", open_for_s)
         case (Kind.HTTP, address):
             return partial(check_http, connect, address)
         case (Kind.OUTPUT, text):

@@ -7,6 +7,8 @@ from urllib.parse import urlsplit
 
 import trio
 
+from swarmtui.objects.specs import PORT_MAX
+from swarmtui.parsing.tables import as_integer
 from swarmtui.util import loopback
 
 STATUS_LINE_BYTES_MAX = 8 * 1024
@@ -25,9 +27,9 @@ class NothingListens(NotConnected):
         super().__init__(f"nothing listens on port {port}")
 
 
-async def check_tcp(connect: Connect, port: int, open_for_s: float) -> str:
+async def check_tcp(connect: Connect, named: str, open_for_s: float) -> str:
     try:
-        stream, port = await connect(port)
+        stream, port = await connect(_port_number(named))
     except NotConnected as error:
         return str(error)
     async with stream:
@@ -43,7 +45,8 @@ async def check_http(connect: Connect, address: str) -> str:
     path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
     host = f"[{loopback.IPV6}]" if parts.hostname == loopback.IPV6 else parts.hostname
     try:
-        stream, port = await connect(0 if is_path else parts.port or 80)
+        named = parts.netloc.rpartition("@")[2].rpartition("]")[2].partition(":")[2]
+        stream, port = await connect(0 if is_path else _port_number(named or "80"))
     except NotConnected as error:
         return str(error)
     request = f"GET {path} HTTP/1.1\r\nHost: {host}:{port}\r\nUser-Agent: swarmtui\r\nAccept: */*\r\nConnection: close\r\n\r\n"
@@ -56,6 +59,14 @@ async def check_http(connect: Connect, address: str) -> str:
     if not status:
         return f"port {port} does not speak HTTP"
     return "" if status < 400 else f"{path} returned {status}"
+
+
+def _port_number(text: str) -> int:
+    """A template can expand to any text. Raises NotConnected."""
+    try:
+        return as_integer(text, 0, PORT_MAX)
+    except ValueError as error:
+        raise NotConnected(f"invalid port in the health check: {error}") from None
 
 
 async def _final_status(stream: trio.SocketStream) -> int:

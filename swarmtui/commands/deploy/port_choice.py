@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.fixed_ports import runs_alone, taken_by_program
@@ -16,12 +17,19 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ANY_PORT, EPHEMERAL_PORTS, EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode
 from swarmtui.platforms.ports import bind_error
+from swarmtui.project.compose.ports import port_conflicts
 from swarmtui.util import loopback
 
 PRIVILEGED_PORT_MAX = 1023
 
 Probe = Callable[[PortConfig], int]
 """Returns the errno of listening on the published port, or 0."""
+
+
+def refuse_port_conflicts(services: Mapping[str, ServiceSpec]) -> None:
+    """Raises CommandFailed if these services cannot all be started."""
+    if conflicts := port_conflicts(services):
+        raise CommandFailed("\n".join(conflicts))
 
 
 async def with_chosen_ports(context: Context, wanted: Mapping[str, ServiceSpec]) -> Mapping[str, ServiceSpec]:

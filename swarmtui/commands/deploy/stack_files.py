@@ -18,6 +18,7 @@ from swarmtui.commands.deploy.cluster_files import (
 from swarmtui.commands.deploy.compose_files import compose_files
 from swarmtui.commands.deploy.network_check import check_declared_networks
 from swarmtui.commands.deploy.plan import NO_PROJECT, name_of
+from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.deploy.volume_check import check_declared_volumes
 from swarmtui.commands.framework.command import Arguments, Context
@@ -79,6 +80,7 @@ async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFi
     file = read_project_files(paths, choice, place.start, place.environment, name_of(directory), existing=existing)
     if not file.services:
         raise CommandFailed(f"{paths[0].name}: no services defined")
+    refuse_port_conflicts(file.services)
     for note in file.notes:
         context.out.show(Note(note))
     file = await with_images(context, file, directory, again=False)

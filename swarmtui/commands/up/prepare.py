@@ -11,6 +11,7 @@ import attrs
 from swarmtui.commands.deploy.network_check import check_declared_networks
 from swarmtui.commands.deploy.other_project import refuse_second_project
 from swarmtui.commands.deploy.plan import UpPlan, plan_up
+from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.timing import with_timing
 from swarmtui.commands.deploy.volume_check import check_declared_volumes
 from swarmtui.commands.framework.command import Context
@@ -34,6 +35,7 @@ async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
     file = with_timing(plan.file, options.timing, existing)
     running = is_running(context, plan)
     if file is not None:
+        refuse_port_conflicts(file.services)
         if not running:
             await _refuse_ports_of_others(context, file.services, plan.directory)
         await check_declared_networks(context, file.services.values(), existing if running else None)

@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 from swarmtui.objects.health import Kind
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import PORT_MAX, HealthConfig
-from swarmtui.objects.templates import check_template
+from swarmtui.objects.templates import check_template, fill_template
 from swarmtui.parsing.tables import Table, as_entries, as_integer, as_text, shown
 
 RETRIES_MAX = 1000
@@ -88,13 +88,14 @@ def parse_retries(value: str | int) -> int:
 
 def _http(value: Any) -> tuple[str, ...]:
     address = as_text(value)
+    example = _example_of(address)
     valid = 'expected a path such as "/health", or a local HTTP URL such as "http://localhost:9200/"'
-    if not address.isprintable() or " " in address:
+    if not example.isprintable() or " " in example:
         raise ValueError(f"invalid URL {address!r}: {valid}")
     if address.startswith("/"):
         return (Kind.HTTP, address)
     try:
-        parts = urlsplit(address)
+        parts = urlsplit(example)
         port = parts.port
     except ValueError:
         raise ValueError(f"invalid URL {address!r}: {valid}") from None
@@ -108,7 +109,16 @@ def _tcp(value: Any) -> tuple[str, ...]:
         return (Kind.TCP,)
     if value is False:
         raise ValueError("must be true (the task's own port) or a port number; omit it for no health check")
+    if isinstance(value, str) and "{{" in value and (example := _example_of(value)).isdecimal():
+        as_integer(example, 1, PORT_MAX)
+        return (Kind.TCP, value)
     return (Kind.TCP, str(as_integer(value, 1, PORT_MAX)))
+
+
+def _example_of(text: str) -> str:
+    """Returns what the templates could expand to, so that the text around them can be validated. Raises ValueError."""
+    check_template(text)
+    return fill_template(text, lambda field: "1" if field in ("Task.Port", "Task.Slot") else "name", lambda _: "1")
 
 
 def _output(value: Any) -> tuple[str, ...]:

@@ -32,6 +32,7 @@ _PROCESS_PORT_HINT = '"8080:auto" (each task listens on $PORT), "8080:80" or 808
 
 _CONTAINER_PORT_HINT = 'PUBLISHED:TARGET such as "8080:80"'
 _PROTOCOLS = ("tcp", "udp")
+_ONE_AT_A_TIME = "start one of them by name, or change a port"
 
 
 def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
@@ -195,22 +196,17 @@ def _expand_range(text: str) -> list[str]:
     return [f"{address}{first + step}:{inner + step}{protocol}" for step in range(last - first + 1)]
 
 
-def refuse_shared_ports(services: Mapping[str, ServiceSpec], problems: Problems) -> None:
-    """Two services that need the same port: the second would fail for ever."""
-    owners: dict[tuple[int, str], tuple[str, str]] = {}
+def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:
+    """Returns one sentence for each pair that needs the same port. A file may have such services as alternatives."""
+    owners: dict[tuple[int, str], str] = {}
+    conflicts: dict[tuple[str, str], str] = {}
     for name, service in services.items():
-        for port in service.endpoint_spec.ports:
-            if port.published_range:
-                continue
-            fixed = taken_by_program(port)
-            ours = {fixed: f"service {name} already listens on port {fixed}"} if fixed else {}
-            ours[port.published_port] = f"port {port.published_port} is already published by {name}"
-            for number, said in ours.items():
-                owner, why = owners.setdefault((number, port.protocol), (name, said))
-                if owner != name:
-                    problems.add(
-                        f"services.{name}.ports", why, "" if number == port.published_port else auto_port_hint(port)
-                    )
+        for port in (one for one in service.endpoint_spec.ports if not one.published_range):
+            for number in filter(None, (port.published_port, taken_by_program(port))):
+                if (owner := owners.setdefault((number, port.protocol), name)) != name:
+                    advice = _ONE_AT_A_TIME if number == port.published_port else auto_port_hint(port)
+                    conflicts.setdefault((owner, name), f"both need port {number}; {advice}")
+    return [f"{first} and {second} cannot run together: {why}" for (first, second), why in conflicts.items()]
 
 
 def sharing_notes(services: Mapping[str, ServiceSpec]) -> list[str]:

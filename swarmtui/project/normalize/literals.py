@@ -19,6 +19,7 @@ def with_literals(service: Written, *, is_container: bool) -> Written:
         ("environment", _escape_environment),
         ("working_dir", _escape),
         ("healthcheck.test", _escape),
+        ("healthcheck.http", _escape),
         ("labels", _fill_labels),
         ("deploy.labels", _fill_labels),
     ):

@@ -203,3 +203,13 @@ def test_config_does_not_take_its_own_output_for_the_project(tmp_path):
         done = subprocess.run(words, cwd=tmp_path, stdout=output, stderr=subprocess.PIPE, text=True, check=False)
     assert done.returncode == 1
     assert "specify the input file: swarmtui config -f Procfile > cluster.toml" in done.stderr
+
+
+async def test_of_two_services_with_one_port_only_one_can_be_started(order, empty, tmp_path):
+    one = "{command: x, ports: ['3306:3306']}"
+    (tmp_path / "compose.yaml").write_text(f"services: {{mysql: {one}, mariadb: {one}}}")
+    await order("config -q")
+    with pytest.raises(CommandFailed, match="mysql and mariadb cannot run together: both need port 3306"):
+        await order("up -d")
+    assert not (tmp_path / ".swarmtui").exists()
+    await order("up -d mariadb")
