@@ -33,7 +33,7 @@ from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, Pa
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import RestartCondition, TaskState
-from swarmtui.util.exception_groups import first_leaf
+from swarmtui.util.exception_groups import leading_error
 
 CONNECTION_DRAIN_S = 2.0  # for the host to take a replaced task out of its ports, and for open requests to finish
 TELL_WHY_S = 2.0  # between two reports of why a task is not healthy yet
@@ -117,7 +117,7 @@ class TaskRunner:
         except Exception as error:  # a defect here must fail this task, not one node after the other that is given it
             LOG.exception("task %s", self.task.id)
             await self._abandon()
-            await self._end(TaskState.FAILED, error=f"task: internal error: {first_leaf(error)!r}")
+            await self._end(TaskState.FAILED, error=f"task: internal error: {leading_error(error)!r}")
         finally:
             if self._workload is not None:
                 self._workload.release()

@@ -17,7 +17,6 @@ import trio
 
 from swarmtui.cli.following import while_read
 from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Needs, Place
-from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.follow_ups import (
     ListLab,
@@ -34,6 +33,7 @@ from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
 from swarmtui.interpreter.grammar import Parsed
 from swarmtui.interpreter.help_text import group_help
 from swarmtui.interpreter.terminal import Terminal, shell_terminal
+from swarmtui.util.exception_groups import leading_error
 
 if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine

@@ -26,6 +26,7 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.records import Config, Secret
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.calls import Call, PeerRole
 from swarmtui.wire.certificates import Credentials, NotCertified
 from swarmtui.wire.host_calls import HostReport
@@ -46,15 +47,9 @@ async def connect_to(path: Path, role: str = "", *, prefers_socket: bool = False
         reason = (error.strerror if isinstance(error, OSError) else None) or error
         raise NoCluster(f"cannot read the {role} certificate in {path}: {reason}") from None
     credentials.prefers_socket = prefers_socket
-    failure: Exception | None = None
-    async with trio.open_nursery() as nursery:
-        try:
-            yield Cluster(path, manifest, credentials, nursery)
-        except Exception as error:
-            failure = error  # raised outside of the nursery, which would wrap it
+    async with open_unwrapping_nursery() as nursery:
+        yield Cluster(path, manifest, credentials, nursery)
         nursery.cancel_scope.cancel()
-    if failure is not None:
-        raise failure
 
 
 def _default_role(path: Path) -> str:

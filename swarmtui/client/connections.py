@@ -31,6 +31,7 @@ from swarmtui.datadir.host_info import running_host
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.membership import majority
 from swarmtui.stretched_clock import StretchedClock
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.calls import Answer, Call, PeerRole
 from swarmtui.wire.certificates import Credentials
 from swarmtui.wire.node_calls import GetStatus, NodeReport
@@ -141,7 +142,7 @@ class Connections:
         one that leads with a quorum, and hardly longer than to find one that hears a quorum: it will know of the leader,
         or wait for the next one."""
         found: list[NodeReport] = []
-        async with trio.open_nursery() as nursery:
+        async with open_unwrapping_nursery() as nursery:
 
             async def ask(name: str) -> None:
                 report = await self.report(name, timeout_s)
@@ -184,7 +185,7 @@ class Connections:
                 reached = True
                 nursery.cancel_scope.cancel()
 
-        async with trio.open_nursery() as nursery:
+        async with open_unwrapping_nursery() as nursery:
             for link in coming:
                 nursery.start_soon(reach, link)
         return reached

@@ -18,6 +18,7 @@ from swarmtui.client.errors import ClientError
 from swarmtui.client.hedged_requests import until_silent
 from swarmtui.client.journals import fetch_journals
 from swarmtui.objects.events import Event
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import GetStatus, NodeReport, Observe
 from swarmtui.wire.rpc import CallFailed
 
@@ -78,7 +79,7 @@ async def _follow_all(
     """Until `scope` is cancelled or the cluster deleted: every source there is, also those that come later."""
     followed: dict[str, trio.CancelScope] = {}
     with scope, send:
-        async with trio.open_nursery() as nursery:
+        async with open_unwrapping_nursery() as nursery:
             while not cluster.is_deleted:
                 sources = _sources(cluster)
                 for source in [source for source in followed if source not in sources]:
@@ -113,7 +114,7 @@ async def _held(cluster: Connections) -> list[Event]:
             return  # it does not answer: what it held cannot be shown
 
     async def one(source: str) -> None:
-        async with trio.open_nursery() as nursery:
+        async with open_unwrapping_nursery() as nursery:
 
             async def give_up() -> None:
                 if source == HOST:
@@ -126,7 +127,7 @@ async def _held(cluster: Connections) -> list[Event]:
             await tell(source)
             nursery.cancel_scope.cancel()
 
-    async with trio.open_nursery() as nursery:
+    async with open_unwrapping_nursery() as nursery:
         for source in _sources(cluster):
             nursery.start_soon(one, source)
     return held

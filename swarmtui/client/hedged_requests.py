@@ -15,6 +15,7 @@ import trio
 
 from swarmtui.client.connections import Connections
 from swarmtui.client.errors import Refused
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 QUIET_S = 0.25  # without a word from who was asked: the others are asked as well
 SILENT_S = 0.3  # without a word though it was asked how it is: it is paused, or as good as that
@@ -61,7 +62,7 @@ class HedgedRequest(Generic[T]):
         """Those that came; at most one of them, or a few of the same moment, are enough. Raises Refused."""
         names = [manager.name for manager in self.cluster.managers()]
         self._names = sorted(names, key=lambda name: name != self.first) if self.first else names
-        async with trio.open_nursery() as nursery:
+        async with open_unwrapping_nursery() as nursery:
             self._scope = nursery.cancel_scope
             if self._names:
                 first = self._names[0]

@@ -47,6 +47,7 @@ from swarmtui.objects.operations import (
     Verdict,
 )
 from swarmtui.objects.records import KeyValue, Lease
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import Consistency
 
 PREFIX = "locks/"
@@ -121,21 +122,16 @@ async def hold_lock(
         raise Refused("invalid", f"invalid grace period {grace_s:g} s: must be less than half of the {ttl_s:g} s lease")
     lease = Lease(id=new_id(), holder=(holder or _holder_name())[:LEASE_HOLDER_LENGTH_MAX], ttl_s=ttl_s)
     contender = _Contender(state, name, lease, grace_s)
-    failure: Exception | None = None
-    async with trio.open_nursery() as nursery:
+    async with open_unwrapping_nursery() as nursery:
         nursery.start_soon(contender.keep)
         try:
             with contender.scope:
                 yield await contender.take(timeout_s)
-        except Exception as error:
-            failure = error  # raised outside of the nursery, which would wrap it
         finally:
             lost = contender.why_lost()
             nursery.cancel_scope.cancel()
             with trio.move_on_after(RELEASE_S, shield=True):
                 await contender.give_up()
-    if failure is not None:
-        raise failure
     if lost:
         raise LockLost(name, lost)
 
@@ -213,7 +209,7 @@ class _Contender:
     async def _wait(self, place: int) -> int:
         """Until the lock is ours; its version."""
         version = 0
-        async with trio.open_nursery() as nursery:
+        async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(self._watch)
             while not version:
                 self._moved = trio.Event()

@@ -21,6 +21,7 @@ from swarmtui.objects.counting import completed_count, down_nodes, replica_count
 from swarmtui.objects.jobs import job_words, run_of
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.host_calls import HostReport, NodePower, Power, PublishedPort
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
 
@@ -126,7 +127,7 @@ async def _ask_all_nodes(cluster: Connections) -> _Heard:
     """Everybody side by side, for no longer than it takes to judge."""
     heard = _Heard(cluster.manifest)
     begun = trio.current_time()
-    async with trio.open_nursery() as nursery:
+    async with open_unwrapping_nursery() as nursery:
         nursery.cancel_scope.deadline = begun + SILENCE_S
 
         def judge_now() -> None:

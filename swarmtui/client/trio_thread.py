@@ -13,6 +13,7 @@ from typing import Any
 import trio
 
 from swarmtui.client.errors import ClientError
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 
 def _future() -> Future[Any]:
@@ -87,7 +88,7 @@ class TrioThread:
 
     async def _serve(self, resource: AbstractAsyncContextManager[Any]) -> None:
         self._token.set_result(trio.lowlevel.current_trio_token())
-        async with resource as value, trio.open_nursery() as nursery:
+        async with resource as value, open_unwrapping_nursery() as nursery:
             self._nursery = nursery
             self.opened.set_result(value)
             try:

@@ -21,6 +21,7 @@ from swarmtui.docker_swarm.fields import Fields, parse_time
 from swarmtui.docker_swarm.records import read_node
 from swarmtui.docker_swarm.redaction import without_tokens
 from swarmtui.engine.responses import LINE_BYTES_MAX, STREAM_HEAD_BYTES
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.util.screen_text import one_line
 
 RETRY_S = 1.0
@@ -179,7 +180,7 @@ async def follow_logs(
 ) -> None:
     """Follows the output across broken connections, and names nodes that are down. Returns if the service or task is gone."""
     follower = _Follower(swarm, kind, id, report)
-    async with trio.open_nursery() as nursery:
+    async with open_unwrapping_nursery() as nursery:
         nursery.start_soon(follower.read, tail, since)
         await follower.supervise()
         nursery.cancel_scope.cancel()

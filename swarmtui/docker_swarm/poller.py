@@ -22,6 +22,7 @@ from swarmtui.docker_swarm.differences import Differences, SwarmRecord
 from swarmtui.docker_swarm.errors import NoLeader, SwarmError, Unreachable
 from swarmtui.docker_swarm.snapshot import Snapshot, SnapshotBuilder
 from swarmtui.objects.events import Event
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 T = TypeVar("T")
 
@@ -86,7 +87,7 @@ class Poller:
         """Calls `report` after each poll, and when a poll is overdue."""
         self._report, timing = report, self._timing
         pause_s = timing.interval_s
-        async with trio.open_nursery() as nursery:
+        async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(self._follow_events)
             while True:
                 self._wake, started = trio.Event(), trio.current_time()
@@ -179,13 +180,8 @@ async def _if_late(request: Awaitable[T], limit_s: float, action: Callable[[], A
         await trio.sleep(limit_s)
         await action()
 
-    async with trio.open_nursery() as nursery:
+    async with open_unwrapping_nursery() as nursery:
         nursery.start_soon(wait_and_act)
-        try:
-            result: T | SwarmError = await request
-        except SwarmError as error:
-            result = error  # raised below, so that the nursery does not wrap it in a group
+        result = await request
         nursery.cancel_scope.cancel()
-    if isinstance(result, SwarmError):
-        raise result
     return result

@@ -8,11 +8,10 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Iterable
 from typing import TypeVar
 
-import trio
-
 from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import Credentials
 from swarmtui.wire.dial import DialFailed, dial
@@ -95,17 +94,15 @@ class NodeClient:
             connection = await dial(node.address, self._credentials, node.id, timeout_s=DIAL_LIMIT_S)
         except DialFailed as error:
             raise NotReached(str(error)) from None
-        failure: CallFailed | None = None
-        async with connection, trio.open_nursery() as nursery:
+        async with connection, open_unwrapping_nursery() as nursery:
             caller = Caller(connection)
             nursery.start_soon(caller.run)
             try:
-                return await use(caller)
-            except CallFailed as error:  # raised outside of the nursery, which would wrap it
-                failure = error
-            finally:
-                nursery.cancel_scope.cancel()
-        raise NotReached(str(failure))
+                result = await use(caller)
+            except CallFailed as error:
+                raise NotReached(str(error)) from None
+            nursery.cancel_scope.cancel()
+        return result
 
 
 def _agreed(answer: Answer) -> None:

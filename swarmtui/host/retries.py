@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 import trio
 
 from swarmtui.host.events import EventRing
-from swarmtui.util.exception_groups import first_leaf
+from swarmtui.util.exception_groups import leading_error
 
 PAUSE_S = 0.25  # before it is begun again; doubles up to
 PAUSE_MAX_S = 30.0
@@ -26,7 +26,7 @@ async def carry_on(what: str, work: Callable[[], Awaitable[object]], events: Eve
             await work()
         except* Exception as group:  # of a cancellation beside it nothing is held back
             _print(group)
-            failed = first_leaf(group)
+            failed = leading_error(group)
         if failed is None:
             return
         if trio.current_time() - began > PAUSE_MAX_S:

@@ -15,7 +15,6 @@ import trio
 
 from swarmtui.client import Cluster
 from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Place
-from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Item, Output, Progress
 from swarmtui.commands.framework.request_log import RequestLog
@@ -25,6 +24,7 @@ from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.execution import internal_error_text, run_connected
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.interpreter.terminal import Terminal
+from swarmtui.util.exception_groups import leading_error
 
 if TYPE_CHECKING:
     from swarmtui.docker_swarm.client import DockerSwarm

@@ -72,8 +72,8 @@ def _default_seems_to_run() -> bool:
 def _asked(cluster: str, kind: str, begun: str) -> list[Answer]:
     import trio
 
-    from swarmtui.commands.framework.concurrently import leading_error
     from swarmtui.commands.framework.errors import exit_code_of
+    from swarmtui.util.exception_groups import leading_error
 
     try:
         return trio.run(_ask, cluster, kind, begun)

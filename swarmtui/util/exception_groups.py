@@ -1,10 +1,40 @@
-"""Exception groups, as trio's nurseries raise them. Imports nothing else of the project."""
+"""Takes errors out of the exception groups that trio's nurseries raise."""
 
 from __future__ import annotations
 
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 
-def first_leaf(error: BaseException) -> BaseException:
-    """The first exception in a group that is no group itself; of any other exception itself."""
+import trio
+
+
+def leading_error(error: BaseException) -> BaseException:
+    """Return the most important error in a group of any depth. Any other exception is returned as it is."""
     while isinstance(error, BaseExceptionGroup):
-        error = error.exceptions[0]
+        error = min(error.exceptions, key=_rank)
     return error
+
+
+@asynccontextmanager
+async def open_unwrapping_nursery() -> AsyncIterator[trio.Nursery]:
+    """Open a nursery that raises its most important error instead of a group.
+
+    Only this nursery's group is removed: if the body raises a group of its own, the caller gets that group."""
+    errors: list[BaseException] = []
+    try:
+        async with trio.open_nursery() as nursery:
+            try:
+                yield nursery
+            except Exception as error:  # kept from the nursery, which would replace a group with a copy
+                errors.append(error)
+                nursery.cancel_scope.cancel()
+    except BaseExceptionGroup as group:
+        errors += group.exceptions
+    if errors:
+        raise min(errors, key=_rank)
+
+
+def _rank(member: BaseException) -> tuple[bool, bool]:
+    """Sort Ctrl-C first and cancellations last. Among the rest the earliest wins, because later ones follow from it."""
+    error = leading_error(member)
+    return not isinstance(error, KeyboardInterrupt), isinstance(error, trio.Cancelled)

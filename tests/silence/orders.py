@@ -12,7 +12,6 @@ import attrs
 
 from swarmtui.client.cluster import Cluster
 from swarmtui.commands.framework.command import Command, Completes, Context, Needs, Parameter, Place, Risk
-from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Recorder
 from swarmtui.commands.machine.machine import ThisMachine
@@ -20,6 +19,7 @@ from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.states import Availability
+from swarmtui.util.exception_groups import leading_error
 from swarmtui.wire.node_calls import GetKey, GetStatus
 
 FOLLOWS = {("kv", "watch")}  # for ever, as they should

@@ -11,10 +11,10 @@ import attrs
 from swarmtui.commands.docker_swarm.docker_cli import docker_line
 from swarmtui.commands.docker_swarm.reader import SwarmReader
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Risk
-from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_code_of
 from swarmtui.commands.framework.output import Failure, Item, Note, Output
 from swarmtui.docker_swarm.client import connect
+from swarmtui.util.exception_groups import leading_error
 
 WORKS_WITHOUT_LEADER = (("status",), ("events",))
 IN_DOCKER = {

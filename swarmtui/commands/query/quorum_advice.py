@@ -19,10 +19,10 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import SomeFailed, TryLater, exit_code_of
 from swarmtui.commands.framework.output import Failure
 from swarmtui.host.provision.survey import Condition, Survey
+from swarmtui.util.exception_groups import leading_error
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import NodePower, Power
 

@@ -11,7 +11,6 @@ import attrs
 import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, exit_code_of
 from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output
 from swarmtui.commands.logs.task_output import show_logs
@@ -19,6 +18,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.waiting.task_exits import Endings
+from swarmtui.util.exception_groups import leading_error
 
 AGAIN_S = 1.0  # before output that could not be followed is followed again
 

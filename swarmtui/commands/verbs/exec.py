@@ -5,8 +5,6 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-import trio
-
 from swarmtui.commands.framework.command import (
     Arguments,
     Command,
@@ -21,6 +19,7 @@ from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_opt
 from swarmtui.commands.query.running_task import TARGET, enter_task, replica_name
 from swarmtui.commands.verbs.run import VARIABLES, with_variables
 from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 if TYPE_CHECKING:
     from swarmtui.wire.task_calls import TaskSurroundings
@@ -49,24 +48,23 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     directory = os.path.join(os.fsdecode(found.directory), arguments.text("workdir"))
     if user := arguments.text("user") or task.spec.container_spec.user:
         command = context.machine.as_user(user, command)
-    outcome: int | FailedWith = FailedWith(f"{task.name_on(node)} exited, so the command was stopped", KILLED)
+    exit_code: int | None = None
 
     async def end_with_task() -> None:
         await context.machine.process_ended(task.status.pid)  # its node may be dead, and cannot be asked
         nursery.cancel_scope.cancel()
 
-    async with trio.open_nursery() as nursery:
+    async with open_unwrapping_nursery() as nursery:
         if task.status.pid:
             nursery.start_soon(end_with_task)
-        try:
-            outcome = await context.machine.run_program(
-                command, environment, min(grace_s, GRACE_MAX_S), directory=directory
-            )
-        except FailedWith as error:  # raised outside, or it would come in a group
-            outcome = error
+        exit_code = await context.machine.run_program(
+            command, environment, min(grace_s, GRACE_MAX_S), directory=directory
+        )
         nursery.cancel_scope.cancel()
-    if outcome:
-        raise outcome if isinstance(outcome, FailedWith) else FailedWith("", outcome)
+    if exit_code is None:
+        raise FailedWith(f"{task.name_on(node)} exited, so the command was stopped", KILLED)
+    if exit_code:
+        raise FailedWith("", exit_code)
 
 
 def _inside(context: Context, found: TaskSurroundings, arguments: Arguments) -> tuple[str, ...]:

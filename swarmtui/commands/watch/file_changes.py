@@ -13,12 +13,12 @@ from pathlib import Path
 
 from watchfiles import Change, awatch
 
-from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.images import build_context
 from swarmtui.commands.watch import gitignore
 from swarmtui.commands.watch.watched_directories import Enters, WatchedDirectories, resolve_roots
 from swarmtui.platforms.file_events import watches_whole_trees
+from swarmtui.util.exception_groups import leading_error
 from swarmtui.util.threads import run_in_thread
 
 PAUSE_MS = 300  # without another change, and the service is restarted

@@ -46,7 +46,7 @@ from swarmtui.interpreter.captured_run import command_words, run_order
 from swarmtui.interpreter.completion_names import ANSWER_LIMIT_S, names_in
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
-from swarmtui.util.exception_groups import first_leaf
+from swarmtui.util.exception_groups import leading_error
 from swarmtui.wire.node_calls import GetStatus, Mark, NodeReport, Observe, RecordsChanged, WatchRecords
 from swarmtui.wire.rpc import CallFailed
 
@@ -148,7 +148,7 @@ class ClusterLink:
         """trio has ended. Not asked for: the screen goes on with what it knows, and says why no more comes."""
         self._cluster = None
         if error is not None:
-            self._failure = f"the console's connection failed: {_named(first_leaf(error))}"
+            self._failure = f"the console's connection failed: {_named(leading_error(error))}"
             for node in self._marks:
                 self._say(NodeLost(node, self._failure))
 

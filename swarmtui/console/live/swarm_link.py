@@ -20,7 +20,7 @@ from swarmtui.docker_swarm.poller import Link, Poller, Update
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import docker_command_words, run_docker_order
 from swarmtui.objects.events import Event
-from swarmtui.util.exception_groups import first_leaf
+from swarmtui.util.exception_groups import leading_error
 from swarmtui.wire.node_calls import RecordsChanged
 
 
@@ -83,7 +83,7 @@ class SwarmLink:
     def _ended(self, error: BaseException | None) -> None:
         self._output = None
         if error is not None:
-            reason = f"the console's connection failed; quit and reopen it: {first_leaf(error)!r}"
+            reason = f"the console's connection failed; quit and reopen it: {leading_error(error)!r}"
             self._report(Update(self._last.number + 1, Link.UNREACHABLE, reason, self._last.snapshot))
 
 

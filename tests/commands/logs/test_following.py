@@ -11,13 +11,13 @@ import trio
 
 from swarmtui.client.errors import NoCluster, NoHost
 from swarmtui.commands.framework.command import Arguments, Context, Place
-from swarmtui.commands.framework.concurrently import leading_error
 from swarmtui.commands.framework.output import Document, Item, Note, Recorder
 from swarmtui.commands.logs import task_output
 from swarmtui.commands.logs.merging import HELD_LINES_MAX, ORDER_S
 from swarmtui.commands.logs.task_output import FOLLOWED_PATIENCE_S, PAST_PATIENCE_S, show_logs
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
+from swarmtui.util.exception_groups import leading_error
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.task_calls import OutputLine, OutputLines, TaskOutput
 from tests.commands.fake_answers import NOW, FakeNoQuorum

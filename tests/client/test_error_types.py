@@ -1,0 +1,40 @@
+"""A caller gets the documented exception, or its own, and never an exception group of the client's."""
+
+from pathlib import Path
+
+import pytest
+import trio
+
+import swarmtui.client
+from swarmtui.client import NoHost
+from tests.client.conftest import connected
+
+
+async def test_waiting_for_a_lock_raises_no_host_when_the_cluster_stops(world, cluster, nursery):
+    async def stop_once_queued() -> None:
+        while len(list(world.store.keys("locks/"))) < 2:
+            await trio.sleep(0.01)
+        world.stop_host()
+        for node in world.nodes.values():
+            await node.die()
+
+    await world.start_host()
+    await cluster.kv.put("locks/deploy", "another holder")
+    nursery.start_soon(stop_once_queued)
+    with pytest.raises(NoHost):
+        async with cluster.kv.lock("deploy", ttl_s=60):
+            pytest.fail("the lock has two holders")
+
+
+@pytest.mark.parametrize("error", [SystemExit(3), KeyboardInterrupt(), ExceptionGroup("mine", [ValueError()])])
+async def test_the_callers_own_exception_leaves_a_lock_and_a_connection_unchanged(world, error):
+    await world.start()
+    with pytest.raises(type(error)) as raised:
+        async with connected(world) as cluster, cluster.kv.lock("deploy"):
+            raise error
+    assert raised.value is error
+
+
+def test_the_client_opens_only_nurseries_that_unwrap_errors():
+    sources = Path(swarmtui.client.__file__).parent.glob("*.py")
+    assert not [source.name for source in sources if "trio.open_nursery" in source.read_text()]
