@@ -155,6 +155,8 @@ class Launcher:
         """Answers what the node asked. False: the node is gone, or does not speak the language any more."""
         try:
             data, given, _, _ = socket.recv_fds(self._node, RECEIVE_BYTES, GIVEN_MAX)
+            for descriptor in given:
+                os.set_inheritable(descriptor, False)  # macOS has no MSG_CMSG_CLOEXEC
             self._given += given
             if not data:
                 return False

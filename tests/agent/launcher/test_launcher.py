@@ -85,6 +85,17 @@ async def test_tasks_start_with_default_signals_and_their_own_session(tmp_path: 
     assert json.loads((tmp_path / "output.jsonl").read_text())["text"] == "True True"
 
 
+async def test_a_task_does_not_inherit_the_output_pipes_of_a_container(tmp_path: Path) -> None:
+    program = "import os; print([n for n in range(3, 64) if os.path.exists(f'/dev/fd/{n}')])"
+    ends = (*os.pipe(), *os.pipe())
+    async with launcher() as link:
+        await link.record("container", str(tmp_path), (ends[0], ends[2]))
+        await (await spawn(link, tmp_path, f"exec {sys.executable} -S -E -c {shlex.quote(program)}")).ended()
+    for descriptor in ends:
+        os.close(descriptor)
+    assert json.loads((tmp_path / "output.jsonl").read_text())["text"] == "[]"
+
+
 INHERITED = """
 import os, signal, sys, tempfile, trio
 sys.path.insert(0, sys.argv[1])
