@@ -16,6 +16,9 @@ import attrs
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig
 
+_SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # the task's output does not explain them
+_CRASHES = (signals.SIGABRT, signals.SIGBUS, signals.SIGFPE, signals.SIGILL, signals.SIGSEGV)
+
 
 class TaskRejected(Exception):
     """This task cannot run here; nothing was started. One sentence."""
@@ -37,30 +40,38 @@ class TaskAction(enum.StrEnum):
 @attrs.frozen
 class Exit:
     """How a workload ended. `code` as a shell counts: 128 + n if signal n killed it. `reason`: why it was ended although
-    that was not asked for, or what of it could not be ended. `lost`: because what ran it was killed."""
+    that was not asked for, or what of it could not be ended. `lost`: because what ran it was killed. `cause`: what the engine
+    knows about the code, such as a memory limit."""
 
     code: int
     last_line: str = ""
     lost: bool = False
     reason: str = ""
+    cause: str = ""
 
     @property
     def error(self) -> str:
-        """Docker's words, and why: the last line of standard error. "" after success."""
+        """Docker's words, followed by the signal or the last line of standard error. "" after success."""
         if self.lost:
             return "task: the launcher of its node was killed, and the task with it"
         if self.reason:
             return f"task: {self.reason}"
         if self.code == 0:
             return ""
-        reason = self.last_line or self._signal_name()
+        reason = self.cause or self._explanation()
         return f"task: non-zero exit ({self.code})" + (f": {reason}" if reason else "")
 
-    def _signal_name(self) -> str:
+    def _explanation(self) -> str:
         try:
-            return f"killed by {signals.Signals(self.code - 128).name}"
+            signal = signals.Signals(self.code - 128)
         except ValueError:
-            return ""
+            return self.last_line
+        killed = f"killed by {signal.name}"
+        if signal in _SENT_FROM_OUTSIDE or not self.last_line:
+            return killed
+        if signal in _CRASHES:
+            return f"{killed}; last output: {self.last_line}"
+        return self.last_line  # programs also choose such codes themselves, as git does with 129
 
 
 class Tell(Protocol):
