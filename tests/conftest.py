@@ -7,8 +7,10 @@ import contextlib
 import fcntl
 import gc
 import os
+import shutil
 import signal
 import sys
+import tempfile
 from collections.abc import Generator
 from pathlib import Path
 from typing import Any
@@ -34,6 +36,8 @@ def pytest_configure(config: pytest.Config) -> None:
     sys.dont_write_bytecode = False
     if sys.platform == "darwin":  # below its $TMPDIR, the path of a Unix socket would be too long
         os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", "/tmp")
+    state = os.environ["XDG_STATE_HOME"] = tempfile.mkdtemp(prefix="swarmtui-state-")  # for task output and notes
+    config.add_cleanup(lambda: shutil.rmtree(state, ignore_errors=True))
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     _reserve_stack()
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # as in the background of a script; children would inherit it

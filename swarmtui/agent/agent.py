@@ -157,12 +157,12 @@ class Agent:
         """What a task wrote: the last `tail` lines, without those before `since`, then, with `follow`, what comes until it
         has ended."""
         try:
-            directory = TaskDirectory(self._tasks_directory, task_id).path
+            directory = TaskDirectory(self._tasks_directory, task_id)
         except ValueError as error:
             return _single(OutputLines(task_id, (), str(error)))
-        if not directory.is_dir():
+        if not directory.path.is_dir():
             return _single(OutputLines(task_id, (), f"{self._node.name} has no output for task {task_id}"))
-        return read_output(task_id, directory, tail, follow, lambda: task_id in self._runners, since)
+        return read_output(task_id, directory.output, tail, follow, lambda: task_id in self._runners, since)
 
     # --------------------------------------------------------------------------------------------------- running
 

@@ -19,18 +19,17 @@ from contextlib import suppress
 from pathlib import Path
 
 import attrs
-import platformdirs
 
 from swarmtui.client.errors import NoCluster
 from swarmtui.datadir import directory_identity, manifest_file
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
+from swarmtui.datadir.user_state import state_directory
 from swarmtui.objects.manifest import Manifest
 from swarmtui.storage.files import replace_file
 
 CLUSTER_VARIABLE = "SWARMTUI_CLUSTER"
 DEFAULT_NAME = "demo"
-NOWHERE = Path(os.devnull) / "no-home-directory"  # nothing is found there, and nothing can be made
 CLUSTERS_MAX = 1_000  # notes that are read
 
 
@@ -54,15 +53,6 @@ class CopiedCluster(NoCluster):
             f"up, or select the original with --cluster {shlex.quote(str(original.parent))}"
         )
         self.directory, self.original = directory, original
-
-
-def state_directory() -> Path:
-    """This user's: notes of clusters, and the packaged default cluster. Nowhere for a user without a home."""
-    try:
-        found = platformdirs.user_state_path("swarmtui")
-    except RuntimeError:  # older ones give a path that begins with ~
-        return NOWHERE
-    return found if found.is_absolute() else NOWHERE
 
 
 def default_base() -> Path:

@@ -63,6 +63,11 @@ class Layout:
         return self.directory / "faults.json"
 
     @property
+    def output_path(self) -> Path:
+        """Names the directory outside the project that holds the output of tasks."""
+        return self.directory / "output-path"
+
+    @property
     def nodes(self) -> Path:
         return self.directory / "nodes"
 

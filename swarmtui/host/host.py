@@ -24,6 +24,7 @@ from swarmtui.agent.task.sweep import find_marked
 from swarmtui.datadir.certificates import Renewals, credentials_of
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.members import why_out
+from swarmtui.datadir.output_directory import claim_output, prune_orphans
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.host.answers import Answers
@@ -49,6 +50,7 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.files import replace_file
 from swarmtui.storage.journal import Journal
+from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
 from swarmtui.wire.admission import Refusal
 from swarmtui.wire.connection import Connection
@@ -121,6 +123,7 @@ class Host:
     async def run(self) -> None:
         await carry_on("cleaning up after the previous run", self._end_leftovers, self.events)
         self._renewals.renew(self.manifest, wall_time())
+        claim_output(self.layout.directory)
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             if self._fork_server is not None:
@@ -155,6 +158,7 @@ class Host:
             "forwarding from containers": self._bridge.run,
             "recording that the cluster is up": self._shutdown.clear_note,
             "writing the journal": self._journal.run,
+            "deleting the output of deleted clusters": partial(run_in_thread, prune_orphans, wall_time()),
             "shutting down": self._shutdown.run,
         }
 

@@ -19,6 +19,7 @@ import pytest
 
 import swarmtui
 from swarmtui.client import Refused
+from swarmtui.datadir.output_directory import find_output
 from tests.cluster.conftest import RealCluster, ended, wait_for
 from tests.container_engine import IMAGE, own_engine, why_none
 from tests.promises.released import FORMAT_1
@@ -44,7 +45,7 @@ def holders(real: RealCluster, value: str) -> set[Path]:
     """The files of the cluster that hold it, as it is or as JSON would carry it."""
     forms = (value.encode(), base64.b64encode(value.encode())[:-4], value.encode().hex().encode())
     found = set()
-    for directory, _, names in os.walk(real.data):
+    for directory, _, names in (*os.walk(real.data), *os.walk(find_output(real.data))):
         for path in (Path(directory, name) for name in names):
             try:
                 data = path.read_bytes() if path.is_file() else b""

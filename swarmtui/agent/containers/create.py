@@ -39,6 +39,7 @@ class Made:
     check: HealthConfig | None
     image_id: str = ""
     slot_volumes: tuple[str, ...] = ()
+    output: Path = attrs.Factory(lambda made: made.directory, takes_self=True)  # the directory for its output
 
     @property
     def port(self) -> int:

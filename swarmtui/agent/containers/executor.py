@@ -52,7 +52,7 @@ class ContainerExecutor:
         check = self._expand_check(task)
         directory = TaskDirectory(self._tasks, task.id)
         try:
-            await run_in_thread(directory.make)
+            output = await run_in_thread(directory.make_with_output)
         except OSError as error:
             raise TaskRejected(f"cannot create the task's directory: {error.strerror or error}") from None
         have = functools.partial(have_images, engine, task.spec.container_spec, self._around.environment, tell)
@@ -75,6 +75,7 @@ class ContainerExecutor:
             laid_over(check, _check_of_image(image)),
             str(image.get("Id", "")),
             slot_volumes,
+            output,
         )
         return ContainerWorkload(
             made, engine, self._launcher, self._around, tell, functools.partial(self._release, taken), self._stopped

@@ -152,7 +152,7 @@ class ContainerWorkload:
     async def _record(self) -> Child:
         ends = [*os.pipe(), *os.pipe()]
         try:
-            child = await self._launcher.record(self._made.task.id, str(self._made.directory), (ends[0], ends[2]))
+            child = await self._launcher.record(self._made.task.id, str(self._made.output), (ends[0], ends[2]))
         except BaseException:
             for descriptor in ends:
                 os.close(descriptor)
@@ -249,7 +249,7 @@ class ContainerWorkload:
             last_line = await self._finish_output()
             await self._remove(may_keep=not self._lost)
         self._ended.set()
-        return attrs.evolve(ended, last_line=ended.last_line or last_line)
+        return attrs.evolve(ended, last_line=last_line)
 
     async def _live(self) -> Exit:
         """Until it has ended, however often its engine goes away meanwhile."""
@@ -292,7 +292,7 @@ class ContainerWorkload:
         if self._failure:
             return Exit(code or CANNOT_RUN, reason=self._failure)
         limit = self._made.task.spec.resources.limits.memory_bytes
-        return Exit(code, out_of_memory(limit) if state.get("OOMKilled") else "")
+        return Exit(code, cause=out_of_memory(limit) if state.get("OOMKilled") else "")
 
     async def _see_whether_engine_ends(self, state: dict[str, Any]) -> None:
         """An engine that shuts down ends its containers first, and answers all the while: so what was asked to stop, and not by

@@ -29,7 +29,7 @@ def make_container_probe(made: Made, engine: Engine, container: Callable[[], str
         case (Kind.COMMAND, *argv):
             return _Program(engine, container, tuple(argv)).look
         case test:
-            return probe_from_outside(test, partial(_connect, made), made.directory, HANG_UP_S)
+            return probe_from_outside(test, partial(_connect, made), made.output, HANG_UP_S)
 
 
 async def _connect(made: Made, named: int) -> tuple[trio.SocketStream, int]:

@@ -50,7 +50,7 @@ class ProcessExecutor:
     def _prepare(self, task: Task, addresses: Mapping[str, str]) -> ProcessWorkload:
         try:
             directory = TaskDirectory(self._tasks, task.id)
-            directory.make()
+            output = directory.make_with_output()
             make_task_credentials(self._around, directory.private)
             stop_signal = signals.Signals[check_signal(task.spec.container_spec.stop_signal)]
         except ValueError as error:
@@ -68,7 +68,7 @@ class ProcessExecutor:
         stop = StopOrder(stop_signal, grace_s)
         check = check_of(task.spec.container_spec)
         return ProcessWorkload(
-            task.id, program, directory.path, port, task.ports, check, stop, _limits(task), self._launcher, release
+            task.id, program, output, port, task.ports, check, stop, _limits(task), self._launcher, release
         )
 
     def _choose_port(self, task: Task) -> int:
@@ -107,7 +107,7 @@ class ProcessWorkload:
         self,
         task_id: str,
         program: Program,
-        directory: Path,
+        output: Path,
         port: int,
         published: tuple[PortConfig, ...],
         check: HealthConfig | None,
@@ -116,7 +116,7 @@ class ProcessWorkload:
         launcher: LauncherLink,
         release: functools.partial[None],
     ) -> None:
-        self._task_id, self._program, self._directory = task_id, program, directory
+        self._task_id, self._program, self._output = task_id, program, output
         self._port, self._check, self._stop, self._limits = port, check, stop, limits
         self._launcher = launcher
         self._release = release
@@ -153,7 +153,7 @@ class ProcessWorkload:
                 list(program.argv),
                 dict(program.env),
                 program.cwd,
-                str(self._directory),
+                str(self._output),
                 program.entry,
                 self._limits,
                 owner=program.uid,
@@ -167,7 +167,7 @@ class ProcessWorkload:
             raise TaskFailed(str(error)) from None
         if program.test:
             ports = ProcessPorts(self._port, self._published, TaskListeners(self._child.pid, program.env[MARK]))
-            self._probe = make_probe(self._task_id, program, ports, self._directory, self._launcher)
+            self._probe = make_probe(self._task_id, program, ports, self._output, self._launcher)
         return self._child.pid
 
     async def probe(self) -> str:

@@ -25,7 +25,7 @@ from swarmtui.util.threads import run_in_thread
 
 KILL_LIMIT_S = 5.0
 OUTPUT_LINES = 10_000  # that are looked through for the word of readiness at the first look
-DIRECTORY = "health"  # in the task's: what the command of its health check writes
+DIRECTORY = "health"  # in the task's output directory: what the command of its health check writes
 
 Probe = Callable[[], Awaitable[str]]
 
@@ -69,7 +69,7 @@ class ProcessPorts:
 
 
 def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: Path, launcher: LauncherLink) -> Probe:
-    """What the health check of `program` asks for. `directory` is the task's."""
+    """What the health check of `program` asks for. `directory` holds the task's output."""
     match program.test:
         case (Kind.COMMAND, *argv):
             return partial(ports.unless_taken, _Command(task_id, argv, program, directory / DIRECTORY, launcher).look)

@@ -1,9 +1,11 @@
 """The layout of a task's directory, `tasks/ID/` under its node's directory.
 
     status.json     the last state that must be remembered across a restart of the node: started, or how it ended
-    output.jsonl    what it wrote, with .1 and .2 (see launcher_output)
     private/        its own directory, 0700: SWARMTUI_TASK_DIR
     secrets/        its secrets and configs, while it lives: SWARMTUI_SECRETS (see secret_files)
+
+Its output (`output.jsonl`, see `launcher.output`) goes to the cluster's output directory (`datadir.output_directory`). It is
+here only if that cannot be written, or if the task ran under 0.6.0 or earlier.
 
 Blocking file operations on small files; callers run them in a thread.
 """
@@ -11,11 +13,16 @@ Blocking file operations on small files; callers run them in a thread.
 from __future__ import annotations
 
 import json
+import os
 import shutil
+from contextlib import suppress
 from pathlib import Path
 
 import attrs
 
+from swarmtui.agent.launcher.output import OUTPUT_NAME
+from swarmtui.datadir.files import PRIVATE_DIRECTORY, PRIVATE_FILE
+from swarmtui.datadir.output_directory import find_output
 from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.storage.files import replace_file
@@ -45,11 +52,34 @@ class TaskDirectory:
     def private(self) -> Path:
         return self.path / PRIVATE_NAME
 
+    @property
+    def output(self) -> Path:
+        """The directory that holds the task's output."""
+        return self.path if os.path.exists(self.path / OUTPUT_NAME) else self._outside() or self.path
+
+    def _outside(self) -> Path | None:
+        node = self.tasks.parent
+        output = find_output(node.parent.parent)
+        return None if output is None else output / node.name / self.task_id
+
     def make(self) -> None:
         for directory in (self.tasks, self.path, self.private):
-            directory.mkdir(mode=0o700, exist_ok=True)
+            directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
+
+    def make_with_output(self) -> Path:
+        """Creates the directories of a task that is about to start, and returns `output`."""
+        self.make()
+        if (outside := self._outside()) is not None:
+            with suppress(OSError):
+                for directory in (outside.parent, outside):
+                    directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
+                return outside
+            (self.path / OUTPUT_NAME).touch(PRIVATE_FILE)  # tells readers to look here
+        return self.path
 
     def remove(self) -> None:
+        if (outside := self._outside()) is not None:
+            shutil.rmtree(outside, ignore_errors=True)
         shutil.rmtree(self.path, ignore_errors=True)
 
     def save_status(self, status: TaskStatus) -> None:

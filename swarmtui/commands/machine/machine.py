@@ -130,7 +130,8 @@ class ThisMachine:
             raise CommandFailed(str(error)) from None
 
     def register(self, directory: Path) -> str:
-        from swarmtui.client.discovery import register_cluster, state_directory
+        from swarmtui.client.discovery import register_cluster
+        from swarmtui.datadir.user_state import state_directory
 
         try:
             register_cluster(directory)
@@ -177,6 +178,7 @@ class ThisMachine:
     def remove(self, directory: Path) -> None:
         from swarmtui.client.discovery import holds_cluster
         from swarmtui.datadir.host_info import is_held
+        from swarmtui.datadir.output_directory import remove_output
 
         if is_held(directory):
             raise CommandFailed(
@@ -184,6 +186,7 @@ class ThisMachine:
             )
         if not holds_cluster(directory):
             return
+        remove_output(directory)
         try:
             shutil.rmtree(directory)
         except PermissionError as error:

@@ -18,7 +18,6 @@ import attrs
 import trio
 
 from swarmtui.client.cluster import connect_to
-from swarmtui.client.discovery import state_directory
 from swarmtui.commands.deploy.apply_file import apply_services
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -26,6 +25,8 @@ from swarmtui.commands.framework.output import Failure, Item
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.teaching.player import Player
+from swarmtui.datadir.output_directory import remove_output
+from swarmtui.datadir.user_state import state_directory
 from swarmtui.lessons.figures import Condition
 from swarmtui.lessons.lesson import Lesson, Step
 from swarmtui.objects.specs import ReplicatedMode
@@ -100,4 +101,5 @@ async def _delete(context: Context, base: Path) -> None:
             await shut_down(context, directory, "the lesson's cluster")
         else:
             await context.machine.end_leftovers(directory)
+    remove_output(directory)
     shutil.rmtree(base, ignore_errors=True)

@@ -33,6 +33,7 @@ from swarmtui.datadir.directory_identity import is_ours_alone
 from swarmtui.datadir.files import PRIVATE_DIRECTORY, sync_directories, write_new
 from swarmtui.datadir.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRECTORY_NAME, Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
+from swarmtui.datadir.output_directory import remove_output
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
@@ -141,6 +142,7 @@ def _retire(old: Path, directory: Path) -> None:
     if os.path.lexists(old / VOLUMES_DIRECTORY):
         (old / VOLUMES_DIRECTORY).rename(directory / VOLUMES_DIRECTORY)
         REAL.sync_directory(directory)
+    remove_output(old)
     shutil.rmtree(old, ignore_errors=True)
 
 

@@ -25,6 +25,7 @@ from swarmtui.datadir.certificates import peerage_of, read_authority
 from swarmtui.datadir.files import sync_directories
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
+from swarmtui.datadir.output_directory import remove_output
 from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.host.provision.create import CreationFailed, free_port, write_node
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
@@ -81,6 +82,7 @@ def forget_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifes
         write_manifest(layout, wanted)
     directory = layout.node(entry.name).directory
     shutil.rmtree(directory, ignore_errors=True)
+    remove_output(layout.directory, entry.name)
     for beside in layout.nodes.glob(f".{entry.name}.*"):
         beside.unlink(missing_ok=True)  # what storage noted beside the directory
     return wanted

@@ -1,0 +1,110 @@
+"""Manages the directory that holds the output of a cluster's tasks. It is outside the project, where no file watcher sees it.
+
+    PROJECT/.swarmtui/output-path     the path of the output directory
+    STATE/output/RANDOM/.owner        the path of that `.swarmtui/` when the cluster last started
+    STATE/output/RANDOM/NODE/TASK/    one task's output
+
+A moved project takes `output-path` along. So does a copy, but the owner then still names the same directory, so the copy gets
+none of it. A cluster without an output directory keeps its output in `.swarmtui/`.
+
+A deleted project looks the same as one that was moved and has not started since. Such output is therefore kept, within limits.
+Output is disposable, so no function here raises OSError. All of them block.
+"""
+
+from __future__ import annotations
+
+import os
+import secrets
+import shutil
+from contextlib import suppress
+from pathlib import Path
+
+from swarmtui.datadir.directory_identity import is_ours_alone
+from swarmtui.datadir.files import PRIVATE_DIRECTORY
+from swarmtui.datadir.host_info import is_same
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.user_state import state_directory
+from swarmtui.storage.files import replace_file
+
+OWNER_NAME = ".owner"  # no node's name starts with a dot
+ORPHANS_MAX = 20
+ORPHAN_BYTES_MAX = 256 * 1024 * 1024  # of all orphans together
+ORPHAN_AGE_MAX_S = 30 * 24 * 3600.0
+
+
+def find_output(directory: Path) -> Path | None:
+    """Returns the output directory of this `.swarmtui/`, or None if it has none of its own."""
+    output = _read_path(Layout(directory).output_path)
+    if output is None or (owner := _read_path(output / OWNER_NAME)) is None:
+        return None
+    if not is_same(owner, directory) and _is_claimed(output):
+        return None
+    with suppress(OSError):
+        if is_ours_alone(output):
+            return output
+    return None
+
+
+def claim_output(directory: Path) -> None:
+    """Gives a starting cluster its output directory, if the state directory is writable."""
+    with suppress(OSError):
+        output = find_output(directory)
+        if output is None:
+            output = _root() / secrets.token_hex(8)
+            for path in (state_directory(), _root(), output):
+                path.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
+            _write_path(Layout(directory).output_path, output)
+        _write_path(output / OWNER_NAME, directory.absolute())
+        for task in output.glob("*/*"):
+            if not (Layout(directory).node(task.parent.name).tasks / task.name).exists():  # its node's files were lost
+                shutil.rmtree(task, ignore_errors=True)
+
+
+def remove_output(directory: Path, node_name: str = "") -> None:
+    """Deletes the output of this cluster, or of one of its nodes."""
+    if (output := find_output(directory)) is not None:
+        shutil.rmtree(output / node_name, ignore_errors=True)
+
+
+def prune_orphans(now: float) -> None:
+    """Deletes the output of clusters that are gone, except for the most recent that fits the limits."""
+    orphans: list[tuple[float, int, Path]] = []
+    with suppress(OSError):
+        for output in _root().iterdir():
+            with suppress(OSError):  # another cluster is pruning it
+                if not _is_claimed(output):
+                    orphans.append((*_last_use_and_size(output), output))
+    kept, kept_bytes = 0, 0
+    for used_at, size, output in sorted(orphans, reverse=True):
+        if kept < ORPHANS_MAX and kept_bytes + size <= ORPHAN_BYTES_MAX and now - used_at <= ORPHAN_AGE_MAX_S:
+            kept, kept_bytes = kept + 1, kept_bytes + size
+        else:
+            shutil.rmtree(output, ignore_errors=True)
+
+
+def _root() -> Path:
+    return state_directory() / "output"
+
+
+def _is_claimed(output: Path) -> bool:
+    """Whether its owner is still in place and still names it."""
+    owner = _read_path(output / OWNER_NAME)
+    named = None if owner is None else _read_path(Layout(owner).output_path)
+    return named is not None and is_same(named, output)
+
+
+def _last_use_and_size(output: Path) -> tuple[float, int]:
+    found = [path.lstat() for path in (output, *output.rglob("*"))]
+    return max(one.st_mtime for one in found), sum(one.st_size for one in found)
+
+
+def _read_path(file: Path) -> Path | None:
+    try:
+        data = file.read_bytes()
+    except OSError:
+        return None
+    return Path(os.fsdecode(data)) if data.startswith(b"/") and b"\0" not in data else None
+
+
+def _write_path(file: Path, path: Path) -> None:
+    replace_file(file, os.fsencode(path), durable=False)
