@@ -16,6 +16,7 @@ from pathlib import Path
 
 import attrs
 
+from swarmtui.commands.deploy.source_directories import with_mounted_directories
 from swarmtui.commands.deploy.source_modes import with_source_modes
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.machine.machine import CLUSTER_FILE
@@ -208,6 +209,7 @@ def read_project_files(
         attrs.evolve(one, file=one.file and str(directory / os.path.expanduser(one.file))) for one in file.sources
     ]
     file = with_source_modes(attrs.evolve(file, sources=tuple(sources), compose_project=naming.compose_project))
+    file = with_mounted_directories(file, directory)
     notes = (*texts.notes, *naming.notes, *file.notes, *_unknown_profiles(choice, file))
     return _chosen(attrs.evolve(file, notes=notes), choice)
 
