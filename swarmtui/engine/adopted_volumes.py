@@ -42,8 +42,10 @@ async def _anonymous_volumes(engine: Engine, container: Json) -> dict[str, str]:
     mounts = [one for one in container.get("Mounts") or () if RANDOM_NAME.fullmatch(one.get("Name") or "")]
     if not mounts or not container["Labels"].get(NODE):
         return {}
-    asked = (await engine.inspect(container["Id"]))["HostConfig"].get("Mounts") or ()
-    named = {one.get("Source") for one in asked}
+    asked = (await engine.inspect(container["Id"]))["HostConfig"]
+    if asked.get("VolumesFrom") or asked.get("Binds"):  # 0.5.0 used neither
+        return {}
+    named = {one.get("Source") for one in asked.get("Mounts") or ()}
     return {one["Destination"]: one["Name"] for one in mounts if one["Name"] not in named}
 
 

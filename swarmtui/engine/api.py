@@ -18,6 +18,7 @@ from urllib.parse import quote, urlencode, urlsplit
 import httpcore
 import trio
 
+from swarmtui.engine.image_platform import parse_platform
 from swarmtui.engine.responses import (
     AWAY,
     LINE_BYTES_MAX,
@@ -36,6 +37,7 @@ from swarmtui.engine.responses import (
 __all__ = ["Attachment", "Engine", "EngineAway", "EngineRefused", "Output"]
 
 API_MINOR = 41
+IMAGE_PLATFORM_MINOR = 49  # from this version on, an image can be inspected for a platform
 _TOO_OLD = re.compile(r"Minimum supported API version is 1\.(\d+)")  # Docker 29 begins at 1.44
 ANSWER_LIMIT_S = 60.0  # for what is done at once; a removal from a slow disk takes long
 CONNECT_LIMIT_S = 5.0
@@ -79,13 +81,20 @@ class Engine:
             self._minor = max(self._minor, minor)
         return self._minor >= minor
 
+    async def is_podman(self) -> bool:
+        components = (await self._ask("GET", "/version")).get("Components") or ()
+        return any("Podman" in one.get("Name", "") for one in components)
+
     # --------------------------------------------------------------------------------------------------------- images
 
     async def ping(self) -> None:
         await self._ask("GET", "/_ping")
 
-    async def image(self, name: str) -> Json | None:
-        """What it is; None if it is not here."""
+    async def image(self, name: str, platform: str = "") -> Json | None:
+        """What it is; None if it is not here. An engine that stores several variants describes that of `platform`, if given.
+        An older engine ignores `platform`."""
+        if (wanted := parse_platform(platform)) and await self.use_version(IMAGE_PLATFORM_MINOR):
+            return await self._find(f"/images/{name}/json", {"platform": json.dumps(wanted)})
         return await self._find(f"/images/{name}/json")
 
     async def pull(self, name: str, login: str, platform: str = "") -> AsyncIterator[Json]:
@@ -111,7 +120,12 @@ class Engine:
         return str((await self._ask("POST", "/containers/create", query, config))["Id"])
 
     async def start(self, id: str) -> None:
-        await self._ask("POST", f"/containers/{id}/start")
+        """Does nothing if it is running."""
+        try:
+            await self._ask("POST", f"/containers/{id}/start")
+        except EngineRefused as error:
+            if error.status != 304:
+                raise
 
     async def unpack(self, id: str, archive: IO[bytes]) -> None:
         """A tar archive, at its root. It need not run. As with `docker cp`, no file replaces a directory."""
@@ -152,8 +166,7 @@ class Engine:
     async def signals(self, id: str, started_at: str = "") -> list[str]:
         """Returns the signals that a stopped container was sent since its `State.StartedAt`, as far as the engine remembers.
         Reads up to its `die` event instead of up to a time, because the engine's clock may be minutes off ours."""
-        since = max(0.0, datetime.fromisoformat(started_at).timestamp()) if started_at else 0.0
-        query = {"since": f"{since:.6f}", "filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
+        query = {"since": _timestamp(started_at), "filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
         found = []
         with trio.move_on_after(EVENTS_LIMIT_S), suppress(EngineRefused):
             async with self._answer("GET", "/events", query) as answer, aclosing(lines_of(answer)) as lines:
@@ -196,8 +209,14 @@ class Engine:
         answer = await self._send("POST", f"/containers/{id}/attach", query, patient=True)
         return Output(answer, chunks_of(answer), is_terminal)
 
+    async def logs(self, id: str, since: str, *, is_terminal: bool = False) -> Output:
+        """Like `output`, but from a time of its `State` on. Refused if its logging driver keeps nothing."""
+        query = {"follow": "1", "stdout": "1", "stderr": "1", "since": _timestamp(since)}
+        answer = await self._send("GET", f"/containers/{id}/logs", query, patient=True)
+        return Output(answer, chunks_of(answer), is_terminal)
+
     async def attach(self, id: str, *, is_terminal: bool) -> Attachment:
-        """The same with its standard input."""
+        """Like `output`, with its standard input."""
         query = {"stream": "1", "stdin": "1", "stdout": "1", "stderr": "1", "detachKeys": NO_DETACH_KEYS}
         headers = {"Connection": "Upgrade", "Upgrade": "tcp"}
         answer = await self._send("POST", f"/containers/{id}/attach", query, headers=headers)
@@ -237,7 +256,10 @@ class Engine:
 
     async def networks(self, labels: Mapping[str, str]) -> list[str]:
         """The ids of those that have these labels."""
-        return [str(one["Id"]) for one in await self._ask_any("GET", "/networks", {"filters": _with_labels(labels)})]
+        return [str(one["Id"]) for one in await self.list_networks(labels)]
+
+    async def list_networks(self, labels: Mapping[str, str]) -> list[Json]:
+        return list(await self._ask_any("GET", "/networks", {"filters": _with_labels(labels)}))
 
     async def network(self, name: str) -> Json | None:
         return await self._find(f"/networks/{name}")
@@ -282,9 +304,9 @@ class Engine:
 
     # ------------------------------------------------------------------------------------------------------- requests
 
-    async def _find(self, path: str) -> Json | None:
+    async def _find(self, path: str, query: Mapping[str, str] | None = None) -> Json | None:
         try:
-            return await self._ask("GET", path)
+            return await self._ask("GET", path, query)
         except EngineRefused as error:
             if error.status == 404:
                 return None
@@ -388,6 +410,11 @@ def _encoded(body: Mapping[str, Any] | IO[bytes] | None) -> tuple[bytes | AsyncI
             yield piece
 
     return pieces(), body.seek(0, os.SEEK_END), "application/x-tar"
+
+
+def _timestamp(time: str) -> str:
+    """Converts a time of a container's `State` to the form that `since` takes."""
+    return f"{max(0.0, datetime.fromisoformat(time).timestamp()) if time else 0.0:.6f}"
 
 
 def _platform_query(platform: str) -> dict[str, str]:

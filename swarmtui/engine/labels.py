@@ -5,7 +5,9 @@ Imports little: whoever removes containers is in a hurry.
 
 from __future__ import annotations
 
+import enum
 import zlib
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -17,10 +19,40 @@ STACK = "swarmtui.stack"  # of a network: whose it is
 SLOT = "swarmtui.slot"  # of a container that the next task of its slot may reuse
 SERVICE = "swarmtui.service"  # for people
 
+COMPOSE_PROJECT = "com.docker.compose.project"
+COMPOSE_VOLUME, COMPOSE_NETWORK = "com.docker.compose.volume", "com.docker.compose.network"  # the key in the file
+COMPOSE_HASH = "com.docker.compose.config-hash"  # of a container that Compose itself created
+
+
+class Owner(enum.Enum):
+    """Who created a volume, network or container. The values are used in messages."""
+
+    THIS_CLUSTER = "this cluster"
+    OTHER_CLUSTER = "another cluster"
+    COMPOSE = "Docker Compose"  # for this project
+    UNKNOWN = "something else"
+
+
+def owner_of(labels: Mapping[str, str] | None, manifest: Manifest) -> Owner:
+    labels = labels or {}
+    if CLUSTER in labels:
+        return Owner.THIS_CLUSTER if labels[CLUSTER] == manifest.id else Owner.OTHER_CLUSTER
+    return Owner.COMPOSE if labels.get(COMPOSE_PROJECT) == manifest.compose_project else Owner.UNKNOWN
+
 
 def own_name(name: str, manifest: Manifest) -> str:
     """Of a volume or a network of this cluster: no other project's is ever called so."""
     return f"{manifest.name}-{manifest.id[:8]}_{name}"
+
+
+def compose_name(name: str, manifest: Manifest) -> str:
+    """What Compose calls this volume or network. Anyone may have taken that name."""
+    return f"{manifest.compose_project}_{name}"
+
+
+def compose_container_name(service: str, slot: int, manifest: Manifest) -> str:
+    """Compose runs one container of a global service, whose slot is 0 here."""
+    return f"{manifest.compose_project or manifest.name}-{service}-{slot or 1}"
 
 
 def network_labels(cluster_id: str, stack: str) -> dict[str, str]:
@@ -29,7 +61,7 @@ def network_labels(cluster_id: str, stack: str) -> dict[str, str]:
 
 
 def container_name(task: Task, manifest: Manifest) -> str:
-    """What `docker ps` shows."""
+    """The unique name that it is created with."""
     return f"{manifest.name}.{slot_name(task)}.{task.id}"
 
 

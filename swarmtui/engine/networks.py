@@ -1,4 +1,8 @@
-"""Finds and creates a project's networks in the engine."""
+"""Finds and creates a project's networks in the engine.
+
+A cluster that `uses_compose_names` gives a network Compose's name if that is free, and otherwise a name with the cluster's id.
+Under Compose's name it only joins a network that has its own label.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from swarmtui.engine.api import Engine, EngineRefused
-from swarmtui.engine.labels import network_labels, own_name
+from swarmtui.engine.labels import CLUSTER, COMPOSE_NETWORK, COMPOSE_PROJECT, compose_name, network_labels, own_name
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import NetworkSpec
 from swarmtui.objects.stacks import prefix_of
@@ -27,7 +31,14 @@ async def find_network(
             advice = f"create it with: docker network create {spec.name}"
             raise EngineRefused(404, f"external network {spec.name} not found; {advice}")
         return found
-    if manifest is None or (found := await engine.network(network_name(spec, manifest, stack))) is None:
+    if manifest is None:
+        return None
+    if name := preferred_name(spec, manifest, stack):
+        own = {one["Name"]: one for one in await engine.list_networks({CLUSTER: manifest.id})}
+        found = own.get(network_name(spec, manifest, stack)) or own.get(name)
+    else:
+        found = await engine.network(network_name(spec, manifest, stack))
+    if found is None:
         return None
     labels = found.get("Labels") or {}
     if network_labels(manifest.id, stack).items() <= labels.items() and labels.get(DEFINITION, "") != _digest(spec):
@@ -46,9 +57,37 @@ async def ensure_network(engine: Engine, spec: NetworkSpec, manifest: Manifest, 
     if not spec.enable_ipv4:
         await engine.use_version(ENABLE_IPV4_MINOR)
     try:
+        if name := preferred_name(spec, manifest, stack):
+            for_compose = {COMPOSE_PROJECT: manifest.compose_project, COMPOSE_NETWORK: spec.key}
+            if created := await _create_if_free(engine, name, {**_settings(spec), "Labels": labels | for_compose}):
+                return created
         return await engine.create_network(network_name(spec, manifest, stack), {**_settings(spec), "Labels": labels})
     except EngineRefused as error:
         raise EngineRefused(error.status, f"cannot create network {spec.key}: {error}") from None
+
+
+async def _create_if_free(engine: Engine, name: str, settings: Mapping[str, Any]) -> dict[str, Any] | None:
+    """None if the name is taken. An engine before Docker 25 grants it to both of two that ask at once."""
+    try:
+        created = await engine.create_network(name, settings)
+    except EngineRefused:
+        if await networks_named(engine, name):
+            return None
+        raise
+    if len(await networks_named(engine, name)) == 1:
+        return created
+    await engine.remove_network(created["Id"])
+    return None
+
+
+async def networks_named(engine: Engine, name: str) -> list[dict[str, Any]]:
+    return [one for one in await engine.list_networks({}) if one["Name"] == name]
+
+
+def preferred_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
+    """Compose's name for one of the project's own networks, or "" if the network only ever has its `network_name`."""
+    is_projects = not spec.external and network_name(spec, manifest, stack) == own_name(spec.key, manifest)
+    return compose_name(spec.key, manifest) if manifest.uses_compose_names and is_projects else ""
 
 
 def without_empty(fields: Mapping[str, Any]) -> dict[str, Any]:

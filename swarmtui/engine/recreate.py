@@ -1,7 +1,7 @@
-"""Requests new containers for a service whose spec is unchanged.
+"""Requests new containers, or new anonymous volumes, for a service whose spec is unchanged.
 
 A restart reuses a Compose service's stopped container. Replacing the service's token in the cluster's directory prevents that once,
-without a change to the spec that would differ from the project's file.
+without a change to the spec that would differ from the project's file. A second token is part of the names of its anonymous volumes.
 """
 
 from __future__ import annotations
@@ -10,8 +10,10 @@ from pathlib import Path
 
 from swarmtui.engine.leftovers import read_note
 from swarmtui.objects.identifiers import new_id
+from swarmtui.storage.files import replace_file
 
 DIRECTORY_NAME = "recreate"
+VOLUMES_DIRECTORY_NAME = "renewed-volumes"
 
 
 def request_recreate(directory: Path, service: str) -> None:
@@ -22,3 +24,13 @@ def request_recreate(directory: Path, service: str) -> None:
 
 def recreate_token(directory: Path, service: str) -> str:
     return read_note(directory / DIRECTORY_NAME / service)
+
+
+def request_new_volumes(directory: Path, service: str) -> None:
+    """Applies to the service's next containers. Durable, or a power cut would bring the old volumes back. Raises OSError."""
+    (directory / VOLUMES_DIRECTORY_NAME).mkdir(exist_ok=True)
+    replace_file(directory / VOLUMES_DIRECTORY_NAME / service, new_id().encode())
+
+
+def volumes_token(directory: Path, service: str) -> str:
+    return read_note(directory / VOLUMES_DIRECTORY_NAME / service)

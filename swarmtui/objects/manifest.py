@@ -99,7 +99,8 @@ class Manifest:
     home: str = ""  # where `.swarmtui/` lay when it was last started: tells a copy from one that was moved
     former_homes: tuple[str, ...] = ()  # where it was before it was moved
     compose_project: str = ""  # Compose's name for it; "" without a Compose file, or if 0.5.0 created it
-    uses_compose_volumes: bool = False  # see `engine.compose_volumes`
+    uses_compose_volumes: bool = False  # see `engine.named_volumes`
+    uses_compose_names: bool = False  # where they are free; False if 0.6.0 or an earlier version created it
     format: int = MANIFEST_FORMAT
 
     @property

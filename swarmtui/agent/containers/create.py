@@ -5,6 +5,7 @@ A container gets what its service names and nothing of the shell's.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
@@ -15,9 +16,10 @@ from swarmtui.agent.containers.volumes import engine_mount
 from swarmtui.agent.task.environment import Surroundings, fill_for_task
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
-from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, own_name
-from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, compose_container_name, own_name
+from swarmtui.objects.compose_containers import NAME_LABEL, follows_compose
 from swarmtui.objects.engine_options import with_options
+from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_DIRECTORY, SECRETS_VARIABLE
 from swarmtui.objects.specs import HOSTNAME_LABEL, HealthConfig, Mount, PortConfig
@@ -73,6 +75,7 @@ def make_config(
         "User": spec.user,
         "WorkingDir": fill(spec.dir),
         "Labels": {
+            **_default_name(task, around),
             **spec.labels,
             CLUSTER: around.manifest.id,
             NODE: around.node.id,
@@ -83,6 +86,7 @@ def make_config(
         "Tty": spec.tty,
         "OpenStdin": spec.open_stdin or spec.tty,
         "StopSignal": spec.stop_signal or (image.get("Config") or {}).get("StopSignal") or "SIGTERM",
+        "StopTimeout": math.ceil(spec.stop_grace_period_ns / SECOND_NS),  # for `docker stop` and `docker restart`
         "Healthcheck": {"Test": ["NONE"]},  # the task's runner looks after it, sooner than an engine would
         "ExposedPorts": {key: {} for key in bindings},
         "HostConfig": {
@@ -102,6 +106,13 @@ def make_config(
         config["Cmd"] = [fill(word) for word in spec.args]
     config = with_options(config, spec.engine_options)
     return {**config, "Hostname": fill(config["Hostname"])}
+
+
+def _default_name(task: Task, around: Surroundings) -> dict[str, str]:
+    """The label that asks for Compose's name. A `container_name` overrides it."""
+    if around.manifest.uses_compose_names and follows_compose(task.spec):
+        return {NAME_LABEL: compose_container_name(task.service_name, task.slot, around.manifest)}
+    return {}
 
 
 def _tmpfs_options(mount: Mount) -> str:

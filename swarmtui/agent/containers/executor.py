@@ -25,6 +25,7 @@ from swarmtui.agent.task.executor import TaskRejected, Tell
 from swarmtui.agent.task.ports import Ports
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.image_platform import is_for_platform
 from swarmtui.engine.image_pull import PullProgress
 from swarmtui.engine.labels import container_name
 from swarmtui.engine.registry_login import login_for
@@ -33,8 +34,6 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
 from swarmtui.objects.states import MountType, PublishMode
 from swarmtui.util.threads import run_in_thread
-
-_ARCHITECTURES = {"x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64", "i386": "386", "armhf": "arm"}
 
 
 class ContainerExecutor:
@@ -129,18 +128,12 @@ async def have_images(
     return await _have_image(engine, spec, environment, tell)
 
 
-def _is_for(image: Mapping[str, Any], platform: str) -> bool:
-    """Compares the architecture; the engine checks the rest when it creates the container."""
-    words = {_ARCHITECTURES.get(word, word) for word in platform.lower().split("/")} - {"", "linux"}
-    return not words or image.get("Architecture") in words
-
-
 async def _have_image(
     engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], tell: Tell
 ) -> dict[str, Any]:
     name = spec.image
     try:
-        if (image := await engine.image(name)) is not None and _is_for(image, spec.platform):
+        if (image := await engine.image(name, spec.platform)) is not None and is_for_platform(image, spec.platform):
             return image
     except EngineRefused as error:
         raise TaskRejected(f"the engine rejected image {name!r}: {error}") from None
@@ -157,7 +150,7 @@ async def _have_image(
             if trio.current_time() - told_at >= PullProgress.PAUSE_S:
                 told_at = trio.current_time()
                 tell(progress.text)
-        image = await engine.image(name)
+        image = await engine.image(name, spec.platform)
     except EngineRefused as error:
         cause = f"{login.problem}; {error}" if login.problem else error
         raise TaskRejected(f"cannot pull image {name}: {cause}") from None

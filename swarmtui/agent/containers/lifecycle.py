@@ -2,7 +2,8 @@
 
 Its output goes through the node as it comes, into pipes that the launcher reads: a container that writes without end is slowed down
 there, as a process is. When the engine goes away its containers end with it, or run on unseen; either way the task goes on with the
-same container once the engine is back, and says meanwhile what it lacks. Only a new task starts a container that ended by itself (`reuse`).
+same container once the engine is back, and says meanwhile what it lacks. So does it after `docker restart`.
+Only a new task starts a container that ended by itself (`reuse`).
 """
 
 from __future__ import annotations
@@ -43,6 +44,8 @@ ENGINE_RETRY_S = 0.5
 KILL_LIMIT_S = 5.0  # in which an engine must have ended what it was told to kill
 REMOVE_LIMIT_S = 10.0
 SHUTDOWN_LIMIT_S = 15.0  # that an engine gives its containers
+RESTART_LIMIT_S = 2.0  # between the two halves of a `docker restart` that sends no stop signal
+RESTART_POLL_S = 0.2
 _REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # as engines count
 KILLED_CODES = (137, 143, 255)  # by SIGKILL, by SIGTERM, and what an engine reports after its machine went down
 CANNOT_RUN = 125  # as the exit code of `docker run`
@@ -71,6 +74,13 @@ def signal_number(written: str) -> str:
     if name[:5] in _REAL_TIME_SIGNALS:
         return str(_REAL_TIME_SIGNALS[name[:5]] + int(name[5:] or 0))
     return str(signals.Signals.__members__.get(f"SIG{name}", name))
+
+
+@attrs.frozen
+class _Restarted:
+    """Someone else has started the container again."""
+
+    finished_at: str  # when its previous run ended
 
 
 class ContainerWorkload:
@@ -221,19 +231,20 @@ class ContainerWorkload:
             raise
 
     async def _create(self) -> str:
-        await check_volumes(self._engine, self._made.task, self._made.config, self._around.manifest)
+        await check_volumes(self._engine, self._made.task, self._made.config, self._around)
         await wait_for_handover(self._engine, self._made.slot_volumes, self._made.config["Labels"])
         self._networking = await prepare_networking(self._engine, self._around, self._made)
         if self._reused is not None:
             return self._reused.id
+        config, spec = self._networking.added_to(self._made.config), self._made.task.spec
         try:
-            config, spec = self._networking.added_to(self._made.config), self._made.task.spec
-            return await create_container(self._engine, self._made.name, config, spec, self._around.environment)
+            return await create_container(self._engine, self._made.name, config, spec, self._around)
         except EngineRefused as error:
             earlier = await self._engine.containers({TASK: self._made.task.id}) if error.status == 409 else []
             if not earlier:
                 raise
-            return earlier[0]  # it was made, and the answer got lost
+            await self._engine.remove(earlier[0])  # it was made, and the answer got lost
+            return await create_container(self._engine, self._made.name, config, spec, self._around)
 
     # --------------------------------------------------------------------------------------------------------- life
 
@@ -252,17 +263,30 @@ class ContainerWorkload:
         return attrs.evolve(ended, last_line=last_line)
 
     async def _live(self) -> Exit:
-        """Until it has ended, however often its engine goes away meanwhile."""
+        """Until it has ended, however often it is restarted or its engine goes away meanwhile."""
         while True:
             try:
-                return await self._wait_for_exit()
+                outcome = await self._wait_for_exit()
+                if isinstance(outcome, Exit):
+                    return outcome
+                await self._listen_since(outcome.finished_at)
             except EngineAway:
                 try:
                     await patiently(self._engine, self._tell, self._bring_up)
                 except (EngineRefused, OSError) as error:
                     return Exit(CANNOT_RUN, reason=f"after reconnecting to the engine: {error}")
 
-    async def _wait_for_exit(self) -> Exit:
+    async def _listen_since(self, time: str) -> None:
+        """Its first lines are already written, and only the engine's log has them. Raises EngineAway."""
+        await self._stop_listening()
+        is_terminal = self._made.config["Tty"]
+        try:
+            self._output = await self._engine.logs(self._id, time, is_terminal=is_terminal)
+        except EngineRefused:
+            with contextlib.suppress(EngineRefused):  # it was removed, which waiting for it reports
+                self._output = await self._engine.output(self._id, is_terminal=is_terminal)
+
+    async def _wait_for_exit(self) -> Exit | _Restarted:
         """Until it has ended and all that it wrote is kept. Raises EngineAway."""
         all_kept = trio.Event()
         async with trio.open_nursery() as nursery:
@@ -270,19 +294,19 @@ class ContainerWorkload:
             nursery.start_soon(self._kill_if_lost)
             nursery.start_soon(self._follow_network)
             outcome = await self._outcome()
-            if isinstance(outcome, Exit):
+            if not isinstance(outcome, EngineAway):
                 await all_kept.wait()
             nursery.cancel_scope.cancel()
         if isinstance(outcome, EngineAway):
             raise outcome
         return outcome
 
-    async def _outcome(self) -> Exit | EngineAway:
+    async def _outcome(self) -> Exit | _Restarted | EngineAway:
         try:
             code = await self._engine.wait(self._id)
             state = await self._state() or {}
-            if not self._ordered:
-                await self._see_whether_engine_ends(state)
+            if restarted := await self._wait_for_restart(state):
+                return restarted
         except EngineAway as error:
             return error
         except EngineRefused as error:
@@ -294,16 +318,23 @@ class ContainerWorkload:
         limit = self._made.task.spec.resources.limits.memory_bytes
         return Exit(code, cause=out_of_memory(limit) if state.get("OOMKilled") else "")
 
-    async def _see_whether_engine_ends(self, state: dict[str, Any]) -> None:
-        """An engine that shuts down ends its containers first, and answers all the while: so what was asked to stop, and not by
-        us, has ended only if the engine stays. Raises EngineAway."""
-        self._interrupted = await self._got_stop_signal(state)
-        if not self._interrupted:
-            return
-        with trio.move_on_after(SHUTDOWN_LIMIT_S):
-            while not (await self._state() or {}).get("Running"):  # noqa: ASYNC110  (the engine sets no event)
-                await trio.sleep(ENGINE_RETRY_S)
-            raise EngineAway("the container was restarted externally")
+    async def _wait_for_restart(self, state: dict[str, Any]) -> _Restarted | None:
+        """A container that someone else signalled may come back: `docker restart` starts it again, and an engine that shuts down
+        ends its containers first, and answers all the while. None if it stays stopped. Raises EngineAway."""
+        if state and not state.get("Running") and not self._ordered:
+            sent = await self._engine.signals(self._id, state.get("StartedAt", ""))
+            self._interrupted = signal_number(self._made.config["StopSignal"]) in sent
+            limit_s = SHUTDOWN_LIMIT_S if self._interrupted else RESTART_LIMIT_S if sent else 0.0
+            deadline, started_at = trio.current_time() + limit_s, state.get("StartedAt")
+            while sent and (state := await self._state() or {}).get("StartedAt") == started_at:
+                if self._ordered or trio.current_time() >= deadline:
+                    return None
+                await trio.sleep(RESTART_POLL_S)
+            is_restarted = bool(sent and state)
+        else:
+            is_restarted = bool(state.get("Running"))
+        self._interrupted = False
+        return _Restarted(state.get("FinishedAt", "")) if is_restarted else None
 
     async def _keep_output(self, all_kept: trio.Event) -> None:
         if self._output is None:  # it ended while the engine could not be reached

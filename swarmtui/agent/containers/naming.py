@@ -1,4 +1,4 @@
-"""Gives a container its `container_name`.
+"""Gives a container its `container_name`, or the name that Compose would give it.
 
 It is created under a unique name and then renamed, so a name that is taken never keeps a task from starting.
 """
@@ -14,13 +14,17 @@ from swarmtui.objects.compose_containers import NAME_LABEL
 
 
 async def take_name(engine: Engine, container: str, labels: Mapping[str, str]) -> None:
-    """Takes it from the slot's previous container or one of the cluster's stopped ones, but from no other. Raises EngineAway."""
+    """Takes it from the slot's previous container or one of the cluster's stopped ones, but from no other. That container gets its
+    id as a suffix. Raises EngineAway."""
     if not (name := labels.get(NAME_LABEL)):
+        return
+    with contextlib.suppress(EngineRefused):
+        await engine.rename(container, name)
         return
     with contextlib.suppress(EngineRefused):
         for holder in await engine.list_containers({CLUSTER: labels[CLUSTER], NAME_LABEL: name}):
             is_superseded = holder["State"] == "exited" or holder["Labels"].get(SLOT) == labels.get(SLOT)
             if f"/{name}" in holder["Names"] and holder["Id"] != container and is_superseded:
-                await engine.rename(holder["Id"], f"{holder['Id'][:12]}_{name}")
+                await engine.rename(holder["Id"], f"{name}-{holder['Id'][:12]}")
     with contextlib.suppress(EngineRefused):
         await engine.rename(container, name)

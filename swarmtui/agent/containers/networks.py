@@ -3,28 +3,26 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
-import os
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 import attrs
 import trio
 
+from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.agent.containers.create import Made
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import BRIDGE_NAME, HostsFile, file_of, local_bridge, read_bridges, until_forwarded
-from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
-from swarmtui.engine.networks import ensure_network, find_network, network_name, without_empty
+from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, compose_container_name
+from swarmtui.engine.networks import ensure_network, find_network, without_empty
 from swarmtui.objects.networks import CONTAINER_MODE, DEFAULT_NETWORK, NetworkAttachment, shared_service
 from swarmtui.objects.specs import ALIASES_LABEL
 from swarmtui.objects.stacks import names_within, prefix_of
 from swarmtui.storage.files import replace_file
 
 HOSTS = "/etc/hosts"
-LOCK_PAUSE_S = 0.01
 PEER_LIMIT_S = 10.0  # to wait for a container of the service whose network is shared
 PEER_POLL_S = 1.0
 
@@ -93,11 +91,11 @@ async def prepare_networking(
     if not cluster_runs:
         return await _without_cluster(engine, made)
     endpoints, bridge = {}, ""
-    async with _locked(around.directory.parent):  # an engine would create one for each node that asks at the same time
+    async with cluster_lock(around):
         for one in spec.attachments:
             network = await ensure_network(engine, one.network, around.manifest, made.stack)
             identity = _identity(one, made, around) if as_service else {}
-            endpoints[network_name(one.network, around.manifest, made.stack)] = _endpoint(one, made) | identity
+            endpoints[network["Name"]] = _endpoint(one, made) | identity
             # Other projects' containers must not reach our processes, unless the whole project is on their network.
             if not one.network.external or one.network.key == DEFAULT_NETWORK:
                 bridge = bridge or local_bridge(network)
@@ -128,8 +126,7 @@ def _identity(one: NetworkAttachment, made: Made, around: Surroundings) -> dict[
     task = made.task
     names = [*names_within(made.stack, task.service_name), *made.config["Labels"].get(ALIASES_LABEL, "").split()]
     if task.slot and not made.stack:
-        project = around.manifest.compose_project or around.manifest.name
-        names.append(f"{project}-{task.service_name}-{task.slot}")  # Compose's name for the container
+        names.append(compose_container_name(task.service_name, task.slot, around.manifest))
     addresses = {"IPv4Address": one.ipv4_address, "IPv6Address": one.ipv6_address, "LinkLocalIPs": one.link_local_ips}
     aliases = list(dict.fromkeys((*names, *one.aliases)))
     return without_empty({"Aliases": aliases, "IPAMConfig": without_empty(addresses), "MacAddress": one.mac_address})
@@ -167,18 +164,3 @@ async def _running_peers(engine: Engine, service: str, cluster_id: str) -> list[
         for one in listed
         if one["Labels"].get(NODE)  # the containers of `run` have no node
     ]
-
-
-@contextlib.asynccontextmanager
-async def _locked(directory: Path) -> AsyncIterator[None]:
-    descriptor = os.open(directory, os.O_RDONLY | os.O_CLOEXEC)
-    try:
-        while True:
-            try:
-                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                break
-            except BlockingIOError:
-                await trio.sleep(LOCK_PAUSE_S)
-        yield
-    finally:
-        os.close(descriptor)

@@ -12,8 +12,11 @@ from typing import Any
 
 import trio
 
+from swarmtui.agent.containers.hidden_state import with_state_hidden
 from swarmtui.agent.containers.networks import PEER_LIMIT_S
-from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.agent.containers.volumes import confirm_volumes
+from swarmtui.agent.task.environment import Surroundings
+from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 from swarmtui.engine.proxies import with_proxies
 from swarmtui.engine.responses import Json
@@ -30,20 +33,30 @@ ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR, GW_PRIORIT
 
 
 async def create_container(
-    engine: Engine, name: str, config: Mapping[str, Any], task: TaskSpec, environment: Mapping[str, str]
+    engine: Engine, name: str, config: Mapping[str, Any], task: TaskSpec, around: Surroundings
 ) -> str:
     """Returns its id. Raises EngineRefused, EngineAway and OSError."""
     spec = task.container_spec
     await _select_api_version(engine, spec)
-    body = with_options(await _with_mount_options(engine, config, spec.mounts), _reservation(task))
-    body["Env"] = with_proxies(body["Env"], engine.address, environment)
+    options = {mount.target: mount.engine_options for mount in spec.mounts}
+    mounts = [with_options(entry, options.get(entry["Target"], {})) for entry in config["HostConfig"]["Mounts"]]
+    body = with_options(await _with_mounts(engine, config, mounts, spec.mounts), _reservation(task))
+    body["Env"] = with_proxies(body["Env"], engine.address, around.environment)
     for field, service in shared_namespaces(spec.engine_options).items():
         body = with_options(
             body, {field: f"container:{await _container_of(engine, service, body['Labels'], _RUNNING)}"}
         )
     if VOLUMES_FROM in spec.engine_options:
-        body = await _with_volumes_from(engine, body, spec)
-    return await engine.create(name, body, spec.platform)
+        body, inherited = await _with_volumes_from(engine, body, spec)
+        mounts += inherited
+    body = await with_state_hidden(engine, body, mounts, around.state_directory)
+    container = await engine.create(name, body, spec.platform)
+    try:
+        await confirm_volumes(engine, spec, config, around.manifest)
+    except (EngineAway, EngineRefused):
+        await engine.remove(container)
+        raise
+    return container
 
 
 def _reservation(task: TaskSpec) -> Json:
@@ -58,12 +71,14 @@ def _needs_binds(mount: Mount, source: str) -> bool:
     return bool(mount.flags) or (is_missing and mount.create_source and "BindOptions" not in mount.engine_options)
 
 
-async def _with_mount_options(engine: Engine, config: Mapping[str, Any], mounts: tuple[Mount, ...]) -> Json:
+async def _with_mounts(
+    engine: Engine, config: Mapping[str, Any], wanted: list[Json], mounts: tuple[Mount, ...]
+) -> Json:
+    """Requests each of the `wanted` entries, and each tmpfs, in the field of `HostConfig` that supports its options."""
     by_target = {mount.target: mount for mount in mounts}
     entries, binds = [], []
-    for plain in config["HostConfig"]["Mounts"]:
-        mount = by_target.get(plain["Target"])
-        entry = with_options(plain, mount.engine_options if mount else {})
+    for entry in wanted:
+        mount = by_target.get(entry["Target"])
         if mount is not None and _needs_binds(mount, entry["Source"]):
             if "VolumeOptions" in entry:
                 await engine.create_volume(entry["Source"], entry["VolumeOptions"])
@@ -115,13 +130,24 @@ async def _container_of(engine: Engine, service: str, labels: Mapping[str, str],
     raise EngineRefused(404, f"cannot share the volumes or namespaces of {service}: it has no running container")
 
 
-async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> Json:
-    owners, inherited = [], set[str]()
+async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> tuple[Json, list[Json]]:
+    """Also returns the inherited mounts, as entries of `HostConfig.Mounts`."""
+    owners, inherited = [], dict[str, Json]()
     for is_service, name, access in volume_owners(spec.engine_options):
         container = await _container_of(engine, name, body["Labels"], (*_RUNNING, "exited")) if is_service else name
         owners.append(container + access)
-        inherited.update(mount["Destination"] for mount in (await engine.inspect(container))["Mounts"])
-    inherited -= {posixpath.normpath(mount.target) for mount in spec.mounts}
+        inherited |= {mount["Destination"]: _as_entry(mount) for mount in (await engine.inspect(container))["Mounts"]}
+    for mount in spec.mounts:
+        inherited.pop(posixpath.normpath(mount.target), None)
     # The slot's volume for a VOLUME of the image would hide the inherited one.
     mounts = [one for one in body["HostConfig"]["Mounts"] if one["Type"] != "volume" or one["Target"] not in inherited]
-    return with_options(body, {VOLUMES_FROM: owners, "HostConfig.Mounts": mounts})
+    return with_options(body, {VOLUMES_FROM: owners, "HostConfig.Mounts": mounts}), list(inherited.values())
+
+
+def _as_entry(inspected: Json) -> Json:
+    return {
+        "Type": inspected["Type"],
+        "Source": inspected.get("Name") or inspected.get("Source", ""),
+        "Target": inspected["Destination"],
+        "BindOptions": {"Propagation": inspected.get("Propagation", "")},
+    }

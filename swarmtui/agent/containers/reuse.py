@@ -13,6 +13,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.agent.containers.create import Made
+from swarmtui.agent.containers.hidden_state import hidden_directories_exist
 from swarmtui.agent.containers.naming import take_name
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task.ports import is_free
@@ -57,10 +58,12 @@ class StoppedContainers:
         if not keeps_container(made.task):
             return made, None
         settings, containers = self._settings(made), await self._in_slot(engine, made.task)
-        last = next((one for one in self._started.values() if containers and one.stopped == containers[0]["Id"]), None)
+        kept = {one.stopped: one for one in self._started.values()}
+        last = kept.get(containers[0]["Id"]) if containers else None
         reused = await _reusable(engine, last) if last and last.settings == settings else None
         for container in containers[1:] if reused else containers:
-            if container["State"] == "exited":
+            # One that `docker start` revived belongs to no task.
+            if container["State"] == "exited" or container["Id"] in kept:
                 await engine.remove(container["Id"])
         if last and reused and self._started.pop(last.made.task.id, None):  # unless it was discarded meanwhile
             made = attrs.evolve(_linked(made, last.made.directory), ports=last.made.ports)
@@ -74,7 +77,7 @@ class StoppedContainers:
         update. Raises EngineAway and EngineRefused."""
         started = self._started.get(made.task.id)
         in_slot = await self._in_slot(engine, made.task) if started else []
-        running = [one for one in in_slot if one["State"] in ("running", "paused")]
+        running = [one for one in in_slot if one["State"] in ("running", "paused") and one["Id"] != container]
         if started and may_keep and not running:
             started.stopped = container
             return
@@ -107,18 +110,23 @@ def _slot_key(task: Task) -> str:
 
 
 async def _reusable(engine: Engine, last: _Started) -> Reused | None:
-    """None if it could not start again: one of its ports is taken, or a container whose namespace it shares is gone."""
+    """None if it could not start again: one of its ports is taken, or something that it refers to is gone. One that
+    `docker start` has started already is taken as it runs."""
     try:
         found = await engine.inspect(last.stopped)
         for field in _SHARED_NAMESPACES:
             mode, _, peer = (found["HostConfig"].get(field) or "").partition(":")
             if mode == "container":
                 await engine.inspect(peer)
+        joined = found["NetworkSettings"].get("Networks") or {}
+        # `docker compose down` removes an idle network. The default bridge gets a new id whenever the engine restarts.
+        ids = [one["NetworkID"] for name, one in joined.items() if one.get("NetworkID") and name != "bridge"]
+        has_networks = all([await engine.network(id) for id in ids])
     except EngineRefused:
         return None
-    if found["State"]["Running"] or not all(is_free(port.published_port) for port in last.made.ports):
-        return None
-    return Reused(last.stopped, found["State"]["StartedAt"])
+    has_ports = found["State"]["Running"] or all(is_free(port.published_port) for port in last.made.ports)
+    can_start = has_ports and has_networks and hidden_directories_exist(found)
+    return Reused(last.stopped, found["State"]["StartedAt"]) if can_start else None
 
 
 def _linked(made: Made, link: Path) -> Made:

@@ -1,7 +1,8 @@
 """A container's mounts and the engine's volumes behind them.
 
 An anonymous volume (`- /cache`, or VOLUME in the image) belongs to a slot. Its name is derived from the service's id, the slot and
-the path, so the slot's next container finds it on any node, however the last one ended. Only `down --volumes` deletes it.
+the path, so the slot's next container finds it on any node, however the last one ended. `up -V` adds a token to the name. Only
+`down --volumes` deletes such a volume.
 """
 
 from __future__ import annotations
@@ -14,31 +15,36 @@ from typing import Any
 
 import trio
 
+from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.stored_paths import locate
 from swarmtui.engine.adopted_volumes import claim_volume
 from swarmtui.engine.api import Engine, EngineRefused
-from swarmtui.engine.compose_volumes import mount_compose_volumes
-from swarmtui.engine.labels import CLUSTER, NODE, own_name, slot_name, slot_volume_key
+from swarmtui.engine.kept_volumes import keep_volume
+from swarmtui.engine.labels import CLUSTER, NODE, Owner, own_name, slot_name, slot_volume_key
+from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, refuse_if_in_use, volume_labels
+from swarmtui.engine.recreate import volumes_token
 from swarmtui.engine.responses import Json
+from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import bound_device, rewrite_mount
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import Mount
+from swarmtui.objects.specs import ContainerSpec, Mount
 from swarmtui.objects.states import MountType
 
 HANDOVER_LIMIT_S = 3.0
 HANDOVER_POLL_S = 0.1
+CREATE_ATTEMPTS_MAX = 4
 
 
 def is_own_volume(mount: Mount) -> bool:
     """True for a named volume that is deleted with the cluster."""
-    return mount.type is MountType.VOLUME and bool(mount.source) and not mount.external
+    return is_named_volume(mount) and not mount.external
 
 
 def engine_mount(mount: Mount, around: Surroundings) -> Json:
-    """Returns an entry of `HostConfig.Mounts`. Raises TaskRejected."""
+    """Returns an entry of `HostConfig.Mounts`, in which `check_volumes` may still change a volume's name. Raises TaskRejected."""
     mount = rewrite_mount(mount, lambda path: os.path.normpath(locate(path, around.state_directory, around.manifest)))
     if mount.type is MountType.BIND and not os.path.lexists(mount.source):
         if not mount.create_source:
@@ -79,11 +85,12 @@ def add_slot_volumes(config: Json, task: Task, around: Surroundings, image: Mapp
     of_image = {_clean(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
     mounts += [{"Type": "volume", "Source": "", "Target": target} for target in sorted(of_image - taken)]
     anonymous = [mount for mount in mounts if not mount["Source"]]
+    token = volumes_token(around.state_directory, task.service_name)
     for mount in anonymous:
         key = slot_volume_key(slot_name(task), _clean(mount["Target"]))
-        name = own_name(f"{key}.{task.service_id[:8]}", around.manifest)
+        name = own_name(f"{key}.{task.service_id[:8]}", around.manifest) + (f".{token[:8]}" if token else "")
         try:
-            adopted = claim_volume(around.state_directory, key, name)
+            adopted = "" if token else claim_volume(around.state_directory, key, name)
         except OSError as error:
             raise TaskRejected(f"cannot look up its volume at {mount['Target']}: {error}") from None
         mount.update({"Source": adopted} if adopted else _owned(name, around))
@@ -125,18 +132,58 @@ def can_recreate(volume: Json, cluster_id: str) -> bool:
     return is_own and bool(bound_device(_driver_of(volume), volume.get("Options") or {}))
 
 
-async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], manifest: Manifest) -> None:
-    """Refuses a missing external volume, which the engine would create empty, and removes a volume that is bound to an outdated
-    directory, as after the project was moved. Compose's volumes take the place of missing ones. Raises EngineRefused and EngineAway."""
-    await mount_compose_volumes(engine, manifest, task.spec.container_spec.mounts, config)
-    for mount in task.spec.container_spec.mounts:
-        if mount.must_exist and await engine.volume(mount.source) is None:
+async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], around: Surroundings) -> None:
+    """Finds or creates the named volumes, and puts their names into the body of `containers/create`. Refuses a missing external
+    volume, which the engine would create empty. Raises EngineRefused, EngineAway and OSError."""
+    for mount, entry in _named_entries(task.spec.container_spec, config):
+        volume = await find_volume(engine, mount, around.manifest)
+        if volume.owner is None and mount.must_exist:
             raise EngineRefused(404, missing_volume_text(mount.source))
-    for entry in config["HostConfig"]["Mounts"]:
-        volume = await engine.volume(entry["Source"]) if "DriverConfig" in entry.get("VolumeOptions", {}) else None
-        if volume and has_other_driver(volume, entry) and can_recreate(volume, config["Labels"][CLUSTER]):
-            try:
-                await engine.remove_volume(entry["Source"])
-            except EngineRefused as error:
-                if error.status not in (404, 409):  # another replica removed it first, or still uses it
-                    raise
+        if volume.owner is Owner.THIS_CLUSTER and mount.external:
+            keep_volume(around.state_directory, volume.name)
+        await refuse_if_in_use(engine, around.manifest, [volume])
+        is_removed = await _remove_if_outdated(engine, volume.name, entry, around.manifest)
+        if not mount.external:
+            if volume.owner is None or is_removed:
+                volume = await _create_volume(engine, mount, entry, around)
+            entry["Source"] = volume.name
+            entry.setdefault("VolumeOptions", {})["Labels"] = volume_labels(mount, volume.name, around.manifest)
+
+
+async def confirm_volumes(engine: Engine, spec: ContainerSpec, config: Mapping[str, Any], manifest: Manifest) -> None:
+    """Checks that no volume changed owners since `check_volumes`. Call it once the container exists, which keeps them from being
+    deleted. Raises EngineRefused and EngineAway."""
+    for mount, entry in _named_entries(spec, config):
+        if not mount.external and (await find_volume(engine, mount, manifest)).name != entry["Source"]:
+            raise EngineRefused(409, f"volume {entry['Source']} was replaced while the container was being created")
+
+
+def _named_entries(spec: ContainerSpec, config: Mapping[str, Any]) -> list[tuple[Mount, Json]]:
+    entries = {entry["Target"]: entry for entry in config["HostConfig"]["Mounts"]}
+    return [(mount, entries[mount.target]) for mount in spec.mounts if is_named_volume(mount)]
+
+
+async def _create_volume(engine: Engine, mount: Mount, entry: Json, around: Surroundings) -> NamedVolume:
+    """An engine reports success for a name that someone else has just taken, so the labels are read again after each attempt."""
+    async with cluster_lock(around):
+        for _ in range(CREATE_ATTEMPTS_MAX):
+            volume = await find_volume(engine, mount, around.manifest)
+            if volume.owner is not None:
+                return volume
+            options = {**entry.get("VolumeOptions", {}), "Labels": volume_labels(mount, volume.name, around.manifest)}
+            labelled = with_options({"VolumeOptions": options}, mount.engine_options)
+            await engine.create_volume(volume.name, labelled["VolumeOptions"])
+    raise EngineRefused(409, f"volume {volume.name} was deleted as soon as it was created")
+
+
+async def _remove_if_outdated(engine: Engine, name: str, entry: Json, manifest: Manifest) -> bool:
+    """Removes a volume that is bound to an outdated directory, as after the project was moved. True if it tried."""
+    volume = await engine.volume(name) if "DriverConfig" in entry.get("VolumeOptions", {}) else None
+    if not (volume and has_other_driver(volume, entry) and can_recreate(volume, manifest.id)):
+        return False
+    try:
+        await engine.remove_volume(name)
+    except EngineRefused as error:
+        if error.status not in (404, 409):  # another replica removed it first, or still uses it
+            raise
+    return True

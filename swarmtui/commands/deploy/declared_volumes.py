@@ -12,6 +12,7 @@ from swarmtui.agent.task.environment import Surroundings
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.containers import engine_at
 from swarmtui.engine.address import NoEngine, find_engine
+from swarmtui.engine.named_volumes import find_volume
 from swarmtui.objects.specs import Mount
 
 CHECK_LIMIT_S = 10.0
@@ -24,7 +25,7 @@ async def compare_volumes(mounts: Iterable[Mount], around: Surroundings) -> tupl
         async with engine_at(find_engine(around.environment)) as engine:
             for mount in mounts:
                 entry = engine_mount(mount, around)
-                name = entry["Source"]
+                name = (await find_volume(engine, mount, around.manifest)).name
                 volume = await engine.volume(name)
                 if volume is None and mount.must_exist:
                     errors.append(missing_volume_text(name))

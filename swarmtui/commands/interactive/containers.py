@@ -18,10 +18,11 @@ from swarmtui.agent.processes.usage import Usage
 from swarmtui.commands.interactive.attach import NotReached, relay_terminal
 from swarmtui.engine.adopted_volumes import adopted_volumes
 from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
-from swarmtui.engine.compose_volumes import PROJECT
 from swarmtui.engine.hosts_file import BRIDGE_NAME, file_of
+from swarmtui.engine.kept_volumes import kept_volumes
 from swarmtui.engine.labels import CLUSTER, network_labels
 from swarmtui.engine.leftovers import node_engines
+from swarmtui.engine.named_volumes import compose_volumes
 from swarmtui.engine.volume_engines import VOLUME_ENGINES_NAME, volume_engines
 from swarmtui.objects.manifest import Manifest
 
@@ -121,7 +122,8 @@ def read_usage(stats: Mapping[str, Any]) -> Usage:
 
 async def _own_volumes(engine: Engine, directory: Path, cluster_id: str) -> list[str]:
     adopted = [name for name in sorted(adopted_volumes(directory)) if await engine.volume(name)]
-    return [*await engine.volumes({CLUSTER: cluster_id}), *adopted]
+    kept = kept_volumes(directory)
+    return [name for name in (*await engine.volumes({CLUSTER: cluster_id}), *adopted) if name not in kept]
 
 
 async def volume_sizes(directory: Path, cluster_id: str) -> dict[str, int | None]:
@@ -144,7 +146,7 @@ async def remove_volumes(directory: Path, manifest: Manifest) -> list[str]:
             for name in await _own_volumes(engine, directory, manifest.id):
                 await engine.remove_volume(name)
             if manifest.uses_compose_volumes:
-                kept += await engine.volumes({PROJECT: manifest.compose_project})
+                kept += await compose_volumes(engine, manifest)
     return kept
 
 

@@ -73,7 +73,7 @@ async def one_off_container(
                 name = f"{around.manifest.name or 'swarmtui'}.{service.name}.run.{task.id}"
                 if project.manifest is not None:
                     note_engine(engine, around, config)
-                await check_volumes(engine, task, config, around.manifest)
+                await check_volumes(engine, task, config, around)
                 networking = await prepare_networking(
                     engine,
                     around,
@@ -83,7 +83,7 @@ async def one_off_container(
                 )
                 config = networking.added_to(config)
                 async with _removed_afterwards(engine.address, labels, private):
-                    container = await create_container(engine, name, config, task.spec, shell)
+                    container = await create_container(engine, name, config, task.spec, around)
                     await networking.connect(engine, container)
                     yield engine.address, container
     except (NoEngine, NotReached, TaskRejected, OSError) as error:

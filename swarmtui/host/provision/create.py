@@ -297,6 +297,7 @@ def _manifest(definition: ClusterFile, layout: Layout, files: Sequence[str]) -> 
         home=str(layout.directory),
         compose_project=definition.compose_project,
         uses_compose_volumes=definition.uses_compose_volumes,
+        uses_compose_names=bool(definition.compose_project),
     )
 
 

@@ -18,22 +18,24 @@ from swarmtui.engine.responses import Json
 from swarmtui.objects.networks import NetworkSpec
 from tests.objects.project_files import project
 
-MANIFEST = Mock(id="c1", base_directory="..", project_directories={})
+MANIFEST = Mock(id="c1", base_directory="..", project_directories={}, compose_project="", uses_compose_names=False)
 MANIFEST.name = "shop"
 
 
 @pytest.fixture
 def engine() -> AsyncMock:
-    return AsyncMock(Engine, address="unix:///engine.sock")
+    return AsyncMock(Engine, address="unix:///engine.sock", **{"volume.return_value": None})
 
 
 async def create(engine: AsyncMock, directory: Path, keys: str) -> Json:
     """Returns the HostConfig that is sent for a service with these keys."""
     task = project(f"services: {{web: {{image: web, {keys}}}}}").services["web"].task_template
-    around = Mock(manifest=MANIFEST, state_directory=directory / ".swarmtui")
+    around = Mock(
+        manifest=MANIFEST, state_directory=directory / ".swarmtui", environment={"DOCKER_CONFIG": str(directory)}
+    )
     mounts = [engine_mount(mount, around) for mount in task.container_spec.mounts]
     config = {"Env": [], "HostConfig": {"Mounts": mounts, "Tmpfs": {}}}
-    await create_container(engine, "web", config, task, {"DOCKER_CONFIG": str(directory)})
+    await create_container(engine, "web", config, task, around)
     return engine.create.call_args.args[1]["HostConfig"]
 
 

@@ -1,0 +1,132 @@
+"""Hides `.swarmtui/` from containers that mount a directory above it.
+
+It holds the cluster's keys, and a `chown -R` on the mount would take the cluster away from its user. An empty, writable tmpfs
+covers it, so that such a command still succeeds. A mount of `.swarmtui/` itself, or of something in it, is left as the user wrote it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+from collections import deque
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from pathlib import Path, PurePosixPath
+
+import attrs
+
+from swarmtui.engine.api import Engine
+from swarmtui.engine.responses import Json
+from swarmtui.objects.project_paths import bound_device
+from swarmtui.platforms import IS_LINUX
+from swarmtui.util.threads import run_in_thread
+
+HIDDEN = "swarmtui.hidden"  # a container's label: the directories of this machine that are covered, as JSON
+SEARCH_DEPTH_MAX = 3  # of a mount, for the directories of other projects
+SEARCH_ENTRIES_MAX = 5000
+MAPPED_ID_MAX = 65535  # a rootless engine knows no higher user or group
+
+
+@attrs.frozen
+class _Bind:
+    source: Path
+    target: PurePosixPath
+    is_recursive: bool
+
+
+async def with_state_hidden(engine: Engine, body: Json, mounts: Sequence[Json], state_directory: Path) -> Json:
+    """Returns the body of `containers/create` with the covering mounts. `mounts` are all that the container gets, as entries of
+    `HostConfig.Mounts`. Raises EngineAway and EngineRefused."""
+    binds = [bind for mount in mounts if (bind := await _as_bind(engine, mount))]
+    tmpfs = body["HostConfig"]["Tmpfs"]
+    targets = [_path(target) for target in (*tmpfs, *(mount["Target"] for mount in mounts))]
+    hidden = await run_in_thread(_directories_by_target, binds, targets, state_directory) if binds else {}
+    if not hidden:
+        return body
+    covers = dict.fromkeys(hidden, _tmpfs_options(is_podman=await engine.is_podman()))
+    return {
+        **body,
+        "Labels": {**body["Labels"], HIDDEN: json.dumps(sorted(set(hidden.values())))},
+        "HostConfig": {**body["HostConfig"], "Tmpfs": tmpfs | covers},
+    }
+
+
+def hidden_directories_exist(container: Json) -> bool:
+    """False if one was deleted since the container was created: the engine would create it again as root, or fail to start it."""
+    return all(map(os.path.isdir, json.loads(container["Config"]["Labels"].get(HIDDEN, "[]"))))
+
+
+async def _as_bind(engine: Engine, mount: Json) -> _Bind | None:
+    """None unless the mount shows a directory of this machine and can be covered."""
+    options, source = mount.get("BindOptions", {}), mount["Source"]
+    if options.get("Propagation") in ("shared", "rshared"):
+        return None  # the cover would propagate, and hide the directory from the cluster too
+    if mount["Type"] == "volume":
+        source = await _bound_directory(engine, mount) if source else ""
+    elif mount["Type"] != "bind" or (source == "/" and not IS_LINUX):  # the root of the engine's virtual machine
+        return None
+    is_recursive = mount["Type"] == "bind" and not options.get("NonRecursive")
+    return _Bind(Path(source), _path(mount["Target"]), is_recursive) if source else None
+
+
+async def _bound_directory(engine: Engine, mount: Json) -> str:
+    options = mount.get("VolumeOptions", {})
+    if volume := await engine.volume(mount["Source"]):
+        device = bound_device(volume.get("Driver", ""), volume.get("Options") or {})
+    else:
+        driver = options.get("DriverConfig", {})
+        device = bound_device(driver.get("Name", ""), driver.get("Options", {}))
+    return device and os.path.join(device, options.get("Subpath", ""))
+
+
+def _path(target: str) -> PurePosixPath:
+    return PurePosixPath(os.path.normpath("/" + target.lstrip("/")))
+
+
+def _directories_by_target(binds: Sequence[_Bind], targets: Sequence[PurePosixPath], own: Path) -> dict[str, str]:
+    hidden = {}
+    for bind in binds:
+        source = Path(os.path.realpath(bind.source))
+        inner = [target for target in targets if bind.target in target.parents]
+        for found in (own, *(parent / own.name for parent in own.parents), *_search(source, own.name)):
+            directory = Path(os.path.realpath(found))
+            if source in directory.parents and _is_shown(directory, bind):
+                target = bind.target / directory.relative_to(source)
+                if not any(target.is_relative_to(other) for other in inner):
+                    hidden[str(target)] = str(directory)
+    return hidden
+
+
+def _is_shown(directory: Path, bind: _Bind) -> bool:
+    try:
+        return directory.is_dir() and (bind.is_recursive or directory.stat().st_dev == bind.source.stat().st_dev)
+    except OSError:
+        return False
+
+
+def _search(source: Path, name: str) -> Iterator[Path]:
+    """Yields the nearest places where another project may have a directory of this name. The home directory is not searched,
+    because macOS asks the user for permission to list parts of it."""
+    if Path(os.path.expanduser("~")).is_relative_to(source):
+        return
+    waiting, entries_left = deque([(source, 0)]), SEARCH_ENTRIES_MAX
+    while waiting:
+        directory, depth = waiting.popleft()
+        if os.path.isdir(directory / name):
+            yield directory / name
+        if depth < SEARCH_DEPTH_MAX and entries_left:
+            with contextlib.suppress(OSError), os.scandir(directory) as entries:
+                for entry in islice(entries, entries_left):
+                    entries_left -= 1
+                    if entry.name not in (name, ".git", "node_modules") and entry.is_dir(follow_symlinks=False):
+                        waiting.append((Path(entry.path), depth + 1))
+
+
+def _tmpfs_options(*, is_podman: bool) -> str:
+    options = "size=64k,mode=755"
+    if is_podman:
+        return f"{options},notmpcopyup"  # by default it fills a tmpfs with the files that it covers
+    # A container that runs as the project's owner may change the mode of everything else in the mount.
+    user, group = os.getuid(), os.getgid()
+    return f"{options},uid={user},gid={group}" if max(user, group) <= MAPPED_ID_MAX else options

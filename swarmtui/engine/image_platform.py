@@ -1,0 +1,25 @@
+"""Reads a `platform` such as `linux/arm64/v8`, and compares it with an image's."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+_SYSTEMS = ("linux", "windows", "wasi")
+_ARCHITECTURES = {"x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64", "i386": "386", "armhf": "arm"}
+
+
+def parse_platform(platform: str) -> dict[str, str]:
+    """Returns it as an OCI platform object, or an empty one if it names no architecture."""
+    words = [word for word in platform.lower().split("/") if word]
+    system = words.pop(0) if words and words[0] in _SYSTEMS else "linux"
+    if not words:
+        return {}
+    variant = {"variant": words[1]} if len(words) > 1 else {}
+    return {"os": system, "architecture": _ARCHITECTURES.get(words[0], words[0]), **variant}
+
+
+def is_for_platform(image: Mapping[str, Any], platform: str) -> bool:
+    """Compares the architecture; the engine checks the rest when it creates the container."""
+    wanted = parse_platform(platform)
+    return not wanted or image.get("Architecture") == wanted["architecture"]

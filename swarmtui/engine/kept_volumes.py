@@ -1,0 +1,23 @@
+"""Records the cluster's own volumes that a file has since declared `external` or given a `name`, which `down --volumes` spares.
+
+An engine cannot remove the label that marks them as the cluster's.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from swarmtui.storage.files import replace_file
+
+DIRECTORY_NAME = "kept-volumes"
+
+
+def keep_volume(directory: Path, name: str) -> None:
+    """Raises OSError."""
+    if name not in kept_volumes(directory):
+        (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
+        replace_file(directory / DIRECTORY_NAME / name, b"")
+
+
+def kept_volumes(directory: Path) -> set[str]:
+    return {record.name for record in (directory / DIRECTORY_NAME).glob("*")}

@@ -1,0 +1,105 @@
+"""Decides which of the engine's volumes stands behind a named volume of the project.
+
+For `data` in the project `shop`, the first of these that applies:
+
+    shop-k3v9x2ab_data   exists          the name with the cluster's id always wins, so a cluster never changes volumes
+    shop_data            is labelled as this cluster's
+    shop_data            is Compose's    mounted and never deleted, if the cluster `uses_compose_volumes`
+    shop_data            is free         created, if the cluster `uses_compose_names`
+    shop-k3v9x2ab_data   otherwise       created
+
+Nothing is recorded: the engine's labels are read at each start. Only the label CLUSTER proves that a volume is a cluster's. It
+outranks Compose's labels, which a cluster's volume also has so that Compose accepts it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import attrs
+
+from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.labels import (
+    CLUSTER,
+    COMPOSE_HASH,
+    COMPOSE_PROJECT,
+    COMPOSE_VOLUME,
+    Owner,
+    compose_name,
+    own_name,
+    owner_of,
+)
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.specs import Mount
+from swarmtui.objects.states import MountType
+
+
+@attrs.frozen
+class NamedVolume:
+    """`owner` is None while it does not exist."""
+
+    name: str
+    owner: Owner | None
+
+
+def is_named_volume(mount: Mount) -> bool:
+    return mount.type is MountType.VOLUME and bool(mount.source)
+
+
+async def volume_owner(engine: Engine, name: str, manifest: Manifest) -> Owner | None:
+    """None if there is no such volume."""
+    volume = await engine.volume(name)
+    return None if volume is None else owner_of(volume.get("Labels"), manifest)
+
+
+async def find_volume(engine: Engine, mount: Mount, manifest: Manifest) -> NamedVolume:
+    """Returns the volume that the mount would get now. Raises EngineAway and EngineRefused."""
+    if mount.external:
+        return NamedVolume(mount.source, await volume_owner(engine, mount.source, manifest))
+    with_id = own_name(mount.source, manifest)
+    if owner := await volume_owner(engine, with_id, manifest):
+        return NamedVolume(with_id, owner)
+    if manifest.compose_project:
+        name = compose_name(mount.source, manifest)
+        owner = await volume_owner(engine, name, manifest)
+        if (
+            owner is Owner.THIS_CLUSTER
+            or (owner is Owner.COMPOSE and manifest.uses_compose_volumes)
+            or (owner is None and manifest.uses_compose_names)
+        ):
+            return NamedVolume(name, owner)
+    return NamedVolume(with_id, None)
+
+
+def volume_labels(mount: Mount, name: str, manifest: Manifest) -> dict[str, str]:
+    """The labels with which the cluster creates the volume `name` for this mount."""
+    labels = {CLUSTER: manifest.id}
+    if name == compose_name(mount.source, manifest):
+        labels |= {COMPOSE_PROJECT: manifest.compose_project, COMPOSE_VOLUME: mount.source}
+    return labels
+
+
+async def compose_volumes(engine: Engine, manifest: Manifest) -> list[str]:
+    """The names of the volumes that Compose created for the project."""
+    labelled = await engine.volumes({COMPOSE_PROJECT: manifest.compose_project})
+    return [name for name in labelled if await volume_owner(engine, name, manifest) is Owner.COMPOSE]
+
+
+async def refuse_if_in_use(engine: Engine, manifest: Manifest, volumes: Iterable[NamedVolume]) -> None:
+    """Two databases on one volume would corrupt it. Compose's volume must have no user outside the cluster. The cluster's own
+    may have one, such as a backup, but not the same project run by Compose. Raises EngineRefused."""
+    for volume in volumes:
+        is_composes = volume.owner is Owner.COMPOSE and manifest.uses_compose_volumes
+        if not is_composes and not (volume.owner is Owner.THIS_CLUSTER and manifest.uses_compose_names):
+            continue
+        for user in await engine.list_containers({}, volume=[volume.name]):
+            labels, container = user.get("Labels") or {}, user["Names"][0].lstrip("/")
+            if user["State"] not in ("running", "paused", "restarting") or labels.get(CLUSTER) == manifest.id:
+                continue
+            # An image that Compose built passes the project's label on to every container.
+            project = labels.get(COMPOSE_PROJECT) if COMPOSE_HASH in labels else None
+            if is_composes or project == manifest.compose_project:
+                stop = f"docker compose -p {project} down" if project else f"docker stop {container}"
+                raise EngineRefused(
+                    409, f"volume {volume.name} is in use by container {container}; stop it with: {stop}"
+                )
