@@ -19,6 +19,7 @@ from swarmtui.agent.launcher.cgroups import enforcement
 from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.leader_session import LeaderSession
 from swarmtui.agent.order_fence import DamagedState, OrderFence
+from swarmtui.agent.port_drain import PortDrain
 from swarmtui.agent.reports import Reports
 from swarmtui.agent.session import SessionConnector, SessionLost
 from swarmtui.agent.task.directory import TaskDirectory, load_statuses
@@ -88,6 +89,7 @@ class Agent:
         self._stopping = False
         self._runner_ended = trio.Event()
         self._nursery: trio.Nursery | None = None
+        self._port_drain: PortDrain  # while it runs
         if launcher is not None:
             launcher.on_output_lost = self._output_lost
         self._leader_session = LeaderSession(
@@ -171,6 +173,7 @@ class Agent:
         await self._recover()
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
+            self._port_drain = PortDrain(self._directory, nursery)
             if self._launcher is not None:
                 await nursery.start(self._launcher.run, self._launcher_lost)
             nursery.start_soon(self._write_behind)
@@ -256,7 +259,7 @@ class Agent:
         if order.complete or order.addresses:
             self._addresses = order.addresses
         for task in order.tasks:
-            self._apply(task, drain=task.id in order.draining)
+            self._apply(task)
         for task_id in order.removed:
             self._drop(task_id)
         if order.complete:
@@ -266,11 +269,11 @@ class Agent:
             self._strays.clear()
         self._leader_session.wake()
 
-    def _apply(self, task: Task, *, drain: bool) -> None:
+    def _apply(self, task: Task) -> None:
         runner = self._runners.get(task.id)
         known = self._reports.statuses.get(task.id)
         if runner is not None:
-            runner.want(task.desired_state, drain=drain and not self._stopping)
+            runner.want(task.desired_state)
         elif known is not None:
             if known.state > task.status.state:
                 self._reports.repeat(task.id)
@@ -295,6 +298,7 @@ class Agent:
             self._remark,
             lambda: self.connected,
             self._secrets,
+            self._port_drain.drain,
         )
         self._runners[task.id] = runner
         self._nursery.start_soon(self._run_task, runner)

@@ -5,7 +5,8 @@
                     +----------+----------+----------+-----> SHUTDOWN, as soon as no more is wanted of it
                     +-> REJECTED (an error before it was started; after that FAILED)
 
-`desired` only rises. READY means: prepare, but hold; RUNNING starts it; SHUTDOWN and REMOVE stop it.
+`desired` only rises. READY means: prepare, but hold; RUNNING starts it; SHUTDOWN and REMOVE stop it. Whatever the reason for
+a stop, the task first gets time to finish its requests (`port_drain`).
 
 With a health check a task stays STARTING until it is healthy, and one that is healthy no more is stopped and has FAILED. Where no
 other would take its place, by the restart policy or while there is no leader, it goes on, and its status says why it is unhealthy.
@@ -35,7 +36,6 @@ from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.util.exception_groups import leading_error
 
-CONNECTION_DRAIN_S = 2.0  # for the host to take a replaced task out of its ports, and for open requests to finish
 TELL_WHY_S = 2.0  # between two reports of why a task is not healthy yet
 MONITOR_STEP_S = 0.2
 LOG = logging.getLogger(__name__)
@@ -66,16 +66,17 @@ class TaskRunner:
         remark: Callable[[Task, str], None],
         has_leader: Callable[[], bool] = lambda: True,
         secrets: TaskSecrets | None = None,
+        drain: Callable[[Task], Awaitable[None]] | None = None,
     ) -> None:
         self.task = task
         self.status = TaskStatus()
         self._desired = task.desired_state
-        self._draining = False
         self._changed = trio.Event()
         self._executor, self._addresses = executor, addresses
         self._report, self._remember, self._remark = report, remember, remark
         self._has_leader = has_leader
         self._secrets = secrets
+        self._drain = drain
         self._workload: Workload | None = None
         self._nursery: trio.Nursery | None = None
         self._paused = False
@@ -89,11 +90,10 @@ class TaskRunner:
         """As of its workload."""
         return self._workload.container if self._workload is not None else ("", "")
 
-    def want(self, desired: TaskState, *, drain: bool = False) -> None:
-        """Sets the desired state; a lower one than before is ignored. `drain` delays the stop signal by CONNECTION_DRAIN_S, and
-        a later order without it ends that delay."""
+    def want(self, desired: TaskState) -> None:
+        """Sets the desired state; a lower one than before is ignored."""
         if desired >= self._desired:
-            self._desired, self._draining = desired, drain
+            self._desired = desired
             self._wake()
 
     async def act(self, action: TaskAction) -> None:
@@ -102,7 +102,7 @@ class TaskRunner:
             raise TaskFailed(f"{self.task.name} is not running: it is {self.status.state.word.lower()}")
         self._set_paused(action is not TaskAction.RESUME)  # nor is one judged that was told to end
         if action is TaskAction.STOP:
-            self._nursery.start_soon(self._workload.stop)
+            self._nursery.start_soon(self._stop, self._workload)
         else:
             await self._workload.act(action)
 
@@ -171,8 +171,11 @@ class TaskRunner:
 
     async def _stop_when_unwanted(self, workload: Workload) -> None:
         await self._until(self._unwanted)
-        with trio.move_on_after(CONNECTION_DRAIN_S):
-            await self._until(lambda: not self._draining)
+        await self._stop(workload)
+
+    async def _stop(self, workload: Workload) -> None:
+        if self._drain is not None:
+            await self._drain(self.task)
         await workload.stop()
 
     async def _stop_when_unhealthy(self, workload: Workload, pace: Pace) -> None:
@@ -196,7 +199,7 @@ class TaskRunner:
                     self._last_well, self._healthy_from = now, min(now, self._healthy_from)
                 self._tell_health(health)
         self._unhealthy = health.why
-        await workload.stop()
+        await self._stop(workload)
 
     async def _monitor(self) -> None:
         """Report when the task has been healthy for its monitor period. Counts short steps instead of reading the clock, so that

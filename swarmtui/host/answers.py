@@ -14,6 +14,7 @@ from swarmtui.host.faults import InvalidFault
 from swarmtui.host.journal import journal_pieces
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
+from swarmtui.host.ports import PublishedPorts
 from swarmtui.host.provision.node_directories import NodeChangeRefused
 from swarmtui.host.supervisor import PowerRefused
 from swarmtui.objects.manifest import Manifest
@@ -21,6 +22,7 @@ from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.host_calls import (
     CutLinks,
+    DrainTask,
     ForgetNode,
     GetHost,
     Heal,
@@ -44,6 +46,7 @@ class Host(Protocol):
 
     power: NodeControl
     node_registry: NodeRegistry
+    ports: PublishedPorts
     events: EventRing
     layout: Layout
 
@@ -91,6 +94,8 @@ class Answers:
                 return self._order(lambda: self._host.node_registry.forget(call))
             case MoveNode():
                 return self._order(lambda: self._host.node_registry.move(call))
+            case DrainTask():
+                return self._drain(identity.node_id, call.task_id)
             case ShutDown():
                 return self._shut_down()
             case _:
@@ -118,6 +123,11 @@ class Answers:
 
     async def _hold_pace(self, call: HoldPace) -> Done:
         return Done(refused="" if self._host.power.hold_pace(call.holder) else "slow motion has already ended")
+
+    async def _drain(self, node_id: str, task_id: str) -> Done:
+        if not self._host.is_shutting_down:  # `down` does not wait for clients
+            await self._host.ports.drain(node_id, task_id)
+        return Done()
 
     async def _shut_down(self) -> Done:
         self._host.shut_down()

@@ -21,7 +21,7 @@ from swarmtui.host.pacing import Pacing
 from swarmtui.host.supervisor import STOP_GRACE_S, NodeSupervisor, NotReached, PowerRefused
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import PACE_LIMIT_S, stepped
-from swarmtui.wire.host_calls import CutLinks, FaultReport, Heal, Power, PowerNode, SetLink, SetPace
+from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, CutLinks, FaultReport, Heal, Power, PowerNode, SetLink, SetPace
 from swarmtui.wire.node_calls import LinkFault, SetLinkFaults
 
 PUSH_LIMIT_S = 1.0  # an order about links answers after this even if a node has not confirmed it
@@ -151,11 +151,12 @@ class NodeControl:
             # In the table first: the event then precedes all that follows from the fault.
             now = self._now()
             self._set(self._table.power(kind, name, now, order.for_s))
+        stop_limit_s = CONNECTION_DRAIN_S + self._grace_s(supervisor.node.id) + STOP_MARGIN_S
         match order.action:
             case "kill":
                 await supervisor.kill()
             case "stop":
-                await supervisor.stop(self._grace_s(supervisor.node.id) + STOP_MARGIN_S)
+                await supervisor.stop(stop_limit_s)
             case "pause":
                 await supervisor.pause()
             case "resume":
@@ -165,7 +166,7 @@ class NodeControl:
                 await supervisor.start()
                 self._set(self._table.restored(name))
             case "restart":
-                await supervisor.restart(self._grace_s(supervisor.node.id) + STOP_MARGIN_S)
+                await supervisor.restart(stop_limit_s)
                 self._set(self._table.restored(name))
             case _:
                 raise InvalidFault(

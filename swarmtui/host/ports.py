@@ -5,7 +5,7 @@
 It goes by what is last known of services and tasks, so it works with no leader and no quorum; and it knows the power of
 the nodes before they do, so nothing is ever forwarded to a dead or paused one, and what was already forwarded to it is
 broken off rather than left to hang. A connection that finds no task waits a little for one: a task that is being
-replaced is a pause for its clients, not an error.
+replaced is a pause for its clients, not an error. Before a node stops a task, it has the task drained here.
 
 Connections stand for as long as both ends like, be they idle (websockets, keep-alive), and each costs descriptors. A port
 may have as many as there are places left for all: it never takes the last ones, however many hold on to it, and what comes
@@ -22,17 +22,16 @@ import trio
 
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
-from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.host.port_targets import Target, targets_of
 from swarmtui.objects.fixed_ports import is_own
-from swarmtui.objects.health import fails_health_check, is_unhealthy
-from swarmtui.objects.records import Service, Task
+from swarmtui.objects.records import Service
 from swarmtui.objects.specs import PortConfig
-from swarmtui.objects.states import PublishMode, TaskState
+from swarmtui.objects.states import PublishMode
 from swarmtui.platforms.ports import check_before_bind
 from swarmtui.util import descriptors, loopback
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.connection_slots import slots_for
-from swarmtui.wire.host_calls import PublishedPort
+from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, PublishedPort
 
 ADDRESS = "127.0.0.1"
 CONNECTIONS_MAX = 4096  # of all published ports together, and fewer where the system allows fewer open files
@@ -45,13 +44,7 @@ TARGET_RETRY_S = 0.05
 LISTEN_RETRY_S = 1.0  # a taken port is tried again after this
 ACCEPT_RETRY_S = 0.1  # when the system has no file descriptors left
 
-
-@attrs.frozen
-class Target:
-    """Where a task listens."""
-
-    task: Task
-    port: int
+_TaskKey = tuple[str, str]  # node id and task id
 
 
 @attrs.define
@@ -85,7 +78,8 @@ class PublishedPorts:
         spare = descriptors.for_connections() - slots_for(PeerRole.HOST)
         self._free = min(CONNECTIONS_MAX, spare // 2)  # each takes two descriptors
         self._left = trio.Event()  # set when a connection has ended
-        self._forwarded: dict[str, set[trio.CancelScope]] = {}  # by node id
+        self._forwarded: dict[_TaskKey, set[trio.CancelScope]] = {}  # of the tasks that have connections
+        self._drained: set[_TaskKey] = set()  # their nodes are stopping them
 
     # ------------------------------------------------------------------------------------------------------- reading
 
@@ -95,25 +89,20 @@ class PublishedPorts:
         return tuple(port for _, port in sorted({**self._refused, **listened}.items()))
 
     def _report(self, one: _Published) -> PublishedPort:
-        targets = self.targets(one.service, one.config)
+        targets = self._targets(one)
         trouble = one.full if one.listening else one.problem
         trouble = trouble or next((_silence(target) for target in targets if target.task.id == one.silent), "")
         return PublishedPort(one.port, one.service.name, len(targets), one.listening, trouble)
 
-    def targets(self, service: Service, config: PortConfig) -> list[Target]:
-        """The tasks that a new connection may go to, in a stable order. Without a healthy one, a Compose file's containers
-        that fail their health check count: the check may be what is broken."""
-        healthy, unhealthy = list[Target](), list[Target]()
-        for task in self._view().tasks.values():
-            if task.service_id != service.id or not self._usable(task.node_id):
-                continue
-            if task.desired_state > TaskState.RUNNING or not (port := port_of(task, config)):
-                continue
-            if task.status.state is TaskState.RUNNING and not is_unhealthy(task):
-                healthy.append(Target(task, port))
-            elif follows_compose(task.spec) and fails_health_check(task):
-                unhealthy.append(Target(task, port))
-        return sorted(healthy or unhealthy, key=lambda target: (target.task.slot, target.task.id))
+    def _targets(self, published: _Published) -> list[Target]:
+        tasks = (
+            task
+            for task in self._view().tasks.values()
+            if task.service_id == published.service.id
+            and self._usable(task.node_id)
+            and (task.node_id, task.id) not in self._drained
+        )
+        return targets_of(tasks, published.config)
 
     # ------------------------------------------------------------------------------------------------------- changes
 
@@ -121,10 +110,20 @@ class PublishedPorts:
         """Services, tasks or the power of a node are not what they were."""
         self._changed.set()
         self._changed = trio.Event()
-        for node_id, scopes in list(self._forwarded.items()):
+        for (node_id, _), scopes in self._forwarded.items():
             if not self._usable(node_id):
                 for scope in scopes:
                     scope.cancel()
+        tasks = self._view().tasks
+        self._drained = {
+            (node_id, id) for node_id, id in self._drained if id in tasks and not tasks[id].status.state.is_terminal
+        }
+
+    async def drain(self, node_id: str, task_id: str) -> None:
+        """Sends this task no more connections, and returns when those that it has are closed."""
+        self._drained.add((node_id, task_id))
+        while (node_id, task_id) in self._forwarded:
+            await self._left.wait()
 
     async def run(self) -> None:
         """For ever: a listener for each published port. May be run again when it has failed."""
@@ -141,7 +140,7 @@ class PublishedPorts:
                         known.service, known.config = service, config
                         continue
                     self._published[port] = _Published(port, service, config, trio.CancelScope())
-                    nursery.start_soon(self._serve, self._published[port])
+                    nursery.start_soon(self._serve, self._published[port], nursery)
                 await changed.wait()
 
     def _wanted(self) -> dict[int, tuple[Service, PortConfig]]:
@@ -162,10 +161,11 @@ class PublishedPorts:
 
     # ----------------------------------------------------------------------------------------------------- listening
 
-    async def _serve(self, published: _Published) -> None:
+    async def _serve(self, published: _Published, connections: trio.Nursery) -> None:
+        """Connections outlive the listener, so that the tasks of a stopped or removed service can finish their requests."""
         with published.scope:
             listener = await self._listen(published)
-            async with listener, trio.open_nursery() as nursery:
+            async with listener:
                 while True:
                     if not self._has_room(published):
                         await trio.lowlevel.wait_readable(listener.socket)  # until a client waits for it
@@ -177,7 +177,7 @@ class PublishedPorts:
                         continue
                     published.connections += 1
                     self._free -= 1
-                    nursery.start_soon(self._connection, client, published)
+                    connections.start_soon(self._connection, client, published)
 
     def _has_room(self, published: _Published) -> bool:
         return published.connections < self._free
@@ -228,78 +228,93 @@ class PublishedPorts:
     async def _connection(self, client: trio.SocketStream, published: _Published) -> None:
         try:
             async with client:
-                found = await self._connect(published)
-                if found is None:
-                    return  # closed without a word: no task can answer
-                backend, node_id = found
-                async with backend:
-                    await self._forward(client, backend, node_id)
+                await self._forward(client, published)
         except (trio.BrokenResourceError, trio.ClosedResourceError, OSError):
             return  # one of the two went away, and with it the other
         finally:
             published.connections -= 1
             self._free += 1
-            self._left.set()
-            self._left = trio.Event()
+            self._note_closed()
 
-    async def _connect(self, published: _Published) -> tuple[trio.SocketStream, str] | None:
-        """A connection to the next task that accepts one, and its node's id."""
-        with trio.move_on_after(TARGET_LIMIT_S):
-            while True:
-                changed = self._changed
-                targets = self.targets(published.service, published.config)
-                first = next(published.turn)
-                for offset in range(len(targets)):
-                    target = targets[(first + offset) % len(targets)]
-                    if not self._usable(target.task.node_id):
-                        continue
-                    stream = await _dial(target.port)
-                    if stream is not None:
-                        published.silent = ""
-                        return stream, target.task.node_id
-                if published.service.wants_none:
-                    return None
-                with trio.move_on_after(TARGET_RETRY_S if targets else TARGET_LIMIT_S):
-                    await changed.wait()
+    async def _forward(self, client: trio.SocketStream, published: _Published) -> None:
+        """Forwards to the next task that accepts the connection. Returns without a word if none does in time."""
+        deadline = trio.current_time() + TARGET_LIMIT_S
+        if self._is_draining(published.service):  # a replacement may not start before that has ended
+            deadline += CONNECTION_DRAIN_S
+        while trio.current_time() < deadline:
+            changed = self._changed
+            targets = self._targets(published)
+            first = next(published.turn)
+            for offset in range(len(targets)):
+                if await self._forward_to(targets[(first + offset) % len(targets)], client, published):
+                    return
+                if trio.current_time() >= deadline:
+                    break
+            if published.service.wants_none or published.scope.cancel_called:
+                return
+            with trio.move_on_at(min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline):
+                await changed.wait()
         self._tell_silence(published)
-        return None
+
+    async def _forward_to(self, target: Target, client: trio.SocketStream, published: _Published) -> bool:
+        """Both directions until both have ended, or until the node loses its power. False if the task does not accept."""
+        key, backend = (target.task.node_id, target.task.id), None
+        if key in self._drained or not self._usable(target.task.node_id):
+            return False
+        with trio.CancelScope() as scope:
+            self._forwarded.setdefault(key, set()).add(scope)  # before dialling, so that `drain` cannot miss it
+            try:
+                if (backend := await _dial(target)) is not None:
+                    published.silent = ""
+                    async with backend:
+                        await both_ways(client, backend)
+            finally:
+                self._forwarded[key].remove(scope)
+                if not self._forwarded[key]:
+                    del self._forwarded[key]
+                self._note_closed()
+        return backend is not None
+
+    def _note_closed(self) -> None:
+        self._left.set()
+        self._left = trio.Event()
+
+    def _is_draining(self, service: Service) -> bool:
+        tasks = self._view().tasks
+        return any(
+            id in tasks and tasks[id].service_id == service.id for _, id in self._drained & self._forwarded.keys()
+        )
 
     def _tell_silence(self, published: _Published) -> None:
         """No task accepted the connection in all that time, though some run. Told once, until one does."""
-        targets = self.targets(published.service, published.config)
+        targets = [target for target in self._targets(published) if not target.is_starting]
         if not targets or published.silent in [target.task.id for target in targets]:
             return
         published.silent = targets[0].task.id
         text = f"{published.service.name}: port {published.port}: {_silence(targets[0])}"
         self._events.emit("host", text, about=published.service.id, data={"port": published.port})
 
-    async def _forward(self, client: trio.SocketStream, backend: trio.SocketStream, node_id: str) -> None:
-        """Both directions until both have ended, or until the node loses its power."""
-        with trio.CancelScope() as scope:
-            scopes = self._forwarded.setdefault(node_id, set())
-            scopes.add(scope)
-            try:
-                if self._usable(node_id):
-                    await both_ways(client, backend)
-            finally:
-                scopes.discard(scope)
-
 
 def _silence(target: Target) -> str:
-    return f"connections are closed because nothing listens on port {target.port} of {target.task.name}, its $PORT"
+    task = target.task
+    hint = ", its $PORT" if target.port == task.status.port else ""
+    return f"connections are closed because nothing listens on port {target.port} of {task.name}{hint}"
 
 
-def port_of(task: Task, config: PortConfig) -> int:
-    """Where on this machine the task is reached that serves this published port; 0: nowhere. A container has one for each of its
-    own ports."""
-    own = (port.published_port for port in task.status.ports if port.target_port == config.target_port)
-    return next(own, task.status.port or config.target_port)
-
-
-async def _dial(port: int) -> trio.SocketStream | None:
+async def _dial(target: Target) -> trio.SocketStream | None:
+    """None if the task does not listen. For a container that is starting, the engine accepts the connection and closes it."""
+    stream = None
     with trio.move_on_after(CONNECT_LIMIT_S):
-        return await loopback.connect(port)
-    return None
+        stream = await loopback.connect(target.port)
+    if stream is None or not target.is_starting:
+        return stream
+    is_open = False
+    try:
+        is_open = await loopback.stays_open(stream, loopback.HANG_UP_S)
+    finally:
+        if not is_open:
+            stream.socket.close()
+    return stream if is_open else None
 
 
 async def both_ways(client: trio.SocketStream, backend: trio.SocketStream) -> None:

@@ -77,7 +77,7 @@ class Assignment:
     removed: tuple[str, ...] = ()
     addresses: Mapping[str, str] = {}  # of all services with a published port: "web" -> "127.0.0.1:8080"
     managers: Mapping[str, str] = {}  # where sessions may be opened: node id -> address; empty: as before
-    draining: tuple[str, ...] = ()  # ids of `tasks` that get time to finish their requests before they are stopped
+    draining: tuple[str, ...] = ()  # unused since 0.7.0
 
 
 @attrs.frozen

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import socket
 from collections.abc import Iterable
 
 import trio
 
 IPV4, IPV6 = "127.0.0.1", "::1"
 ADDRESSES = (IPV4, IPV6)
+HANG_UP_S = 0.1  # within which an engine closes a connection to a container's port that nothing listens on
 
 
 async def connect(port: int, addresses: Iterable[str] = ADDRESSES) -> trio.SocketStream | None:
@@ -28,10 +30,10 @@ def reaching(bound: str) -> tuple[str, ...]:
 
 async def stays_open(stream: trio.SocketStream, for_s: float) -> bool:
     """False if the peer closes the connection in this time without sending anything. A container engine does that when nothing
-    listens inside the container."""
+    listens inside the container. What the peer sends stays unread."""
     with trio.move_on_after(for_s):
         try:
-            return bool(await stream.receive_some(1))
-        except trio.BrokenResourceError:
+            return bool(await stream.socket.recv(1, socket.MSG_PEEK))
+        except OSError:
             return False
     return True

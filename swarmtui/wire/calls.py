@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from swarmtui.objects.events import Event
 from swarmtui.wire.host_calls import (
     CutLinks,
+    DrainTask,
     ForgetNode,
     GetHost,
     Heal,
@@ -91,6 +92,7 @@ Call = (
     | ExpireTimer
     | Heal
     | Undo
+    | DrainTask
     | ShutDown
 )
 Answer = (
@@ -141,9 +143,9 @@ ALLOWED: Mapping[PeerRole, tuple[type, ...]] = {
     ),
     PeerRole.OBSERVER: (*_READ, GetHost, ReadJournal),
     PeerRole.HOST: (*_READ, SetLinkFaults, SignalTask, StopNode, Propose, ReadRole),
-    PeerRole.MANAGER: (Propose, ListRecords, GetKey, GetKeys, Attest),
-    PeerRole.WORKER: (),
+    PeerRole.MANAGER: (Propose, ListRecords, GetKey, GetKeys, Attest, DrainTask),
+    PeerRole.WORKER: (DrainTask,),
     PeerRole.TASK: (GetStatus, GetKey, GetKeys, Attest, ListRecords, WatchRecords, Propose),
 }
-"""Which call a certificate of each role may make. Managers may: they forward, once. A worker may not: it speaks through
+"""Which call a certificate of each role may make. Managers may: they forward, once. A worker reaches managers through
 its agent session only. What a task may say in its calls is looked at as well (`rights`)."""

@@ -10,6 +10,8 @@ import attrs
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.wire.node_calls import LinkFault, RecordsChanged
 
+CONNECTION_DRAIN_S = 2.0  # the longest that a node waits for the answer to DrainTask
+
 
 @attrs.frozen
 class GetHost:
@@ -164,6 +166,14 @@ class Heal:
 @attrs.frozen
 class Undo:
     """End the last fault."""
+
+
+@attrs.frozen
+class DrainTask:
+    """Forward no new connections to this task of the calling node, which is about to stop it. Answered by Done when its open
+    connections have closed."""
+
+    task_id: str
 
 
 @attrs.frozen

@@ -1,32 +1,55 @@
-"""A replaced task gets time to finish its requests before it is signalled. Fake workloads, virtual time."""
+"""A task gets time to finish its requests before it is signalled. Fake workloads, virtual time."""
 
 from __future__ import annotations
+
+from pathlib import Path
 
 import pytest
 import trio
 
-from swarmtui.agent.task.executor import Exit
-from swarmtui.agent.task_runner import CONNECTION_DRAIN_S
+from swarmtui.agent.port_drain import PortDrain
+from swarmtui.agent.task.executor import TaskAction
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
-from tests.agent.test_health import Watched
+from tests.agent.fakes import make_task
+from tests.agent.test_health import SICK, Watched
 
 
-@pytest.mark.parametrize(
-    ("interruption", "waited_s"),
-    [
-        pytest.param(lambda task: task.runner.want(TaskState.SHUTDOWN, drain=True), CONNECTION_DRAIN_S, id="repeated"),
-        pytest.param(lambda task: task.runner.want(TaskState.SHUTDOWN), 0.5, id="node stops"),
-        pytest.param(lambda task: task.runner.want(TaskState.REMOVE), 0.5, id="removed"),
-        pytest.param(lambda task: task.executor.workloads["t1"].end(Exit(1)), 0.5, id="exits"),
-    ],
-)
-async def test_the_wait_is_bounded(autojump_clock, interruption, waited_s: float) -> None:
-    task = Watched()
-    async with trio.open_nursery() as nursery:
-        nursery.start_soon(task.runner.run)
+@pytest.mark.parametrize("reason", ["shutdown", "remove", "stop", "unhealthy"])
+async def test_every_stop_waits_for_the_drain(autojump_clock, reason: str) -> None:
+    async def drain(task: Task) -> None:
         await trio.sleep(1)
-        task.runner.want(TaskState.SHUTDOWN, drain=True)
+        watched.executor.workloads["t1"].acts.append("drained")
+
+    watched = Watched(drain=drain)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(watched.runner.run)
+        await trio.sleep(1)
+        if reason == "stop":
+            await watched.runner.act(TaskAction.STOP)
+        elif reason == "unhealthy":
+            watched.executor.sick = SICK
+        else:
+            watched.runner.want(TaskState[reason.upper()])
+    assert [act for act in watched.executor.workloads["t1"].acts if act in ("drained", "stop")] == ["drained", "stop"]
+
+
+async def test_a_kill_ends_the_drain(autojump_clock) -> None:
+    async def drain(task: Task) -> None:
+        await trio.sleep(10)
+
+    watched = Watched(drain=drain)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(watched.runner.run)
+        await trio.sleep(1)
+        watched.runner.want(TaskState.SHUTDOWN)
         await trio.sleep(0.5)
-        assert "stop" not in task.executor.workloads["t1"].acts
-        interruption(task)
-    assert (task.state, trio.current_time()) == (TaskState.SHUTDOWN, 1 + waited_s)
+        await watched.runner.act(TaskAction.KILL)
+    assert (watched.state, trio.current_time()) == (TaskState.SHUTDOWN, 1.5)
+
+
+async def test_without_a_host_nothing_is_waited_for(autojump_clock, tmp_path: Path) -> None:
+    async with trio.open_nursery() as nursery:
+        await PortDrain(tmp_path / "nodes/n1", nursery).drain(make_task("t1", ports=(PortConfig(8080),)))
+    assert trio.current_time() == 0

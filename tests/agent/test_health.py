@@ -85,13 +85,19 @@ def test_what_is_not_said_has_the_engines_defaults() -> None:
 class Watched:
     """A task with a fake workload, and all that was reported of it."""
 
-    def __init__(self, **health: Any) -> None:
+    def __init__(self, drain: Any = None, **health: Any) -> None:
         check = HealthConfig(("TCP", "1"), **health)
         self.task = make_task("t1", spec=TaskSpec(ContainerSpec(healthcheck=check)))
         self.executor = FakeExecutor()
         self.reports: list[TaskStatus] = []
         self.runner = TaskRunner(
-            self.task, self.executor, dict, lambda _, status: self.reports.append(status), self._remember, print
+            self.task,
+            self.executor,
+            dict,
+            lambda _, status: self.reports.append(status),
+            self._remember,
+            print,
+            drain=drain,
         )
 
     async def _remember(self, task: Task, status: TaskStatus) -> None:

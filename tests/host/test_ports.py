@@ -22,6 +22,7 @@ from swarmtui.objects.states import NodeRole, TaskState
 from swarmtui.wire.host_calls import PublishedPort
 from swarmtui.wire.node_calls import RecordsChanged
 from tests.host.helpers import until
+from tests.host.test_port_targets import COMPOSE
 from tests.ports import needs_ipv6
 
 Serve = Callable[[trio.SocketStream], Awaitable[None]]
@@ -181,6 +182,81 @@ async def test_tasks_that_are_being_stopped_or_not_running_yet_get_nothing() -> 
         starting = attrs.evolve(tasks["t3"].status, state=TaskState.STARTING)
         tasks["t3"] = attrs.evolve(tasks["t3"], status=starting)
         assert [await some.get() for _ in range(4)] == [b"2"] * 4
+
+
+@asynccontextmanager
+async def open_request(some: World) -> AsyncIterator[trio.SocketStream]:
+    """A connection that has reached task 1, which answers when the client has sent all."""
+
+    async def serve(stream: trio.SocketStream) -> None:
+        await stream.send_all(b"ready")
+        await named(b"1")(stream)
+
+    await some.task(1, serve)
+    await some.listening()
+    async with await trio.open_tcp_stream("127.0.0.1", some.port) as stream:
+        assert await stream.receive_some() == b"ready"
+        yield stream
+
+
+async def test_a_drained_task_gets_no_new_connection_and_finishes_those_it_has() -> None:
+    drained = trio.Event()
+
+    async def drain() -> None:
+        await some.ports.drain("N1", "t1")
+        drained.set()
+
+    async with world() as some, open_request(some) as stream:
+        await some.task(2, named(b"2"))
+        some.nursery.start_soon(drain)
+        assert [await some.get() for _ in range(3)] == [b"2"] * 3
+        assert not drained.is_set()
+        await stream.send_eof()
+        assert await stream.receive_some() == b"1"
+        await until(drained.is_set, "the drain ends")
+
+
+async def test_draining_a_task_without_connections_does_not_wait() -> None:
+    async with world() as some, open_request(some):
+        await some.task(2, named(b"2"))
+        with trio.testing.assert_no_checkpoints():
+            await some.ports.drain("N2", "t2")
+
+
+async def test_a_node_cannot_drain_the_task_of_another() -> None:
+    async with world() as some:
+        await some.task(1, named(b"1"))
+        await some.listening()
+        await some.ports.drain("N2", "t1")
+        assert await some.get() == b"1"
+
+
+async def test_a_request_is_answered_after_its_port_is_no_longer_published() -> None:
+    async with world() as some, open_request(some) as stream:
+        del some.view.services["web"]
+        some.ports.changed()
+        await until(lambda: not some.ports.report(), "the port is closed")
+        await stream.send_eof()
+        assert await stream.receive_some() == b"1"
+
+
+async def test_a_connection_waits_until_a_starting_container_listens() -> None:
+    attempts = 0
+
+    async def engine(stream: trio.SocketStream) -> None:
+        nonlocal attempts
+        attempts += 1
+        if attempts > 2:  # until then it hangs up, as an engine does
+            await stream.send_all(b"banner ")
+            await named(b"answer")(stream)
+
+    async with world() as some:
+        await some.task(1, engine)
+        task = some.view.tasks["t1"]
+        status = TaskStatus(TaskState.STARTING, ports=(PortConfig(task.status.port),))
+        some.view.tasks["t1"] = attrs.evolve(task, spec=COMPOSE, status=status)
+        await some.listening()
+        assert await some.get() == b"banner answer"
 
 
 async def test_a_connection_waits_for_the_task_that_replaces_the_only_one() -> None:

@@ -16,7 +16,6 @@ from swarmtui.objects.states import PublishMode
 from swarmtui.util import loopback
 
 SHELL = "/bin/sh"
-HANG_UP_S = 0.1  # within which an engine hangs up on who asks for a port that nobody listens on
 
 
 def make_container_probe(made: Made, engine: Engine, container: Callable[[], str]) -> Probe:
@@ -29,7 +28,7 @@ def make_container_probe(made: Made, engine: Engine, container: Callable[[], str
         case (Kind.COMMAND, *argv):
             return _Program(engine, container, tuple(argv)).look
         case test:
-            return probe_from_outside(test, partial(_connect, made), made.output, HANG_UP_S)
+            return probe_from_outside(test, partial(_connect, made), made.output, loopback.HANG_UP_S)
 
 
 async def _connect(made: Made, named: int) -> tuple[trio.SocketStream, int]:

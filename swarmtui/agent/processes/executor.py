@@ -72,10 +72,11 @@ class ProcessExecutor:
         )
 
     def _choose_port(self, task: Task) -> int:
-        """Its own, unless the service publishes a fixed one that the program itself listens on (`8080:3000`)."""
-        fixed = next((published.target_port for published in task.ports if published.target_port), 0)
-        if fixed or not has_own_port(task.ports, task.spec.container_spec):
-            return fixed
+        """Returns its $PORT: a free port, or the first target port if all of them are fixed (`8080:3000`)."""
+        if task.ports and all(published.target_port for published in task.ports):
+            return task.ports[0].target_port
+        if not has_own_port(task.ports, task.spec.container_spec):
+            return 0
         return self._ports.take(task.id, task.port_hint)
 
     async def remove(self, task_id: str) -> None:

@@ -13,11 +13,11 @@ from collections.abc import Mapping
 import attrs
 
 from swarmtui.manager.leadership import SessionKey
-from swarmtui.manager.tasks import is_runnable, slot_key, slot_tasks, was_assigned
+from swarmtui.manager.tasks import was_assigned
 from swarmtui.objects.addresses import addresses_of
 from swarmtui.objects.dispatch import Assignment, Register
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.states import NodeRole, TaskState
+from swarmtui.objects.states import NodeRole
 from swarmtui.store import Store
 
 REGISTRATIONS_MAX = 16
@@ -76,24 +76,7 @@ class Session:
         *,
         complete: bool,
     ) -> Assignment:
-        draining = tuple(task.id for task in tasks if _is_draining(store, task))
-        return Assignment(
-            self.key.session, term, store.index, complete, tasks, removed, addresses(store), managers, draining
-        )
-
-
-def _is_draining(store: Store, task: Task) -> bool:
-    """Whether the task has handed its published ports to another task of its slot (start-first). The host sends it no new
-    connections, and no replacement waits for it to stop."""
-    return (
-        bool(task.ports)
-        and task.desired_state is TaskState.SHUTDOWN
-        and task.status.state is TaskState.RUNNING
-        and any(
-            is_runnable(other) and other.status.state is TaskState.RUNNING
-            for other in slot_tasks(store, slot_key(task))
-        )
-    )
+        return Assignment(self.key.session, term, store.index, complete, tasks, removed, addresses(store), managers)
 
 
 def addresses(store: Store) -> Mapping[str, str]:

@@ -69,6 +69,15 @@ async def test_a_task_runs_in_its_place_with_a_private_directory(tmp_path: Path)
         assert not private.parent.exists()
 
 
+async def test_a_task_gets_a_free_port_unless_all_its_target_ports_are_fixed(tmp_path: Path) -> None:
+    fixed = (PortConfig(8080, 80), PortConfig(9090, 90))
+    async with executor(tmp_path) as runner:
+        assert (await runner.prepare(attrs.evolve(shell("true"), ports=fixed), {})).port == 80
+        mixed = await runner.prepare(attrs.evolve(shell("true"), ports=(*fixed, PortConfig(7070))), {})
+    first, last = surroundings(tmp_path).manifest.task_ports
+    assert first <= mixed.port <= last
+
+
 async def test_a_stop_signal_that_this_machine_does_not_know_rejects_the_task(tmp_path: Path) -> None:
     task = shell("true")
     container = attrs.evolve(task.spec.container_spec, stop_signal="SIGNOTHING")

@@ -1,0 +1,52 @@
+"""Gives a task time to finish its requests before it is stopped.
+
+The host forwards the connections of published ports, so only the host knows which are open. It answers at once for a task that
+has none. If the host cannot be reached, the task is stopped without waiting.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from pathlib import Path
+
+import trio
+
+from swarmtui.datadir.host_info import read_info
+from swarmtui.datadir.layout import Layout, NodeLayout
+from swarmtui.objects.fixed_ports import is_own
+from swarmtui.objects.records import Task
+from swarmtui.wire.certificates import HOST_ID, NotCertified, load_credentials
+from swarmtui.wire.dial import DialFailed, dial
+from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, DrainTask
+from swarmtui.wire.rpc import Caller, CallFailed
+
+
+class PortDrain:
+    """All tasks of a node share one connection to the host, which is opened when needed and runs in `nursery`."""
+
+    def __init__(self, node_directory: Path, nursery: trio.Nursery) -> None:
+        self._node = NodeLayout(node_directory)
+        self._cluster = Layout(node_directory.parent.parent)
+        self._nursery = nursery
+        self._caller: Caller | None = None
+        self._dialling = trio.Lock()
+
+    async def drain(self, task: Task) -> None:
+        """Returns when the task has no forwarded connections and gets no new ones, or after CONNECTION_DRAIN_S."""
+        if all(map(is_own, task.ports)):
+            return
+        with trio.move_on_after(CONNECTION_DRAIN_S), suppress(DialFailed, CallFailed, NotCertified, OSError):
+            async with self._dialling:
+                if self._caller is None or self._caller.connection.ended is not None:
+                    self._caller = await self._nursery.start(self._connect)
+            await self._caller.call(DrainTask(task.id))
+
+    async def _connect(self, task_status: trio.TaskStatus[Caller]) -> None:
+        host = read_info(self._cluster)
+        if host is None:
+            raise DialFailed("the host is not listening")
+        credentials = load_credentials(self._node.certificate, self._node.authority_certificate)
+        async with await dial(host.address, credentials, HOST_ID) as connection:
+            caller = Caller(connection)
+            task_status.started(caller)
+            await caller.run()

@@ -1,0 +1,49 @@
+"""Decides which tasks get the connections of a published port, and where each of them listens. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import attrs
+
+from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.objects.health import fails_health_check, is_unhealthy
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import PortConfig
+from swarmtui.objects.states import TaskState
+
+
+@attrs.frozen
+class Target:
+    """A task, and the port of this machine at which it is reached."""
+
+    task: Task
+    port: int
+
+    @property
+    def is_starting(self) -> bool:
+        """Its health check has no verdict yet, so it may not listen yet."""
+        return self.task.status.state is TaskState.STARTING and not is_unhealthy(self.task)
+
+
+def targets_of(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
+    """Returns the healthy tasks in a stable order. If there is none, a Compose file's other running containers count, as under
+    Compose: the check may be broken, or may pass only after the service is set up through this port."""
+    healthy, others = list[Target](), list[Target]()
+    for task in sorted(tasks, key=lambda task: (task.slot, task.id)):
+        if task.desired_state > TaskState.RUNNING or not (port := _port_of(task, config)):
+            continue
+        target = Target(task, port)
+        if task.status.state is TaskState.RUNNING and not is_unhealthy(task):
+            healthy.append(target)
+        elif follows_compose(task.spec) and (target.is_starting or fails_health_check(task)):
+            others.append(target)
+    return healthy or others
+
+
+def _port_of(task: Task, config: PortConfig) -> int:
+    """Returns 0 if the task does not serve this port. During an update, an old task keeps the target port that it started with."""
+    own = next((port for port in task.ports if port.binding == config.binding), config)
+    if task.spec.is_container:
+        return next((port.published_port for port in task.status.ports if port.target_port == own.target_port), 0)
+    return own.target_port or task.status.port
