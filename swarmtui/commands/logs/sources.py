@@ -9,7 +9,7 @@ import attrs
 from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.query.listings import shown_name
-from swarmtui.commands.query.targets import EVERY_KIND, Kind, NodeTarget, ServiceTarget, resolve
+from swarmtui.commands.query.targets import EVERY_KIND, Kind, TaskTarget, resolve, tasks_of
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
@@ -30,7 +30,7 @@ def sources_of(
     words: Sequence[str], view: View, arguments: Arguments, kinds: Collection[Kind] = EVERY_KIND, since: float = 0.0
 ) -> list[Source]:
     """The tasks that ran or run and are meant by these words (all tasks without a word), oldest first. `since` is when the cluster
-    started, before which only a task that is named itself is meant."""
+    started, before which only a task that is named itself, or the newest of a named slot, is meant."""
     names = {node.id: node.name for node in view.status.nodes}
     if not words:
         return as_sources(view.tasks, names, arguments, since)
@@ -38,11 +38,8 @@ def sources_of(
     named: list[Task] = []
     for word in words:
         target = resolve(word, view, kinds)
-        if isinstance(target, ServiceTarget):
-            wanted += [task for task in view.tasks if task.service_id == target.id]
-        elif isinstance(target, NodeTarget):
-            wanted += [task for task in view.tasks if task.node_id == target.id]
-        else:
+        wanted += tasks_of(view, target)
+        if isinstance(target, TaskTarget):
             named.append(target.task)
     found = {source.task.id: source for source in as_sources(wanted, names, arguments, since)}
     found |= {source.task.id: source for source in as_sources(named, names, arguments)}

@@ -10,8 +10,19 @@ from swarmtui.commands.framework.command import (
     Context,
     positional,
 )
+from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.query.targets import Kind, NodeTarget, ServiceTarget, current_tasks, node_names, resolve
+from swarmtui.commands.query.targets import (
+    Kind,
+    NodeTarget,
+    ServiceTarget,
+    TaskTarget,
+    has_process,
+    live_task,
+    live_tasks,
+    node_names,
+    resolve,
+)
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
@@ -28,12 +39,20 @@ def replica_name(word: str, arguments: Arguments) -> str:
 async def running_tasks(context: Context, words: Sequence[str]) -> list[Task]:
     """The running tasks that these services or tasks name; without words, all of them."""
     view = await fetch_view(context, "node", "service", "task")
-    tasks = [] if words else [task for service in view.services for task in current_tasks(view, service)]
+    tasks = [] if words else [task for service in view.services for task in _tasks(view, ServiceTarget(service))]
     for word in words:
         target = resolve(word, view, (Kind.TASK, Kind.SERVICE))
         assert not isinstance(target, NodeTarget)
-        tasks += current_tasks(view, target.service) if isinstance(target, ServiceTarget) else [target.task]
-    return sorted(filter(_runs, tasks), key=lambda task: (task.service_name, task.slot))
+        tasks += _tasks(view, target)
+    return sorted(filter(has_process, tasks), key=lambda task: (task.service_name, task.slot))
+
+
+def _tasks(view: View, target: ServiceTarget | TaskTarget) -> list[Task]:
+    """Tasks that are stopping count only if no other runs."""
+    if isinstance(target, TaskTarget):
+        return [live_task(view, target)]
+    live = live_tasks(view, target)
+    return [task for task in live if task.desired_state <= TaskState.RUNNING] or live
 
 
 async def enter_task(context: Context, word: str, attach: bool) -> tuple[Task, str, TaskSurroundings]:
@@ -41,23 +60,13 @@ async def enter_task(context: Context, word: str, attach: bool) -> tuple[Task, s
     view = await fetch_view(context, "node", "service", "task")
     target = resolve(word, view, (Kind.TASK, Kind.SERVICE))
     assert not isinstance(target, NodeTarget)
-    if isinstance(target, ServiceTarget):
-        running = [task for task in current_tasks(view, target.service) if _runs(task)]
-        if not running:
-            raise CommandFailed(
-                f"{word} has no running task; run a command in its environment with: swarmtui run {word}"
-            )
-        task = running[0]
-    else:
-        task = target.task
+    task = next(iter(_tasks(view, target)), None)
+    if task is None:
+        raise CommandFailed(f"{word} has no running task; run a command in its environment with: swarmtui run {word}")
     node = node_names(view).get(task.node_id, "")
-    if not _runs(task):
+    if not has_process(task):
         raise CommandFailed(f"{task.name_on(node)} is not running")
     found: TaskSurroundings = await context.cluster.ask(node, EnterTask(task.id, attach))
     if found.refused:
         raise CommandFailed(found.refused)
     return task, node, found
-
-
-def _runs(task: Task) -> bool:
-    return task.status.state in (TaskState.STARTING, TaskState.RUNNING)

@@ -15,6 +15,7 @@ import attrs
 
 from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES, View
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
@@ -40,6 +41,7 @@ class NodeTarget:
 class TaskTarget:
     task: Task
     node_name: str  # "" while it is assigned to none
+    is_slot: bool = attrs.field(default=False, eq=False)  # named as `web.2`, not by its id
     kind = Kind.TASK
 
     @property
@@ -104,7 +106,8 @@ def resolve(word: str, view: View, kinds: Collection[Kind] = EVERY_KIND) -> Targ
         forms = " or ".join(f"{target.kind}{KIND_SEPARATOR}{target.name}" for target in matches)
         which = "a longer ID prefix" if len({target.kind for target in matches}) < len(matches) else forms
         raise AmbiguousTarget(f"{word} is ambiguous ({len(matches)} matches found): {listed}; use {which}")
-    return matches[0]
+    (target,) = matches
+    return attrs.evolve(target, is_slot=word == target.name) if isinstance(target, TaskTarget) else target
 
 
 def resolve_node(word: str, view: View) -> NodeTarget:
@@ -148,6 +151,38 @@ def current_tasks(view: View, service: Service) -> list[Task]:
         and not task.status.state.is_terminal
     ]
     return sorted(tasks, key=lambda task: (task.slot, task.node_id, task.spec_version))
+
+
+def tasks_of(view: View, target: Target) -> list[Task]:
+    """All tasks of a service, a node or a slot, including those that have ended; or the one task that an id names."""
+    if isinstance(target, ServiceTarget):
+        return [task for task in view.tasks if task.service_id == target.id]
+    if isinstance(target, NodeTarget):
+        return [task for task in view.tasks if task.node_id == target.id]
+    if not target.is_slot:
+        return [target.task]
+    return [task for task in view.tasks if task.service_id == target.task.service_id and task.name == target.task.name]
+
+
+def has_process(task: Task) -> bool:
+    """It runs, be it healthy yet or not."""
+    return TaskState.STARTING <= task.status.state <= TaskState.RUNNING
+
+
+def live_tasks(view: View, target: ServiceTarget | TaskTarget) -> list[Task]:
+    """The target's tasks that have a process: first the current ones, then those that are still stopping."""
+    down = down_nodes(view.nodes)
+    live = [
+        task
+        for task in tasks_of(view, target)
+        if has_process(task) and (task.desired_state <= TaskState.RUNNING or task.node_id not in down)
+    ]
+    return sorted(live, key=lambda task: (task.desired_state, task.slot, task.node_id, task.spec_version))
+
+
+def live_task(view: View, target: TaskTarget) -> Task:
+    """The task itself, unless it has no process while an earlier task of the slot that was named is still stopping."""
+    return target.task if has_process(target.task) else next(iter(live_tasks(view, target)), target.task)
 
 
 def _candidates(view: View) -> list[Target]:

@@ -37,6 +37,9 @@ from swarmtui.commands.query.targets import (
     Target,
     TaskTarget,
     current_tasks,
+    has_process,
+    live_task,
+    live_tasks,
     node_names,
     resolve,
 )
@@ -47,7 +50,6 @@ from swarmtui.commands.waiting.stop_start import start_ended, start_service, sto
 from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import with_tasks_anew
-from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.task_calls import SignalTask
 
@@ -146,9 +148,9 @@ async def _signal(context: Context, view: View | None, target: TaskTarget | Serv
             return
         if action == "start" and await start_ended(context, target.service):
             return
-        tasks = [task for task in current_tasks(view, target.service) if _has_process(task)]
+        tasks = current_tasks(view, target.service) if action == "start" else live_tasks(view, target)
     else:
-        tasks = [target.task]
+        tasks = [target.task if action == "start" else live_task(view, target)]
     names = node_names(view)
     if action == "start":
         _check_started(target, tasks)
@@ -159,14 +161,9 @@ async def _signal(context: Context, view: View | None, target: TaskTarget | Serv
         await _signal_task(context, task, names, "stop" if action == "restart" else action)
 
 
-def _has_process(task: Task) -> bool:
-    """It runs, be it healthy yet or not."""
-    return TaskState.STARTING <= task.status.state <= TaskState.RUNNING
-
-
 def _check_started(target: TaskTarget | ServiceTarget, tasks: Sequence[Task]) -> None:
     """Tasks are never started by hand: the managers do, wherever one is missing."""
-    if any(map(_has_process, tasks)):
+    if any(map(has_process, tasks)):
         return
     service = target.service.name if isinstance(target, ServiceTarget) else target.task.service_name
     if isinstance(target, TaskTarget) and target.task.status.state.is_terminal:

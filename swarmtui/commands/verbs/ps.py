@@ -20,10 +20,9 @@ from swarmtui.commands.query.listing_options import (
     show_tasks,
 )
 from swarmtui.commands.query.service_health import trouble_of
-from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, resolve
+from swarmtui.commands.query.targets import resolve, tasks_of
 from swarmtui.commands.query.views import Tables, show_tables
 from swarmtui.commands.waiting.stop_start import say_stopped
-from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
 
@@ -35,7 +34,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     if words := arguments.texts("target"):
         tables, status = await together(tables_now, context.state.status)
         view = View(status, tables.nodes, tables.services, tables.tasks)
-        tasks = list({task.id: task for word in words for task in _meant(word, view)}.values())
+        tasks = list({task.id: task for word in words for task in tasks_of(view, resolve(word, view))}.values())
     else:
         tables = await tables_now()
         tasks = list(tables.tasks)
@@ -63,23 +62,6 @@ def _say_why_not_there(context: Context, tables: Tables, service_ids: Collection
             own = by_service[service.id]
             if trouble := trouble_of(service, own, convergence_of(service, own, tables.nodes), context.wall()):
                 context.out.show(Note(str(trouble)))
-
-
-def _meant(word: str, view: View) -> list[Task]:
-    target = resolve(word, view)
-    if isinstance(target, ServiceTarget):
-        return [task for task in view.tasks if task.service_id == target.id]
-    if isinstance(target, NodeTarget):
-        return [task for task in view.tasks if task.node_id == target.id]
-    task = target.task
-    if word == task.id or word != target.name:  # an id, or the beginning of one
-        return [task]
-    node_id = "" if task.slot else task.node_id  # a slot, which of a global service is the node
-    return [
-        other
-        for other in view.tasks
-        if (other.service_id, other.slot) == (task.service_id, task.slot) and node_id in ("", other.node_id)
-    ]
 
 
 COMMANDS: tuple[Command, ...] = (

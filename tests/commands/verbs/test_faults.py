@@ -8,7 +8,7 @@ import trio
 
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Line
-from swarmtui.objects.operations import Create, Remove
+from swarmtui.objects.operations import Advance, Create, Remove
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import Power
@@ -94,6 +94,17 @@ async def test_tasks_and_services_are_signalled_where_they_run(order, cluster, w
         ("n2", "pause"),
         ("n3", "pause"),
     ]
+
+
+@pytest.mark.parametrize("target", ["web", "web.1"])
+async def test_a_task_that_is_stopping_can_be_killed(order, cluster, web, target):
+    stopping = next(task for task in cluster.store.all(Task) if task.slot == 1)
+    cluster.play = lambda _: None
+    waiting = attrs.evolve(stopping.status, state=TaskState.READY)
+    cluster.add_task(attrs.evolve(stopping, id="next".ljust(25, "0"), status=waiting, spec_version=99))
+    cluster.write(Advance(stopping.id, desired_state=TaskState.SHUTDOWN))
+    await order(f"kill {target}")
+    assert [call for node, call in cluster.asked if node == "n1"] == [SignalTask(stopping.id, "kill")]
 
 
 async def test_restart_stops_a_task_and_forces_a_service(order, cluster, web):

@@ -140,6 +140,19 @@ async def test_logs_begin_with_the_last_start_of_the_cluster(order, talking):
     assert len((await order("logs")).items) == 6
 
 
+async def test_logs_of_a_slot_include_its_crashed_tasks(order, talking):
+    crashed = next(task for task in talking.store.all(Task) if task.slot == 1)
+    talking.write(Update(attrs.evolve(crashed, status=ended(crashed, at=NOW - 30)), version=crashed.version))
+    talking.host.started_at = NOW - 100
+    successor = talking.add_task(attrs.evolve(crashed, id="next".ljust(25, "0"), status=TaskStatus(TaskState.READY)))
+    lines = [f"line {number} of 1" for number in range(3)]
+    assert [item.text for item in (await order("logs --raw web.1")).items] == lines
+    talking.write(Update(attrs.evolve(successor, status=crashed.status), version=successor.version))
+    talking.outputs[successor.id] = (OutputLine(NOW, "stdout", "again"),)
+    assert [item.text for item in (await order("logs --raw web.1")).items] == [*lines, "again"]
+    assert [item.text for item in (await order(f"logs --raw {successor.id}")).items] == ["again"]
+
+
 def ended(task: Task, at: float) -> TaskStatus:
     return attrs.evolve(task.status, state=TaskState.FAILED, timestamp=at)
 
