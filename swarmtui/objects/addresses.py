@@ -1,16 +1,43 @@
-"""Builds the addresses of published services."""
+"""Computes the addresses and ports at which services are reached."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import ServiceSpec, TaskSpec, replicas_of
+from swarmtui.objects.templates import fill_template
+
+LOOPBACK = "127.0.0.1"
 
 
 def addresses_of(services: Iterable[ServiceSpec]) -> Mapping[str, str]:
     """Of each that publishes a port: "web" to "127.0.0.1:8080"."""
     return {
-        service.name: f"127.0.0.1:{service.endpoint_spec.ports[0].published_port}"
+        service.name: f"{LOOPBACK}:{service.endpoint_spec.ports[0].published_port}"
         for service in services
         if service.endpoint_spec.ports
     }
+
+
+def slot_port(spec: TaskSpec, slot: int) -> int:
+    """The `PORT` that a process gets from its slot, as a Procfile's do; 0 if it gets none that way."""
+    text = next((entry[len("PORT=") :] for entry in spec.container_spec.env if entry.startswith("PORT=")), "")
+    if spec.is_container or ".Task.Slot" not in text:
+        return 0
+    port = fill_template(text, lambda field: str(slot) if field == "Task.Slot" and slot else "?", lambda _: "?")
+    return int(port) if port.isdecimal() else 0
+
+
+def slot_ports(spec: ServiceSpec) -> list[int]:
+    """`slot_port` of each replica."""
+    replicas = replicas_of(spec.mode)
+    if not slot_port(spec.task_template, 1):
+        return []
+    return [slot_port(spec.task_template, slot + 1) for slot in range(1 if replicas is None else replicas)]
+
+
+def process_ports(task: Task) -> list[int]:
+    """The ports of this machine that a process is expected to listen on, its `PORT` first."""
+    ports = (slot_port(task.spec, task.slot), task.status.port, *(port.target_port for port in task.ports))
+    return list(dict.fromkeys(filter(None, ports)))

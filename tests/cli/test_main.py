@@ -88,10 +88,10 @@ def test_golden_texts_of_a_service(swarmtui, machine):
     id = machine.cluster.store.by_name(Service, "web").id
     first, second = swarmtui("service ls").out.splitlines()
     assert first == "ID             NAME      MODE         REPLICAS   IMAGE     PORTS"
-    assert second == f"{id[:12]}   web       replicated   2/2        app:1     *:8080->auto/tcp"
+    assert second == f"{id[:12]}   web       replicated   2/2        app:1     127.0.0.1:8080->auto/tcp"
     assert swarmtui("service ls --format json").out == (
         f'{{"ID":"{id[:12]}","Name":"web","Mode":"replicated","Replicas":"2/2","Image":"app:1",'
-        '"Ports":"*:8080->auto/tcp"}\n'
+        '"Ports":"127.0.0.1:8080->auto/tcp"}\n'
     )
     assert swarmtui("service ls -q").out == f"{id[:12]}\n"
     assert swarmtui(r"service ls --format '{{.Name}}\t{{.Replicas}}'").out == "web\t2/2\n"

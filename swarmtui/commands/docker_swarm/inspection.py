@@ -25,7 +25,7 @@ async def services(context: Context, arguments: Arguments) -> None:
     found, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
     objects = [await context.swarm.get(f"/services/{one.id}", {"insertDefaults": "true"}) for one in found]
     pretty = (
-        pretty_service(attrs.evolve(one, spec=_shown_spec(raw["Spec"])))
+        pretty_service(attrs.evolve(one, spec=_shown_spec(raw["Spec"])), on_docker=True)
         for one, raw in zip(found, objects, strict=True)
     )
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.flag("pretty") else ""))

@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable, Iterable
 import attrs
 import trio
 
+from swarmtui.objects.addresses import process_ports
 from swarmtui.objects.fixed_ports import is_own
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
@@ -81,4 +82,4 @@ def _asked(service: Service, task: Task) -> tuple[Silent, set[int]] | None:
     if task.status.ports:  # of a container: it listens there by another number
         ports = {one.published_port for one in task.status.ports}
         return Silent(task, task.status.ports[0].target_port, is_given=False), ports
-    return Silent(task, port, is_given=all(not one.target_port for one in published)), {port, *own}
+    return Silent(task, port, is_given=any(not one.target_port for one in published)), {*process_ports(task), *own}

@@ -15,10 +15,11 @@ import attrs
 from swarmtui.commands.framework.docker_text import ago, port_words, short_id
 from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.output import Column, Listing, Row
+from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
 from swarmtui.objects.jobs import job_words, run_of
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.specs import EndpointSpec, replicas_of
+from swarmtui.objects.specs import EndpointSpec, ServiceSpec, replicas_of
 from swarmtui.objects.states import TaskState
 
 if TYPE_CHECKING:
@@ -197,13 +198,27 @@ def natural(text: str) -> list[tuple[int, int, str]]:
 
 def _service_ports(service: Service, shown: Shown) -> str:
     """Docker assigns a host-mode port without a number to each task separately."""
-    ports = service.spec.endpoint_spec.ports
-    return port_words(EndpointSpec(tuple(port for port in ports if port.published_port or not shown.on_docker)))
+    if not shown.on_docker:
+        return local_port_words(service.spec)
+    return port_words(EndpointSpec(tuple(port for port in service.spec.endpoint_spec.ports if port.published_port)))
+
+
+def local_port_words(spec: ServiceSpec) -> str:
+    """The ports of a service of a local cluster, where a port without an address is on loopback only."""
+    assigned = f"{LOOPBACK}:{number_words(ports)}/tcp" if (ports := slot_ports(spec)) else ""
+    return ", ".join(filter(None, (assigned, port_words(spec.endpoint_spec, LOOPBACK))))
+
+
+def number_words(numbers: Sequence[int]) -> str:
+    """`5000`, `5000-5002` or `5001,5011`."""
+    if len(numbers) > 1 and numbers[-1] - numbers[0] == len(numbers) - 1:
+        return f"{numbers[0]}-{numbers[-1]}"
+    return ",".join(map(str, numbers))
 
 
 def _task_ports(task: Task, shown: Shown) -> str:
     if shown.on_docker:
         return port_words(EndpointSpec(task.status.ports))
     if task.spec.is_container:
-        return port_words(EndpointSpec(task.ports), "127.0.0.1")
-    return f"127.0.0.1:{task.status.port}/tcp" if task.status.port and task.status.pid > 0 else ""
+        return port_words(EndpointSpec(task.ports), LOOPBACK)
+    return ", ".join(f"{LOOPBACK}:{port}/tcp" for port in process_ports(task)) if task.status.pid > 0 else ""

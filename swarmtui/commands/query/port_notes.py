@@ -1,13 +1,23 @@
-"""Describes published ports that are not listening or have stalled connections."""
+"""Describes assigned ports, and published ports that are not listening or have stalled connections."""
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.query.listings import number_words
+from swarmtui.objects.addresses import slot_ports
+from swarmtui.objects.records import Service
 from swarmtui.wire.host_calls import HostReport, PublishedPort
+
+
+def say_assigned_ports(context: Context, services: Iterable[Service]) -> None:
+    """Names the `PORT` of each Procfile line, which no file of the project shows."""
+    assigned = sorted((slot_ports(service.spec), service.name) for service in services if not service.stopped)
+    if words := [f"{name} {number_words(ports)}" for ports, name in assigned if ports]:
+        context.out.show(Note(f"assigned PORT: {', '.join(words)}"))
 
 
 def ports_not_yet(report: HostReport) -> list[int]:

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 
 from swarmtui.commands.framework.docker_text import one_line, port_words
 from swarmtui.commands.query.inspect_json import engine_time
+from swarmtui.commands.query.listings import local_port_words
 from swarmtui.objects.health import pace_of
 from swarmtui.objects.quantities import format_duration_ns
 from swarmtui.objects.records import Config, Node, Secret, Service
@@ -23,7 +24,7 @@ from swarmtui.objects.specs import (
 )
 
 
-def pretty_service(service: Service) -> str:
+def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     spec, template = service.spec, service.spec.task_template
     container, restart, placement = template.container_spec, template.restart_policy, template.placement
     lines = [("ID", service.id), ("Name", service.name), *_labels(spec.labels), ("Service Mode", spec.mode.WORD)]
@@ -66,7 +67,8 @@ def pretty_service(service: Service) -> str:
     networks = ", ".join(" ".join((one.network.key, *one.addresses)) for one in container.networks)
     lines += [("Networks", networks)] if networks else []
     lines += [("NetworkMode", container.network_mode)] if container.network_mode else []
-    lines += [("Ports", port_words(spec.endpoint_spec))] if spec.endpoint_spec.ports else []
+    ports = port_words(spec.endpoint_spec) if on_docker else local_port_words(spec)
+    lines += [("Ports", ports)] if ports else []
     return _aligned(lines)
 
 

@@ -5,8 +5,10 @@ from __future__ import annotations
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, option, positional
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
+from swarmtui.commands.query.listings import local_port_words
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
+from swarmtui.objects.addresses import LOOPBACK, slot_ports
 from swarmtui.objects.notations import parse_count
 
 
@@ -15,10 +17,14 @@ async def run_port(context: Context, arguments: Arguments) -> None:
     number, protocol = arguments.get("port"), arguments.text("protocol")
     for port in service.spec.endpoint_spec.ports:
         if (port.target_port or port.published_port, port.protocol) == (number, protocol):
-            host = f"[{port.address}]" if ":" in port.address else port.address or "127.0.0.1"
+            host = f"[{port.address}]" if ":" in port.address else port.address or LOOPBACK
             context.out.show(Line(f"{host}:{port.published_port}", "Address"))
             return
-    raise CommandFailed(f"{service.name} does not publish port {number}/{protocol}; see: swarmtui service ls")
+    if protocol == "tcp" and number in slot_ports(service.spec):
+        context.out.show(Line(f"{LOOPBACK}:{number}", "Address"))
+        return
+    hint = f"its ports: {ports}" if (ports := local_port_words(service.spec)) else "it has no ports"
+    raise CommandFailed(f"{service.name} does not publish port {number}/{protocol}; {hint}")
 
 
 COMMANDS: tuple[Command, ...] = (

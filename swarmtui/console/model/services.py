@@ -16,13 +16,13 @@ import attrs
 
 from swarmtui.commands.query.headline import Replicas
 from swarmtui.commands.query.service_health import Trouble
+from swarmtui.objects.addresses import LOOPBACK, slot_port
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update
 from swarmtui.objects.versions import version_of
 
-LOOPBACK = "127.0.0.1"
 HISTORY_SHOWN_MAX = 3  # ended attempts shown under a slot
 
 
@@ -243,7 +243,7 @@ def task_rows(
                     desired=task.desired_state,
                     since=since,
                     pid=task.status.pid,
-                    port=task.status.port,
+                    port=slot_port(task.spec, task.slot) or task.status.port,
                     error=task.status.error,
                     message=task.status.message if task.status.state < TaskState.RUNNING else "",
                     past=past,
