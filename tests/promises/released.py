@@ -8,6 +8,10 @@ log after it, each at another index.
 
 FORMAT_2 (commit 8717235): three managers; secrets and configs from the file and made by hand, one secret updated; a finished
 job, a job at 2 of 3 slots and a schedule; a stack from a subdirectory; keys. Its backup has the secrets' key.
+
+VERSION_0_6 (commit 36d8ad85, still format 2): a Compose file of processes on three managers; one service rolled back, one with a
+paused update, one updated and then restarted; a volume; a finished job with a secret; task output; keys. Its backup has no key for
+the secrets, and `recording.rec` has a failover and a rollback.
 """
 
 from __future__ import annotations
@@ -56,6 +60,7 @@ class StoredCluster:
 
 FORMAT_1 = StoredCluster("format-1", "shop")
 FORMAT_2 = StoredCluster("format-2", "store")
+VERSION_0_6 = StoredCluster("version-0.6.0", "depot")
 
 
 def expected(real: RealCluster, name: str) -> Any:
