@@ -69,10 +69,14 @@ class Values(Generic[V]):
 
     async def stage(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> V | None:
         """Create or update a value without updating any service (see `roll_out`). Returns None if the value is
-        unchanged."""
+        unchanged, or only fills in a secret that was restored without its value."""
         record = self._record(name, data, labels or {})
         for _ in range(ATTEMPTS_MAX):
             generations, _ = await self._read(name)
+            if generations and isinstance(lost := generations[-1], Secret) and not lost.fingerprint:
+                # It keeps its ID: a new one would update the services that use it, and run finished jobs again.
+                await self._write(Update(self._with_data(lost, _encoded(data)), version=lost.version))
+                continue
             if generations and _same(generations[-1], record):
                 return None
             new = _after(generations, record)
@@ -140,23 +144,28 @@ class Values(Generic[V]):
         return Conflict(None, None, f"too many concurrent changes to {self._kind} {name} or its services; try again")
 
     def _record(self, name: str, data: Data, labels: Mapping[str, str]) -> V:
-        value = data.encode(errors="surrogateescape") if isinstance(data, str) else data
+        value = _encoded(data)
         try:
             check_value_name(name)
         except ValueError as error:
             raise Refused(Verdict.INVALID, str(error)) from None
         if len(value) > BYTES_MAX[self._kind]:
             raise Refused(Verdict.INVALID, f"{self._kind} {name} is larger than {BYTES_MAX[self._kind]} bytes")
-        id = new_id()
         record: Secret | Config
         if self._cls is Secret:
-            key = key_of(self._state.connections)
-            encrypted, fingerprint = key.encrypt(id, value), key.fingerprint(name, value)
-            record = Secret(id=id, name=name, labels=dict(labels), data=encrypted, fingerprint=fingerprint)
+            record = self._with_data(Secret(id=new_id(), name=name, labels=dict(labels)), value)
         else:
-            record = Config(id=id, name=name, labels=dict(labels), data=bytes(value))
+            record = Config(id=new_id(), name=name, labels=dict(labels), data=bytes(value))
         assert isinstance(record, self._cls)
         return record
+
+    def _with_data(self, secret: Secret, value: bytes | bytearray) -> Secret:
+        key = key_of(self._state.connections)
+        return attrs.evolve(secret, data=key.encrypt(secret.id, value), fingerprint=key.fingerprint(secret.name, value))
+
+
+def _encoded(data: Data) -> bytes | bytearray:
+    return data.encode(errors="surrogateescape") if isinstance(data, str) else data
 
 
 def key_of(cluster: Connections) -> SecretsKey:

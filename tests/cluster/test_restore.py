@@ -12,11 +12,16 @@ FILE = """
 [cluster]
 managers = 1
 
+[secrets.password]
+file = "password.txt"
+
 [services.migrate]
+secrets = ["password"]
 command = ["sh", "-c", "echo migrate >> ran"]
 deploy = { restart_policy = { condition = "none" } }
 
 [services.clean]
+secrets = ["password"]
 command = ["sh", "-c", "echo clean >> ran"]
 deploy = { mode = "global-job" }
 
@@ -29,6 +34,7 @@ command = ["sh", "-c", "echo web-1 >> ran; echo ready; exec sleep 1000"]
 healthcheck = { output = "ready" }
 depends_on = { migrate = { condition = "service_completed_successfully" } }
 """
+READER = "cp $SWARMTUI_SECRETS/password read; exec sleep 1000"
 
 
 @pytest.mark.parametrize("with_file", [True, False])
@@ -36,6 +42,7 @@ def test_finished_work_is_not_repeated(cluster: RealCluster, with_file: bool) ->
     def wait_listed(*texts: str) -> None:
         wait_for(str(texts), lambda: all(text in cluster.run("service", "ls").stdout for text in texts))
 
+    (cluster.directory / "password.txt").write_text("hunter2")
     cluster.up(FILE)
     wait_listed("1/2 completed", "1/1 completed")
     cluster.run("raft", "snapshot", "save", "backup.swarm")
@@ -53,4 +60,8 @@ def test_finished_work_is_not_repeated(cluster: RealCluster, with_file: bool) ->
 
     assert sorted((cluster.directory / "ran").read_text().split()) == ["mail.2", "web-2" if with_file else "web-1"]
     assert ("swarmtui start migrate" in said.stderr) == with_file
+    if with_file:
+        cluster.run("service", "create", "--name", "reader", "--secret", "password", "--", "sh", "-c", READER)
+        read = cluster.directory / "read"
+        wait_for("the secret's value", lambda: read.exists() and read.read_text() == "hunter2")
     assert not cluster.run("logs", "web").stderr, "tasks of the old cluster have no output here, which is no error"
