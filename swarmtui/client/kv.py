@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Iterable
 from contextlib import AbstractAsyncContextManager
 
 from swarmtui.client.arguments import as_bytes, as_text
@@ -16,6 +16,14 @@ from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Remove, Transaction, Verdict
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import Consistency
+
+
+class KeyList(list[KeyValue]):
+    """The result of `kv.list`. A watch after `version` yields exactly the changes that the list does not reflect."""
+
+    def __init__(self, keys: Iterable[KeyValue] = (), version: int = 0) -> None:
+        super().__init__(keys)
+        self.version = version
 
 
 class Keys:
@@ -44,12 +52,10 @@ class Keys:
                 raise Refused(error.rule, f"no such key: {key}") from None
             raise
 
-    async def list(
-        self, prefix: str = "", *, consistency: Consistency = Consistency.LINEARIZABLE
-    ) -> Sequence[KeyValue]:
-        """Return all keys with this prefix, sorted."""
+    async def list(self, prefix: str = "", *, consistency: Consistency = Consistency.LINEARIZABLE) -> KeyList:
+        """Return all keys with this prefix, sorted, and the `version` to watch from."""
         records = await self._state.records(KeyValue.TABLE, consistency=consistency, prefix=as_text("prefix", prefix))
-        return [record for record in records.records if isinstance(record, KeyValue)]
+        return KeyList((record for record in records.records if isinstance(record, KeyValue)), records.index)
 
     def lock(
         self,

@@ -120,3 +120,10 @@ async def test_every_follower_of_a_deleted_cluster_ends_and_says_so(world, clust
             for node in world.nodes.values():
                 await node.die()
             shutil.rmtree(world.directory)
+
+
+async def test_a_listing_has_the_version_to_watch_from_even_if_it_is_empty(world: World, cluster: Cluster):
+    await cluster.kv.put("other", "")
+    keys = await cluster.kv.list("q/")
+    assert (keys, keys.version) == ([], world.store.index)
+    assert keys.version > 0
