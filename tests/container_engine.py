@@ -22,6 +22,8 @@ from pathlib import Path
 
 import psutil
 
+from tests.web_server import WebServer
+
 IMAGE = "box:1"
 PROGRAMS = (
     "sh",
@@ -183,7 +185,7 @@ class _Refuser(http.server.BaseHTTPRequestHandler):
 @contextmanager
 def own_engine() -> Iterator[OwnEngine]:
     """With its one image. Its directory is short, for sockets have short names."""
-    refuser = http.server.ThreadingHTTPServer(("127.0.0.1", 0), _Refuser)
+    refuser = WebServer(("127.0.0.1", 0), _Refuser)
     threading.Thread(target=refuser.serve_forever, daemon=True).start()
     directory = Path(tempfile.mkdtemp(prefix="engine-", dir="/var/tmp"))
     engine = OwnEngine(directory, f"http://127.0.0.1:{refuser.server_address[1]}")

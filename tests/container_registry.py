@@ -12,6 +12,8 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from tests.web_server import WebServer
+
 MANIFEST = "application/vnd.docker.distribution.manifest.v2+json"
 
 
@@ -63,7 +65,7 @@ def own_registry() -> Iterator[str]:
         def log_message(self, *_: object) -> None:
             return
 
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Registry)
+    server = WebServer(("127.0.0.1", 0), Registry)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     try:
         yield f"127.0.0.1:{server.server_address[1]}/word:1"

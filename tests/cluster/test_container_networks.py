@@ -52,7 +52,7 @@ def test_names_and_a_fixed_address_survive_an_update(cluster: RealCluster, engin
 services:
   db: {{<<: *server, networks: {{back: {{ipv4_address: {SUBNET}.9, aliases: [sql]}}}}}}
   web: {{<<: *box, networks: {{default: {{priority: 1}}, back: , outside: }}, links: ["db:store", "local:files"]}}
-  local: {{command: "{sys.executable} -m http.server -b 127.0.0.1 {port}", ports: [{port}]}}
+  local: {{command: "{sys.executable} -m tests.web_server {port}", ports: [{port}]}}
 networks:
   back: {{ipam: {{config: [{{subnet: {SUBNET}.0/24}}]}}}}
   outside: {{external: true}}

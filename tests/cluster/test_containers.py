@@ -122,7 +122,7 @@ def box(script: str = "exec sleep 300", **more: object) -> dict[str, object]:
 
 
 def server(ports: str) -> dict[str, object]:
-    return {"command": "python -m http.server -b 127.0.0.1 $PORT", "ports": [ports], "healthcheck": {"http": "/"}}
+    return {"command": "python -m tests.web_server $PORT", "ports": [ports], "healthcheck": {"http": "/"}}
 
 
 def begun(project: RealCluster, *words: str) -> subprocess.Popen[str]:

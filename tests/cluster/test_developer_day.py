@@ -39,7 +39,7 @@ def test_up_fails_with_the_reason_and_the_others_stay(cluster: RealCluster, serv
 
 def test_a_port_that_is_held_and_replicas_that_cannot_have_theirs(cluster: RealCluster) -> None:
     published, fixed = free_port(), free_port()
-    command = f"python -m http.server -b 127.0.0.1 {fixed}"
+    command = f"python -m tests.web_server {fixed}"
     health = {"output": "Serving HTTP"}
     web = {"command": command, "ports": [f"{published}:{fixed}"], "healthcheck": health}
     write(cluster, web={**web, "environment": {"PYTHONUNBUFFERED": "1"}})

@@ -50,7 +50,7 @@ SHOP = """
 [cluster]
 managers = 1
 [services.db]
-command = ["python", "-m", "http.server", "-b", "127.0.0.1", "-d", '{{.Volume "data"}}', "$PORT"]
+command = ["python", "-m", "tests.web_server", "$PORT", '{{.Volume "data"}}']
 ports = ["${DB_PORT}:auto"]
 [services.worker]
 command = ["sh", "-c", "echo $$SWARMTUI_DB_ADDR >> called; echo ready; exec sleep 600"]

@@ -11,7 +11,7 @@ from tests.ports import free_port, free_ports
 
 pytestmark = pytest.mark.cluster
 
-SERVER = "python -m http.server --bind 127.0.0.1 $PORT"
+SERVER = "python -m tests.web_server $PORT"
 
 
 def page(port: int) -> str:
@@ -51,7 +51,7 @@ services:
     below = cluster.directory / "public"
     below.mkdir()
     (below / "page.txt").write_text("below")
-    compose.write_text(compose.read_text().replace(SERVER, f"{SERVER} -d public"))
+    compose.write_text(compose.read_text().replace(SERVER, f"{SERVER} public"))
     assert "updated web" in cluster.run("up", "-d").stdout
     assert page(port) == "below"
 

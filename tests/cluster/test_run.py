@@ -20,7 +20,7 @@ name = "day"
 managers = 1
 
 [services.web]
-command = ["python", "-m", "http.server", "--bind", "127.0.0.1", "$PORT"]
+command = ["python", "-m", "tests.web_server", "$PORT"]
 ports = ["{port}:auto"]
 """
 

@@ -94,13 +94,14 @@ def test_a_service_that_fits_nowhere_says_why(healed: RealCluster):
 
 WEB = (
     "import http.server, os\n"
+    "from tests.web_server import WebServer\n"
     "class H(http.server.BaseHTTPRequestHandler):\n"
     "    def do_GET(self):\n"
     "        body = b'ok'\n"
     "        self.send_response(200); self.send_header('Content-Length', str(len(body))); self.end_headers()\n"
     "        self.wfile.write(body)\n"
     "    def log_message(self, *words): pass\n"
-    "http.server.ThreadingHTTPServer(('127.0.0.1', int(os.environ['PORT'])), H).serve_forever()\n"
+    "WebServer(('127.0.0.1', int(os.environ['PORT'])), H).serve_forever()\n"
 )
 
 

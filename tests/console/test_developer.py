@@ -10,8 +10,9 @@ pytestmark = [pytest.mark.cluster, pytest.mark.soak, pytest.mark.timeout(240)]
 
 APP = """
 import http.server, os
+from tests.web_server import WebServer
 print("database at", {"v1": "db1"}[os.environ["V"]], flush=True)
-http.server.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), http.server.BaseHTTPRequestHandler).serve_forever()
+WebServer(("127.0.0.1", int(os.environ["PORT"])), http.server.BaseHTTPRequestHandler).serve_forever()
 """
 FILE = """
 [cluster]
