@@ -11,14 +11,19 @@ import hashlib
 import ipaddress
 import json
 import os
+import shutil
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from swarmtui.platforms import IS_MACOS
+
 DOCKER_SOCKET = "/var/run/docker.sock"
 PODMAN_SOCKET = "podman/podman.sock"  # below XDG_RUNTIME_DIR, or below /run for root's
+PODMAN_MACHINE_SOCKET = "podman/podman-machine-default-api.sock"  # below TMPDIR, on macOS
+PODMAN_MACHINE_LINK = ".local/share/containers/podman/machine/podman.sock"  # below HOME, on macOS
 TLS_VARIABLES = ("DOCKER_TLS_VERIFY", "DOCKER_TLS")
 CONFIG_BYTES_MAX = 1024 * 1024
 OWN_API_PREFIX = "swarmtui-api-"  # begins the names of the sockets of `swarmtui docker`
@@ -39,10 +44,37 @@ def find_engine(environment: Mapping[str, str], exists: Callable[[str], bool] = 
     context = environment.get("DOCKER_CONTEXT") or read_docker_config(environment).get("currentContext")
     if context and context != "default":
         return _checked(_host_of_context(str(context), environment), f"the docker context {context}")
-    runtime = environment.get("XDG_RUNTIME_DIR")
-    podman = [f"{runtime}/{PODMAN_SOCKET}"] if runtime else []
-    found = next(filter(exists, [DOCKER_SOCKET, *podman, f"/run/{PODMAN_SOCKET}"]), DOCKER_SOCKET)
-    return f"unix://{found}"
+    podman = _podman_sockets(environment)
+    found = next(filter(exists, [DOCKER_SOCKET, *podman]), None)
+    return f"unix://{found or (podman[0] if _has_only_podman(environment) else DOCKER_SOCKET)}"
+
+
+def unreachable_text(address: str, reason: object) -> str:
+    """Say that the engine does not answer at this address, and how to start it."""
+    advice = "start it"
+    if address.endswith((PODMAN_MACHINE_SOCKET, PODMAN_MACHINE_LINK)):
+        advice += " with: podman machine start"
+    elif address.endswith(PODMAN_SOCKET):
+        scope = "" if address == f"unix:///run/{PODMAN_SOCKET}" else " --user"
+        advice += f" with: systemctl{scope} enable --now podman.socket"
+    return f"the container engine is unreachable ({reason}); {advice}"
+
+
+def _podman_sockets(environment: Mapping[str, str]) -> list[str]:
+    """The places of Podman's socket, beginning with the usual one on this system."""
+
+    def below(variable: str, path: str) -> list[str]:
+        return [os.path.join(environment[variable], path)] if environment.get(variable) else []
+
+    native = [*below("XDG_RUNTIME_DIR", PODMAN_SOCKET), f"/run/{PODMAN_SOCKET}"]
+    machine = [*below("TMPDIR", PODMAN_MACHINE_SOCKET), *below("HOME", PODMAN_MACHINE_LINK)]
+    return machine + native if IS_MACOS else native + machine
+
+
+def _has_only_podman(environment: Mapping[str, str]) -> bool:
+    """Podman's own `docker` command is a script, and comes without `dockerd`. Docker Desktop sets a context."""
+    path = environment.get("PATH", "")
+    return shutil.which("podman", path=path) is not None and shutil.which("dockerd", path=path) is None
 
 
 def config_directory(environment: Mapping[str, str]) -> Path:

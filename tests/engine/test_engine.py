@@ -13,7 +13,7 @@ import trio
 
 from swarmtui.agent.containers import lifecycle as container_workload
 from swarmtui.commands.machine.force_down import clear
-from swarmtui.engine.address import NoEngine, find_engine
+from swarmtui.engine.address import NoEngine, find_engine, unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.image_pull import PullProgress
 from swarmtui.engine.registry_login import login_for, registry_of
@@ -46,6 +46,23 @@ def test_podmans_socket_is_taken_where_there_is_no_docker(tmp_path: Path) -> Non
     own, roots = "/run/user/7/podman/podman.sock", "/run/podman/podman.sock"
     assert find_engine(environment, {own, roots}.__contains__) == f"unix://{own}"
     assert find_engine(environment, {roots}.__contains__) == f"unix://{roots}"
+
+
+@pytest.mark.parametrize(
+    "socket", ["/T/podman/podman-machine-default-api.sock", "/home/.local/share/containers/podman/machine/podman.sock"]
+)
+def test_a_podman_machine_is_found(socket: str) -> None:
+    assert find_engine({"HOME": "/home", "TMPDIR": "/T/"}, {socket}.__contains__) == f"unix://{socket}"
+
+
+def test_with_only_podman_installed_its_socket_unit_is_named(tmp_path: Path) -> None:
+    (tmp_path / "podman").touch(0o755)
+    environment = {"HOME": str(tmp_path), "XDG_RUNTIME_DIR": "/run/user/7", "PATH": str(tmp_path)}
+    address = find_engine(environment, lambda path: False)
+    assert address == "unix:///run/user/7/podman/podman.sock"
+    assert unreachable_text(address, "no such file").endswith("systemctl --user enable --now podman.socket")
+    (tmp_path / "dockerd").touch(0o755)
+    assert unreachable_text(find_engine(environment, lambda path: False), "no such file").endswith("; start it")
 
 
 @pytest.mark.parametrize(

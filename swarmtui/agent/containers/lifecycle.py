@@ -31,6 +31,7 @@ from swarmtui.agent.launcher.cgroups import out_of_memory
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, Tell
+from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.objects.quantities import SECOND_NS
@@ -59,7 +60,7 @@ async def patiently(engine: Engine, tell: Tell, work: Callable[[], Awaitable[T]]
             result = await work()
         except EngineAway as error:
             if not told:
-                tell("waits for the container engine", f"the container engine is unreachable ({error}); start it")
+                tell("waits for the container engine", unreachable_text(engine.address, error))
                 told = True
             await trio.sleep(ENGINE_RETRY_S)
         else:

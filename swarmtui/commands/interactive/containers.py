@@ -16,6 +16,7 @@ import trio
 
 from swarmtui.agent.processes.usage import Usage
 from swarmtui.commands.interactive.attach import NotReached, relay_terminal
+from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.adopted_volumes import adopted_volumes
 from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import BRIDGE_NAME, file_of
@@ -37,7 +38,7 @@ async def engine_at(address: str) -> AsyncIterator[Engine]:
         async with contextlib.aclosing(Engine(address)) as engine:
             yield engine
     except EngineAway as error:
-        raise NotReached(f"the container engine is unreachable ({error}); start it") from None
+        raise NotReached(unreachable_text(address, error)) from None
     except EngineRefused as error:
         raise NotReached(str(error)) from None
 
