@@ -12,7 +12,7 @@ import gc
 import os
 import sys
 
-from swarmtui.platforms import IS_LINUX
+from swarmtui.platforms import IS_LINUX, IS_WINDOWS, USE_WSL
 
 COMPLETE = "__complete"  # how the shells ask, at every press of Tab (`commands.verbs.completion`)
 # No warm process is woken to decline these.
@@ -23,6 +23,9 @@ UP_COLLECTS_AFTER = 100_000  # new objects: it goes on importing until the clust
 
 def main() -> int:
     """The console script and `python -m swarmtui`: see `main.main`."""
+    if IS_WINDOWS:
+        print(f"swarmtui: {USE_WSL}", file=sys.stderr)
+        return 1
     words = sys.argv[1:]
     if IS_LINUX and words and words[0] not in (*LASTING, *ON_DOCKER):
         from swarmtui.cli.handover import hand_over

@@ -28,6 +28,11 @@ from __future__ import annotations
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from swarmtui.platforms import IS_WINDOWS, USE_WSL
+
+if IS_WINDOWS:
+    raise ImportError(USE_WSL)
+
 if TYPE_CHECKING:
     from swarmtui.client.blocking import BlockingCluster
     from swarmtui.client.cluster import Cluster

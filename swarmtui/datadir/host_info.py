@@ -14,11 +14,11 @@ import os
 from pathlib import Path
 
 import attrs
-import psutil
 
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.process_identity import ProcessName
+from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.storage.files import replace_file
 from swarmtui.version import FIRST_RELEASE, __version__
 
@@ -93,7 +93,7 @@ def served_directory(info: HostInfo) -> Path | None:
     process = info.process.find()
     try:
         words = process.cmdline() if process is not None else []
-    except psutil.Error:
+    except UNREADABLE:
         return None
     if not words:
         return None

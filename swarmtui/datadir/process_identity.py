@@ -17,6 +17,7 @@ import psutil
 
 from swarmtui.platforms import processes
 from swarmtui.platforms.processes import start_ticks
+from swarmtui.platforms.psutil_errors import UNREADABLE
 
 START_TIME_TOLERANCE_S = 2.0  # where there are no ticks
 
@@ -42,7 +43,7 @@ class ProcessName:
         """The name of a process that lives now; None if none has this pid."""
         try:
             return cls(pid, psutil.Process(pid).create_time(), boot_id(), start_ticks(pid))
-        except psutil.Error:
+        except UNREADABLE:
             return None
 
     @classmethod
@@ -70,7 +71,7 @@ class ProcessName:
             if not self._began_with(process):
                 return None
             return None if process.status() == psutil.STATUS_ZOMBIE else process
-        except psutil.Error:
+        except UNREADABLE:
             return None
 
     def _began_with(self, process: psutil.Process) -> bool:
@@ -83,5 +84,5 @@ def _names(pid: int, directory: Path) -> bool:
     """This process was started for this directory, or for one in it."""
     try:
         return any(word == str(directory) or word.startswith(f"{directory}/") for word in psutil.Process(pid).cmdline())
-    except psutil.Error:
+    except UNREADABLE:
         return False

@@ -19,6 +19,7 @@ import psutil
 import trio
 
 from swarmtui.docker_swarm.errors import Unreachable
+from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util.screen_text import one_line
 
 ERROR_BYTES_MAX = 4096
@@ -118,7 +119,7 @@ class _Connection(httpcore.AsyncNetworkStream):
     async def aclose(self) -> None:
         """Has no checkpoint, so that a cancellation cannot leave a process behind."""
         if self._process.poll() is None:
-            with suppress(psutil.Error):
+            with suppress(*UNREADABLE):
                 for child in psutil.Process(self._process.pid).children():
                     child.terminate()  # lets ssh restore the terminal and stop its ProxyCommand
             self._process.kill()

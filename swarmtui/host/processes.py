@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 import psutil
 import trio
 
+from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util.threads import run_in_thread
 
 LAUNCHER_ENDS_S = 1.0  # the launcher kills its tasks within this, once its node is gone
@@ -26,14 +27,14 @@ def below(process: psutil.Process) -> list[psutil.Process]:
     """Every descendant that lives, parents before their children."""
     try:
         return process.children(recursive=True)
-    except psutil.Error:
+    except UNREADABLE:
         return []
 
 
 def children(process: psutil.Process) -> list[psutil.Process]:
     try:
         return process.children()
-    except psutil.Error:
+    except UNREADABLE:
         return []
 
 
@@ -41,7 +42,7 @@ def send(process: psutil.Process, number: signal.Signals) -> bool:
     """False if the process is gone, or is not the one that was meant."""
     try:
         process.send_signal(number)
-    except psutil.Error:
+    except UNREADABLE:
         return False
     return True
 
@@ -106,5 +107,5 @@ def alive(process: psutil.Process) -> bool:
     """False of a zombie too."""
     try:
         return process.is_running() and process.status() != psutil.STATUS_ZOMBIE
-    except psutil.Error:
+    except UNREADABLE:
         return False

@@ -1,16 +1,19 @@
 """What differs between Linux and macOS. Imports nothing else of the project.
 
-    processes    the process table (`process_table`), read from /proc (`procfs`) or with psutil (`portable`)
-    parenthood   adopting orphans, and noticing that a parent or a child has exited
-    files        durable writes, and the path of an open file
-    ports        whether a TCP port is in use
-    listeners    which process listens on a port
-    linux_calls  system calls for the optimizations that only Linux has
+    processes      the process table (`process_table`), read from /proc (`procfs`) or with psutil (`portable`)
+    psutil_errors  what psutil raises for a process that it cannot read
+    parenthood     adopting orphans, and noticing that a parent or a child has exited
+    files          durable writes, and the path of an open file
+    ports          whether a TCP port is in use
+    listeners      which process listens on a port
+    linux_calls    system calls for the optimizations that only Linux has
 
-The launcher includes the first two. On Linux they must need only the standard library.
+The launcher includes `processes` and `parenthood`. On Linux they must need only the standard library.
 """
 
 import sys
 
 IS_LINUX: bool = sys.platform == "linux"  # turns on the fork server, the warm process and the admin socket
 IS_MACOS: bool = sys.platform == "darwin"
+IS_WINDOWS: bool = sys.platform == "win32"
+USE_WSL = "Windows is not supported; install and run swarmtui inside WSL 2"

@@ -11,6 +11,8 @@ from typing import NamedTuple
 
 import psutil
 
+from swarmtui.platforms.psutil_errors import UNREADABLE
+
 _LISTEN = "0A"  # the state, as /proc/net writes it
 
 
@@ -34,20 +36,20 @@ def linux_listeners() -> Iterator[Listener]:
 
 
 def listener_of(port: int) -> psutil.Process | None:
-    """The one with the lowest pid; None if there is none that this user may see. Raises psutil.Error, OSError."""
+    """The one with the lowest pid; None if there is none that this user may see. Raises one of UNREADABLE."""
     try:
         pids = [
             one.pid
             for one in psutil.net_connections("tcp")
             if one.status == psutil.CONN_LISTEN and one.laddr and one.laddr.port == port and one.pid
         ]
-    except psutil.AccessDenied:  # macOS lists all connections only for root
+    except UNREADABLE:  # macOS lists all connections only for root
         pids = [pid for pid in psutil.pids() if _listens(pid, port)]
     return psutil.Process(min(pids)) if pids else None
 
 
 def bound_addresses(process: psutil.Process, port: int) -> set[str]:
-    """The addresses at which this process listens on the port. Raises psutil.Error, OSError."""
+    """The addresses at which this process listens on the port. Raises one of UNREADABLE."""
     sockets = {f"socket:[{one.inode}]": one.address for one in linux_listeners() if one.port == port}
     if sockets and (own := {sockets[name] for name in _linux_open_files(process.pid) if name in sockets}):
         return own
@@ -64,5 +66,5 @@ def _linux_open_files(pid: int) -> Iterator[str]:
 def _listens(pid: int, port: int) -> bool:
     try:
         return bool(bound_addresses(psutil.Process(pid), port))
-    except (psutil.Error, OSError):  # gone, or another user's
+    except UNREADABLE:  # gone, or another user's
         return False

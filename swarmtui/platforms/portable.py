@@ -9,6 +9,7 @@ import subprocess
 import psutil
 
 from swarmtui.platforms.process_table import TICKS, Process
+from swarmtui.platforms.psutil_errors import UNREADABLE
 
 LIBRARY_PATH = os.path.dirname(os.path.dirname(psutil.__file__))
 
@@ -28,10 +29,10 @@ def read_process(pid: int) -> Process | None:
             zombie = process.status() == psutil.STATUS_ZOMBIE
             group, session = (0, 0) if zombie else (os.getpgid(pid), os.getsid(pid))  # both fail for a zombie
             row = Process(pid, process.ppid(), group, session, round(process.create_time() * TICKS), zombie)
-            with contextlib.suppress(psutil.AccessDenied, psutil.ZombieProcess):  # only root sees other users' usage
+            with contextlib.suppress(*UNREADABLE):  # only root sees other users' usage
                 row.cpu_s = sum(process.cpu_times()[:4])
                 row.resident_bytes, row.threads = process.memory_info().rss, process.num_threads()
-    except (psutil.Error, OSError):
+    except UNREADABLE:
         return None
     return row
 
@@ -44,14 +45,14 @@ def variable_of(pid: int, name: str) -> str:
     """macOS may hide the environment of its own programs, such as /bin/sh."""
     try:
         return psutil.Process(pid).environ().get(name, "")
-    except (psutil.Error, OSError):
+    except UNREADABLE:
         return ""
 
 
 def is_same_user(pid: int) -> bool:
     try:
         return psutil.Process(pid).uids().real == os.getuid()
-    except (psutil.Error, OSError):
+    except UNREADABLE:
         return False
 
 
@@ -72,7 +73,7 @@ def start_ticks(pid: int) -> int:
     in programs that were already running."""
     try:
         return round((psutil.Process(pid).create_time() - psutil.Process(1).create_time()) * TICKS)
-    except (psutil.Error, OSError):
+    except UNREADABLE:
         return 0
 
 

@@ -69,14 +69,15 @@ def test_the_garbage_collector_knows_neither_rows_nor_what_holds_them() -> None:
     frozen = shards.freeze(1)
     shards.put("key-00001", row("key-00001", 2))
     shards.put("key", row("key", 2))  # amid the others: its block of keys is made anew
-    everything = [
+    dictionaries = [
         *frozen.parts,
         *frozen.aside,
         *frozen.order.blocks,
         *shards.freeze(2).order.blocks,
-        shards.get("key-00001"),
     ]
-    assert not any(map(gc.is_tracked, everything))
+    assert not gc.is_tracked(shards.get("key-00001"))
+    if sys.version_info < (3, 14):  # later versions track every dictionary
+        assert not any(map(gc.is_tracked, dictionaries))
 
 
 def test_only_the_first_row_that_was_replaced_is_put_aside_and_only_while_somebody_may_read_it() -> None:

@@ -15,6 +15,7 @@ from swarmtui.agent.launcher.trees import Root
 from swarmtui.platforms.listeners import bound_addresses
 from swarmtui.platforms.process_table import below
 from swarmtui.platforms.processes import scan
+from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util import loopback
 
 ENGINE_CLIENTS = frozenset({"docker", "docker-compose", "com.docker.cli", "podman", "podman-remote", "nerdctl"})
@@ -64,6 +65,6 @@ def _addresses(pid: int, port: int) -> set[str]:
         bound = bound_addresses(process, port)
     except (psutil.NoSuchProcess, FileNotFoundError, ProcessLookupError):
         return set()
-    except (psutil.AccessDenied, OSError):  # started by sudo, for example
+    except UNREADABLE:  # started by sudo, for example
         return set(loopback.ADDRESSES)
     return {address for one in bound for address in loopback.reaching(one)}

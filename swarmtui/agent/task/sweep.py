@@ -21,6 +21,7 @@ from swarmtui.agent.launcher.trees import MARK, mark_of
 from swarmtui.platforms.process_table import Process as ProcessRow
 from swarmtui.platforms.process_table import Table, below
 from swarmtui.platforms.processes import is_same_user, read_process, scan
+from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util.threads import run_in_thread
 
 SWEEP_LIMIT_S = 5.0
@@ -46,7 +47,7 @@ def find_marked(cluster_id: str, node_id: str | None = None) -> list[psutil.Proc
             continue
         try:
             process = psutil.Process(row.pid)
-        except psutil.Error:
+        except UNREADABLE:
             continue
         again = read_process(row.pid)
         if again is not None and again.start == row.start:
@@ -93,9 +94,7 @@ def _kill(processes: Iterable[psutil.Process]) -> None:
     for process in processes:
         try:
             process.kill()
-        except psutil.NoSuchProcess:
-            continue
-        except psutil.AccessDenied:
+        except UNREADABLE:
             continue
 
 

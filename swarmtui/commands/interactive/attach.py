@@ -126,7 +126,8 @@ async def _pass_on(task: OtherEnd, typed: Typed, is_raw: bool, scope: trio.Cance
 
 async def _read() -> bytes:
     """Of standard input; b"" at its end."""
-    with contextlib.suppress(PermissionError):  # a file, which is always ready
+    # A file or /dev/null is always ready. epoll refuses to wait for it with EPERM, and kqueue with EINVAL.
+    with contextlib.suppress(OSError):
         await trio.lowlevel.wait_readable(STANDARD_INPUT)
     try:
         return os.read(STANDARD_INPUT, READ_BYTES)

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import psutil
-
 from swarmtui.datadir.host_info import directory_in_title
 from swarmtui.platforms import IS_MACOS
 from swarmtui.platforms.listeners import listener_of
+from swarmtui.platforms.psutil_errors import UNREADABLE
 
 AIRPLAY_PORTS = (5000, 7000)  # 5000 is also the first port of a Procfile
 AIRPLAY = "AirPlay Receiver; turn it off in System Settings or use another port (for a Procfile, set PORT)"
@@ -25,7 +24,7 @@ def holder_of(port: int) -> str:
         if directory := directory_in_title(process.cmdline()):
             return f"the cluster in {directory.parent}"
         return f"{process.name()}, process {process.pid}, in {process.cwd()}"
-    except (psutil.Error, OSError):
+    except UNREADABLE:
         return ""
 
 
@@ -36,6 +35,6 @@ def cluster_at_port(port: int) -> Path | None:
         for one in (process, *process.parents()) if process is not None else ():
             if directory := directory_in_title(one.cmdline()):
                 return directory if directory.is_dir() else None
-    except (psutil.Error, OSError):
+    except UNREADABLE:
         return None
     return None

@@ -46,12 +46,13 @@ def _below(pid: int) -> Iterator[Process]:
     import psutil
 
     from swarmtui.agent.processes.usage import pids_of_task
+    from swarmtui.platforms.psutil_errors import UNREADABLE
 
     for member in pids_of_task(pid):
         try:
             process = psutil.Process(member)
             yield process.username(), member, " ".join(process.cmdline())
-        except psutil.Error:
+        except UNREADABLE:
             continue  # it has just exited
 
 

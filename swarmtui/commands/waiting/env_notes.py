@@ -16,6 +16,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
+from swarmtui.platforms.psutil_errors import UNREADABLE
 
 NAMES_SHOWN_MAX = 5
 _ALWAYS_OTHERS = ("PATH", "PYTHONUNBUFFERED", "PORT")  # tasks are given more than `.env` says of these
@@ -54,7 +55,7 @@ def _differing(text: str, named: Collection[str], pid: int) -> set[str]:
     """The variables of the file that this process was given with another value, or not at all; none where that cannot be told."""
     try:
         given = psutil.Process(pid).environ()
-    except (psutil.Error, OSError, ValueError):
+    except UNREADABLE:
         return set()
     if "SWARMTUI_SERVICE" not in given:  # it has written over its environment, or is no task any more
         return set()

@@ -1,0 +1,70 @@
+"""Errors that only macOS or Windows produce, simulated."""
+
+from __future__ import annotations
+
+import errno
+import os
+import re
+import socket
+import subprocess
+import sys
+from unittest.mock import Mock
+
+import psutil
+import pytest
+import trio
+
+from swarmtui.agent.processes.listeners import TaskListeners
+from swarmtui.agent.task import sweep
+from swarmtui.commands.interactive import attach
+from swarmtui.commands.machine import port_holders
+from swarmtui.datadir.process_identity import ProcessName
+from swarmtui.host import processes
+from swarmtui.paths import PACKAGE_PARENT
+from swarmtui.platforms import portable
+
+QUERIES = ("environ", "cmdline", "status", "uids", "create_time", "children", "net_connections", "send_signal", "kill")
+
+
+@pytest.mark.parametrize("error", [SystemError, RuntimeError, PermissionError])
+def test_a_process_that_psutil_cannot_read_is_passed_over(error: type[Exception], monkeypatch, tmp_path) -> None:
+    process, name = psutil.Process(), ProcessName.of(os.getpid())
+    for query in QUERIES:
+        monkeypatch.setattr(psutil.Process, query, Mock(side_effect=error))
+    monkeypatch.setattr(psutil, "net_connections", Mock(side_effect=error))
+
+    assert portable.variable_of(process.pid, "PATH") == ""
+    assert portable.read_process(process.pid) is None
+    assert not portable.is_same_user(process.pid)
+    assert name.find() is None
+    assert processes.below(process) == processes.children(process) == []
+    assert not processes.alive(process)
+    sweep._kill([process])
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        port = server.getsockname()[1]
+        assert (port_holders.holder_of(port), port_holders.cluster_at_port(port)) == ("", None)
+        assert TaskListeners(process.pid, "").find(port), "a task that cannot be examined is assumed to listen"
+
+
+def test_no_module_catches_only_psutils_own_errors() -> None:
+    narrow = re.compile(r"(except|suppress).*psutil\.Error")
+    assert not [path.name for path in PACKAGE_PARENT.glob("swarmtui/**/*.py") if narrow.search(path.read_text())]
+
+
+async def test_attach_reads_input_that_kqueue_cannot_wait_for(monkeypatch, tmp_path) -> None:
+    (tmp_path / "input").write_text("typed")
+    monkeypatch.setattr(trio.lowlevel, "wait_readable", Mock(side_effect=OSError(errno.EINVAL, "Invalid argument")))
+    with (tmp_path / "input").open() as file:
+        monkeypatch.setattr(attach, "STANDARD_INPUT", file.fileno())
+        assert [await attach._read(), await attach._read()] == [b"typed", b""]
+
+
+@pytest.mark.parametrize(
+    "use", ["runpy.run_module('swarmtui', run_name='__main__')", "import swarmtui; swarmtui.connect"]
+)
+def test_windows_is_pointed_to_wsl(use: str) -> None:
+    program = f"import runpy, sys; sys.platform = 'win32'; sys.modules['fcntl'] = None; {use}"
+    done = subprocess.run([sys.executable, "-c", program, "status"], cwd=PACKAGE_PARENT, capture_output=True, text=True)
+    assert done.returncode == 1
+    assert "WSL 2" in done.stderr.splitlines()[-1]
+    assert "runpy" not in use or len(done.stderr.splitlines()) == 1
