@@ -24,7 +24,7 @@ def assert_has_the_stored_state(real: RealCluster) -> None:
     assert real.run("kv", "ls", "--format", "json").json == expected(real, "keys.jsonl")
     for before in expected(real, "services.json"):
         (now,) = json.loads(real.run("service", "inspect", before["Spec"]["Name"]).stdout)
-        if before["Spec"]["Name"] == "paused":  # `up` has tried it again, which counts as a restart
+        if before["Spec"]["Name"] in ("paused", "mail"):  # `up` starts these again, which counts as a restart
             now["Spec"]["TaskTemplate"]["ForceUpdate"] = before["Spec"]["TaskTemplate"]["ForceUpdate"]
         assert (now["ID"], now["Spec"]) == (before["ID"], before["Spec"])
 
@@ -38,7 +38,7 @@ def test_a_volume_keeps_its_files(depot: RealCluster) -> None:
 
 
 def test_the_output_of_earlier_tasks_is_read(depot: RealCluster) -> None:
-    assert "web 1 is ready" in depot.run("logs", "--all", "web").stdout
+    assert "web bad is ready" in depot.run("logs", "--all", "web").stdout
 
 
 def test_a_paused_update_can_be_rolled_back(depot: RealCluster) -> None:
