@@ -9,14 +9,22 @@ import os
 import sys
 import time
 from collections.abc import Callable
-from pathlib import Path
+from functools import cache
 from typing import TYPE_CHECKING
 
 import attrs
 import trio
 
 from swarmtui.cli.following import while_read
-from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Needs, Place
+from swarmtui.client.discovery import CLUSTER_VARIABLE
+from swarmtui.commands.framework.command import (
+    Arguments,
+    Command,
+    Context,
+    DockerTarget,
+    Needs,
+    Place,
+)
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.follow_ups import (
     ListLab,
@@ -28,7 +36,15 @@ from swarmtui.commands.framework.follow_ups import (
     OpenLesson,
     OpenReplay,
 )
-from swarmtui.interpreter.execution import internal_error_text, run_connected
+from swarmtui.commands.selection.project import select
+from swarmtui.commands.selection.scopes import scope_of
+from swarmtui.interpreter.execution import (
+    internal_error_text,
+    reads_project,
+    run_connected,
+    with_global_options,
+    working_directory,
+)
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
 from swarmtui.interpreter.grammar import Parsed
 from swarmtui.interpreter.help_text import group_help
@@ -39,7 +55,6 @@ if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine
     from swarmtui.console.share.presenter import Share
 
-CLUSTER_VARIABLE = "SWARMTUI_CLUSTER"
 FOLLOWING = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watch")})  # they end when nobody reads them
 
 
@@ -60,13 +75,14 @@ def run(
     """Runs what was parsed and answers with the exit code. `when_done` is called once a command has succeeded with its cluster
     and all its output is written, before the connections are closed."""
     place = Place(
-        selector=parsed.cluster or os.environ.get(CLUSTER_VARIABLE) or None,
-        start=_working_directory(),
+        selector=os.environ.get(CLUSTER_VARIABLE) or None,
+        start=working_directory(),
         environment=os.environ,
         is_terminal=sys.stdin.isatty() and sys.stdout.isatty(),
         docker=DockerTarget(parsed.docker, parsed.may_write) if parsed.docker else None,
     )
-    command, arguments = parsed.command, parsed.arguments
+    place, arguments = with_global_options(parsed, place)
+    command = parsed.command
     if command is None:
         if not place.has_screen and not parsed.docker:
             terminal.out.write(group_help() + "\n")
@@ -78,20 +94,11 @@ def run(
         from swarmtui.commands.machine.machine import ThisMachine
 
         machine = ThisMachine()
-    context = Context(out=terminal, place=place, machine=machine, read_input=_standard_input)
+    context = Context(out=terminal, place=place, machine=machine, read_input=cache(_standard_input))
     # A change to a real swarm is confirmed even if its output goes to a pipe.
     can_ask = sys.stdin.isatty() and sys.stderr.isatty() if parsed.docker else place.is_terminal
     context.confirm = _ask_person if can_ask else None
     try:
-        if parsed.project:
-            from swarmtui.commands.deploy.project_selection import NoProjectCluster, select_project
-
-            try:
-                arguments = select_project(context, command, arguments, parsed.project)
-            except Exception as error:
-                code = _fail(error, terminal)
-                is_already_down = command.name == ("down",) and isinstance(error, NoProjectCluster)
-                return DONE if is_already_down else code
         code = _obey(command, context, arguments, when_done)
         if code == DONE and context.follow_up is not None:
             code = _follow_up(command, context, arguments, terminal)
@@ -137,7 +144,9 @@ async def _execute(
     if command.needs is Needs.NOTHING:
         await command.run(context, arguments)
         return
-    directory = context.machine.find(context.place.selector, context.place.start)
+    directory = select(context, scope_of(command, arguments)).directory
+    if reads_project(command):  # the project that it reads must be this cluster's
+        context.place = attrs.evolve(context.place, selector=str(directory))
     async with context.machine.connect(directory) as cluster:
         context.found, context.interrupted = cluster, command.interrupted
         await run_connected(command, context, arguments)
@@ -245,6 +254,7 @@ def _report_unexpected(error: Exception, terminal: Terminal) -> int:
 
 
 def _standard_input(limit: int) -> bytes:
+    """To be cached: a command may read its project several times, and standard input can be read only once."""
     return sys.stdin.buffer.read(limit)
 
 
@@ -253,10 +263,3 @@ def _ask_person(question: str) -> bool:
     sys.stderr.write(f"{question} [y/N] ")
     sys.stderr.flush()
     return sys.stdin.readline().strip().lower() in ("y", "yes")
-
-
-def _working_directory() -> Path:
-    try:
-        return Path.cwd()
-    except FileNotFoundError:
-        return Path("/")

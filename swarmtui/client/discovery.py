@@ -1,8 +1,11 @@
 """Finds the cluster to connect to, and lists the user's clusters on this machine.
 
-Meant is, in this order: what `--cluster NAME|DIR` says, SWARMTUI_CLUSTER, the nearest `.swarmtui/` upward that is one's
-own and that nobody else may write to (whoever may write there could run commands as us), and then the cluster `demo` of
-the user's state directory if it runs.
+The first of these wins: the name or directory that was given, SWARMTUI_CLUSTER, the nearest `.swarmtui/` upward, and the
+cluster `demo` in the user's state directory if it runs. Commands add the rules that depend on project files
+(`commands.selection`).
+
+A directory that is found by searching must be the user's own and closed to others: whoever may write there could run
+commands as us.
 
 Each `up` leaves a small note in the state directory, which is how clusters are found by name.
 
@@ -16,6 +19,7 @@ import json
 import os
 import shlex
 from contextlib import suppress
+from itertools import takewhile
 from pathlib import Path
 
 import attrs
@@ -30,6 +34,7 @@ from swarmtui.storage.files import replace_file
 
 CLUSTER_VARIABLE = "SWARMTUI_CLUSTER"
 DEFAULT_NAME = "demo"
+DIRECTORY_DELETED = "the current directory no longer exists; change to another one"
 CLUSTERS_MAX = 1_000  # notes that are read
 
 
@@ -53,6 +58,22 @@ class CopiedCluster(NoCluster):
             f"up, or select the original with --cluster {shlex.quote(str(original.parent))}"
         )
         self.directory, self.original = directory, original
+
+
+class UntrustedCluster(NoCluster):
+    """A cluster's directory belongs to another user, or others may write to it."""
+
+    def __init__(self, directory: Path) -> None:
+        found, quoted = directory.stat(), shlex.quote(str(directory))
+        if found.st_uid != os.getuid():
+            fault = f"belongs to {directory_identity.user_name(found.st_uid)}, not to you"
+            repair = f"sudo chown -R {os.getuid()}:{os.getgid()} {quoted} && chmod -R go-rwx {quoted}"
+        else:
+            fault, repair = "is writable by other users", f"chmod -R go-rwx {quoted}"
+        self.directory = directory
+        self.warning = f"{directory} {fault}; if the cluster is yours, repair it with: {repair}"
+        anyway = f"; to use it as it is, add --cluster {shlex.quote(str(directory.parent))}"
+        super().__init__(self.warning + (anyway if os.access(directory, os.R_OK | os.X_OK) else ""))
 
 
 def default_base() -> Path:
@@ -87,11 +108,14 @@ def find_cluster(
 
 
 def _find(selector: str | Path | None, start: Path | None, stopped_default: bool) -> Path:
-    chosen = selector or os.environ.get(CLUSTER_VARIABLE)
-    if chosen:
-        return _selected(str(chosen), start or Path.cwd())
-    nearest = _nearest(start or Path.cwd())
-    if nearest is not None:
+    if chosen := selector or os.environ.get(CLUSTER_VARIABLE):
+        return _selected(str(chosen), start or Path())
+    try:
+        start = (start or Path()).resolve()
+    except FileNotFoundError:
+        raise NoCluster(DIRECTORY_DELETED) from None
+    if nearest := nearest_cluster(start):
+        _refuse_nearer_cluster_file(start, nearest)
         return nearest
     default = default_base() / DIRECTORY_NAME
     if holds_cluster(default) and (stopped_default or running_host(default) is not None):
@@ -122,6 +146,8 @@ def _selected(chosen: str, start: Path) -> Path:
     for directory in (path, path / DIRECTORY_NAME):
         if holds_cluster(directory):
             return directory.resolve()
+    if os.path.isdir(closed := path / DIRECTORY_NAME):
+        check_trusted(closed)  # it cannot be read, so nobody can use it as it is
     named = [found for found in list_clusters() if found.name == chosen]
     running = [found for found in named if found.running] or named
     if len(running) == 1:
@@ -132,22 +158,52 @@ def _selected(chosen: str, start: Path) -> Path:
     raise NoCluster(f"no cluster {chosen!r}: expected a cluster's directory or a name from swarmtui ls")
 
 
-def _nearest(start: Path) -> Path | None:
-    """The nearest cluster upward. Raises NoCluster if a nearer cluster.toml has none yet, as in a work tree within another: what
-    is said there does not mean the outer one."""
-    without: Path | None = None
-    for base in (start.resolve(), *start.resolve().parents):
-        directory, file = base / DIRECTORY_NAME, base / CLUSTER_FILE_NAME
-        if is_own_cluster(directory):
-            if without is None:
+def nearest_cluster(start: Path) -> Path | None:
+    """The nearest `.swarmtui/` upward. Raises UntrustedCluster.
+
+    Anybody could plant one in a shared directory. So one that cannot be trusted is passed over for a cluster further
+    up, unless this user has started it."""
+    untrusted: UntrustedCluster | None = None
+    for base in (start, *start.parents):
+        directory = base / DIRECTORY_NAME
+        try:
+            check_trusted(directory)
+        except UntrustedCluster as error:
+            if directory in _noted_directories().values():
+                raise
+            untrusted = untrusted or error
+        else:
+            if holds_cluster(directory):
                 return directory
-            raise NoCluster(
-                f"{without} has no cluster yet: start one with swarmtui up, or select the one in {base} with --cluster "
-                f"{shlex.quote(str(base))}"
-            )
-        if without is None and file.is_file() and file.stat().st_uid == os.getuid():
-            without = file
+    if untrusted is not None:
+        raise untrusted
     return None
+
+
+def check_trusted(directory: Path) -> None:
+    """Raises UntrustedCluster if this may be a cluster's directory, and another user may have written it."""
+    if os.path.isdir(directory) and not directory_identity.is_ours_alone(directory) and _may_hold_cluster(directory):
+        raise UntrustedCluster(directory)
+
+
+def _may_hold_cluster(directory: Path) -> bool:
+    return holds_cluster(directory) or (os.path.isdir(directory) and not os.access(directory, os.X_OK))
+
+
+def _refuse_nearer_cluster_file(start: Path, cluster: Path) -> None:
+    """A cluster.toml describes a cluster, so nothing reaches past it to another one."""
+    for base in takewhile(lambda base: base != cluster.parent, (start, *start.parents)):
+        file = base / CLUSTER_FILE_NAME
+        if os.path.isfile(file) and file.stat().st_uid == os.getuid():
+            raise NoCluster(no_cluster_yet(file, cluster))
+
+
+def no_cluster_yet(file: Path, other: Path) -> str:
+    """Says why a command does not use the cluster `other`."""
+    return (
+        f"{file} has no cluster yet: start one with swarmtui up, or select the one in {other.parent} with --cluster "
+        f"{shlex.quote(str(other.parent))}"
+    )
 
 
 def holds_cluster(directory: Path) -> bool:
@@ -159,12 +215,6 @@ def holds_cluster(directory: Path) -> bool:
         if directory.name == DIRECTORY_NAME and directory_identity.is_ours_alone(directory):
             raise NoCluster(f"cannot read {directory}: Permission denied; swarmtui created it with chmod 700") from None
         return False
-
-
-def is_own_cluster(directory: Path) -> bool:
-    """It is the `.swarmtui/` of a cluster of ours that nobody else may write to: what lies around is not to be believed.
-    Raises NoCluster for one that may not be looked into."""
-    return holds_cluster(directory) and directory_identity.is_ours_alone(directory)
 
 
 # ---------------------------------------------------------------------------------------------------------- the notes
@@ -189,16 +239,21 @@ def _noted(cluster_id: str) -> Path | None:
         return None
 
 
+def _noted_directories() -> dict[Path, Path | None]:
+    """Each note, and the directory that it names."""
+    notes = sorted((state_directory() / "clusters").glob("*.json"))[:CLUSTERS_MAX]
+    return {note: _noted(note.stem) for note in notes}
+
+
 def list_clusters() -> list[FoundCluster]:
     """Every cluster with a note that can be read, by name. Notes of those whose directory is gone are dropped."""
     found: list[FoundCluster] = []
-    for note in sorted((state_directory() / "clusters").glob("*.json"))[:CLUSTERS_MAX]:
-        directory = _noted(note.stem)
+    for note, directory in _noted_directories().items():
         if directory is None:
             note.unlink(missing_ok=True)
             continue
         try:
-            if not holds_cluster(directory):
+            if not _may_hold_cluster(directory):
                 note.unlink(missing_ok=True)
                 continue
             manifest = read_manifest(directory)

@@ -15,6 +15,7 @@ and the host that `host.json` names, if it lives. With neither, a directory is b
 from __future__ import annotations
 
 import os
+import pwd
 import stat
 from collections.abc import Iterator
 from pathlib import Path
@@ -45,6 +46,13 @@ def is_ours_alone(directory: Path) -> bool:
     """No other user may write here, and so give orders as us."""
     found = directory.stat()
     return found.st_uid == os.getuid() and not found.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
+
+
+def user_name(uid: int) -> str:
+    try:
+        return pwd.getpwuid(uid).pw_name
+    except KeyError:
+        return f"user {uid}"
 
 
 def _last_directories(manifest: Manifest, noted: Path | None) -> Iterator[Path]:

@@ -13,16 +13,19 @@ from typing import TYPE_CHECKING
 import attrs
 import trio
 
-from swarmtui.client import Cluster
+from swarmtui.client import Cluster, NoCluster
 from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Place
-from swarmtui.commands.framework.errors import exit_code_of
-from swarmtui.commands.framework.output import Item, Output, Progress
+from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.output import Item, Output, Progress, Recorder
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
+from swarmtui.commands.selection.project import select
+from swarmtui.commands.selection.scopes import Scope
+from swarmtui.datadir.host_info import is_same
 from swarmtui.interpreter.answer import Answer
-from swarmtui.interpreter.execution import internal_error_text, run_connected
-from swarmtui.interpreter.grammar import UsageProblem, parse
+from swarmtui.interpreter.execution import internal_error_text, run_connected, with_global_options, working_directory
+from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.exception_groups import leading_error
 
@@ -42,10 +45,39 @@ class WithoutProgress(Terminal):
             super().show(item)
 
 
+def refusal_of_other_cluster(words: Sequence[str], directory: Path | None) -> Answer | None:
+    """Refuses words that the shell would not run on the console's cluster, which is in `directory`."""
+    try:
+        parsed = parse(words)
+    except UsageProblem:
+        return None  # running them says why
+    if parsed.help is not None:
+        return None
+    if parsed.project or parsed.docker or not _selects_only(parsed, directory):
+        advice = "quit with q and run it in the shell"
+        return Answer(
+            2, error=f"`{' '.join(words)}` is not available in the console, which acts on one cluster: {advice}"
+        )
+    return None
+
+
+def _selects_only(parsed: Parsed, directory: Path | None) -> bool:
+    place, _ = with_global_options(parsed, Place(None, working_directory(), os.environ))
+    if not place.selector and not place.project.paths:
+        return True
+    try:
+        selected = select(Context(out=Recorder(), place=place, machine=ThisMachine()), Scope.OWN_CLUSTER)
+    except (CommandFailed, NoCluster):
+        return False
+    return directory is not None and is_same(selected.directory, directory)
+
+
 async def run_order(
     cluster: Cluster, words: Sequence[str], *, stays: bool = True, request_log: RequestLog | None = None
 ) -> Answer:
     """Run it in trio. Every failure is an answer with the exit code of the command line."""
+    if refused := refusal_of_other_cluster(words, cluster.directory):
+        return refused
 
     async def run(command: Command, arguments: Arguments, out: Output) -> None:
         place = Place(selector=None, start=cluster.directory.parent, environment=os.environ)

@@ -1,10 +1,46 @@
-"""Runs a command against a connected cluster, the same way for the shell and the console."""
+"""Runs a parsed command, the same way for the shell and the console."""
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.command import Arguments, Command, Context
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.framework.command import DELETED_DIRECTORY, Arguments, Command, Context, Place, ProjectOptions
+from swarmtui.commands.options.project import FILE_OPTIONS
+from swarmtui.interpreter.grammar import Parsed
 
 ERROR_LENGTH_MAX = 200  # characters
+
+
+def working_directory() -> Path:
+    try:
+        return Path.cwd()
+    except FileNotFoundError:
+        return DELETED_DIRECTORY
+
+
+def reads_project(command: Command) -> bool:
+    """Whether it has the project options as its own, besides those that may stand before any command."""
+    return FILE_OPTIONS[0] in command.parameters
+
+
+def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]:
+    """Applies the options that select a project or a cluster, wherever they stand: returns the place for `select`,
+    and the command's arguments."""
+    values, arguments = dict(parsed.project), parsed.arguments
+    if parsed.command is not None and reads_project(parsed.command):
+        for option in FILE_OPTIONS:
+            if own := arguments.get(option.name):
+                values[option.name] = (*values.get(option.name, ()), *own) if option.repeated else own
+        arguments = Arguments({**arguments.values, **values})
+    project = ProjectOptions(
+        tuple(filter(None, values.get("file", ()))),
+        values.get("project_name", ""),
+        values.get("project_directory", ""),
+        values.get("env_file", ()),
+    )
+    return attrs.evolve(place, selector=parsed.cluster or place.selector, project=project), arguments
 
 
 async def run_connected(command: Command, context: Context, arguments: Arguments) -> None:

@@ -10,6 +10,7 @@ import pytest
 
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.output import Recorder
+from swarmtui.interpreter.execution import with_global_options
 from swarmtui.interpreter.grammar import parse, split_line
 from tests.commands.fake_answers import NOW
 from tests.commands.fake_machine import FakeMachine
@@ -38,16 +39,18 @@ def order(machine: FakeMachine, tmp_path: Path) -> Callable[..., Awaitable[Recor
         assert parsed.command is not None
         out = give.out = Recorder()  # type: ignore[attr-defined] # what was shown before an error
         start = changes.get("start", tmp_path)
-        place = Place(parsed.cluster, start, give.environment, is_terminal=changes.get("is_terminal", False))
+        place = Place(None, start, give.environment, is_terminal=changes.get("is_terminal", False))
+        place, arguments = with_global_options(parsed, place)
         context = Context(
             out=out,
             place=place,
             machine=machine,
             found=machine.cluster,
             read_input=lambda limit: read_input[:limit],
+            confirm=changes.get("confirm"),
             wall=give.wall,
         )
-        await parsed.command.run(context, parsed.arguments)
+        await parsed.command.run(context, arguments)
         return out
 
     give.environment = {}  # type: ignore[attr-defined] # the shell's

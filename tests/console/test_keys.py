@@ -373,6 +373,26 @@ def test_a_typed_step_that_loses_the_quorum_is_asked_too(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.parametrize(
+    "line",
+    [
+        "kill n1 n2 n3 --cluster b",
+        "--cluster b kill n1 n2 n3",
+        "-p b kill n1 n2 n3",
+        "--docker b kill n1 n2 n3",
+        "up -f b",
+    ],
+)
+def test_a_command_for_another_cluster_is_refused_before_any_question(ui, line) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.press("colon", *line, "enter")
+        await settle(app, pilot)
+        assert not isinstance(app.screen, Confirm)
+        assert any("acts on one cluster" in str(note.message) for note in app._notifications)
+
+    ui(scene)
+
+
 def test_a_command_that_fails_says_why(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["kill n1"] = Answer(4, (), "no quorum: 2 of 5 managers answer, 3 are needed")

@@ -7,33 +7,36 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from swarmtui.commands.deploy.cluster_files import Choice, named_files, project_texts
-from swarmtui.commands.deploy.compose_files import VARIABLE, compose_files
-from swarmtui.commands.deploy.plan import UpPlan
+from swarmtui.commands.deploy.cluster_files import Choice, project_texts
+from swarmtui.commands.deploy.plan import UpPlan, project_options
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.selection.files import COMPOSE_FILE
+from swarmtui.commands.selection.project import Selection, select
+from swarmtui.commands.selection.scopes import Scope
+from swarmtui.datadir.kept_files import read_kept_files
+from swarmtui.objects.manifest import Manifest
 from swarmtui.project.naming import name_project
 
 OTHER_PROJECT = "was created with another file or project name"
 
 
 def is_other_project(context: Context, options: UpOptions, directory: Path) -> bool:
-    place, base, manifest = context.place, directory.parent, context.machine.manifest(directory)
-    if not options.file and (place.selector or not manifest.compose_project):
+    """Whether the options or Compose's variables describe another project than the one that this cluster keeps."""
+    place, manifest, wanted = context.place, context.machine.manifest(directory), project_options(context, options)
+    if not wanted.paths and (place.selector or wanted.name or not manifest.compose_project):
         return False
-    own = base / manifest.cluster_file
-    named = named_files(options.file, place.start)
-    if not named and place.environment.get(VARIABLE):
-        named = compose_files(None, place.start, place.environment)
+    own = _own_file(directory, manifest)
+    is_named = bool(wanted.paths or place.environment.get(COMPOSE_FILE))
+    named = select(context, Scope.FILES, wanted) if is_named else Selection(directory, (own,))
     try:
-        texts = project_texts(named or (own,), Choice(env_files=options.env_file), place.start, place.environment)
-        naming = name_project(texts.files, texts.surroundings.environment, options.project_name, base.name, manifest)
+        has_other_name = bool(named.files) and _has_other_name(context, options, named, manifest)
     except ValueError:
         return True
     except CommandFailed:  # a cluster can be deleted after its file
-        return bool(named or options.env_file)
-    return bool(named) and (own not in named or bool(naming.notes))
+        return is_named or bool(wanted.env_files)
+    return is_named and (own not in named.files or has_other_name)
 
 
 def refuse_other_project(context: Context, arguments: Arguments, directory: Path, advice: str) -> None:
@@ -43,16 +46,35 @@ def refuse_other_project(context: Context, arguments: Arguments, directory: Path
 
 
 def refuse_second_project(context: Context, options: UpOptions, plan: UpPlan) -> None:
-    """Another file with its own `name` expects its own volumes, but would get this cluster's."""
-    if not plan.paths or not plan.is_there or plan.copied is not None:
+    if plan.selection is None or not plan.is_there or plan.copied is not None:
         return
-    place, manifest = context.place, context.machine.manifest(plan.directory)
-    own = plan.base / manifest.cluster_file
-    if not manifest.compose_project or not own.is_file() or any(own.samefile(path) for path in plan.paths):
-        return
-    texts = project_texts(plan.paths, Choice(env_files=options.env_file), place.start, place.environment)
-    if name_project(texts.files, texts.surroundings.environment, options.project_name, plan.base.name, manifest).notes:
+    if is_second_project(context, options, plan.selection):
+        name = context.machine.manifest(plan.directory).name
         raise CommandFailed(
-            f"{plan.paths[0].name} has another project name, but this directory's cluster is named {manifest.name}; "
+            f"{plan.paths[0].name} has another project name, but this directory's cluster is named {name}; "
             "a second project needs its own directory"
         )
+
+
+def is_second_project(context: Context, options: UpOptions, selection: Selection) -> bool:
+    """Another file with its own `name` expects its own volumes, but would get this cluster's."""
+    manifest = context.machine.manifest(selection.directory)
+    if not manifest.compose_project or read_kept_files(selection.directory, manifest).is_from_run:
+        return False
+    own = _own_file(selection.directory, manifest)
+    if not own.is_file() or own.resolve() in map(Path.resolve, selection.files):
+        return False
+    return _has_other_name(context, options, selection, manifest)
+
+
+def _own_file(directory: Path, manifest: Manifest) -> Path:
+    return directory.parent / next(iter(read_kept_files(directory, manifest).names), "")
+
+
+def _has_other_name(context: Context, options: UpOptions, selection: Selection, manifest: Manifest) -> bool:
+    """Raises ValueError if -p or COMPOSE_PROJECT_NAME gives that name, and CommandFailed if a file cannot be read."""
+    place, wanted = context.place, project_options(context, options)
+    choice = Choice(env_files=wanted.env_files, piped=selection.piped)
+    texts = project_texts(selection.files, choice, place.start, place.environment)
+    variables = texts.surroundings.environment
+    return bool(name_project(texts.files, variables, wanted.name, selection.base.name, manifest).notes)

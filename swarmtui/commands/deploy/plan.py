@@ -1,10 +1,7 @@
-"""Decides which cluster and files `up` uses, and validates them before anything is created.
+"""Reads and validates the project that `up` is to start, before anything is created. `selection` says which one it is.
 
---cluster NAME|DIR     one that exists
--f FILE                the cluster of this file; of several, which are laid over one another, of the first
 --managers, --workers  the nearest project with other counts, else a bare cluster in this directory
-nothing                the nearest cluster upward with the files it was made from, or the nearest project; else the packaged default
---restore FILE         a new cluster with the state of a backup; without a cluster file, in this directory, as it was
+--restore FILE         a new cluster with the state of a backup; without a project, in this directory, as it was
 """
 
 from __future__ import annotations
@@ -13,37 +10,27 @@ import os
 import re
 import shlex
 import unicodedata
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import attrs
 
-from swarmtui.client.discovery import DEFAULT_NAME, CopiedCluster, is_own_cluster
-from swarmtui.commands.deploy.cluster_files import (
-    Choice,
-    file_in,
-    named_files,
-    nearest_file,
-    read_project_files,
-    refusal,
-    trusted_file,
-    with_override,
-)
-from swarmtui.commands.deploy.compose_files import compose_files
-from swarmtui.commands.framework.command import Context
+from swarmtui.client.discovery import DEFAULT_NAME, check_trusted
+from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, refusal
+from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY, CLUSTER_FILE
+from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.selection.files import NO_PROJECT, PIPED_NAME, file_in
+from swarmtui.commands.selection.project import Selection, select
+from swarmtui.commands.selection.scopes import Scope
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import NAME_LENGTH_MAX, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, bare_cluster_file, parse_cluster_file
 
 if TYPE_CHECKING:
     from swarmtui.host.provision.restore import Backup
-
-
-NO_PROJECT = f"no {CLUSTER_FILE}, Compose file or Procfile in this directory or its parents"
 
 
 @attrs.frozen
@@ -57,6 +44,7 @@ class UpPlan:
     backup: Backup | None = None  # what a new cluster begins with
     copied: ClusterFile | None = None  # the directory is a copy of another cluster's: what is made of it
     is_packaged: bool = False
+    selection: Selection | None = None  # how the files were found
 
     @property
     def path(self) -> Path | None:
@@ -119,10 +107,15 @@ def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Pat
     return plan.file, plan.path.parent
 
 
-def _selects_own_cluster(context: Context, options: UpOptions) -> bool:
-    """Whether the selected cluster is the one beside the first file of -f."""
-    paths = named_files(options.file, context.place.start)
-    return bool(paths) and context.place.selector == str(paths[0].parent / CLUSTER_DIRECTORY)
+def project_options(context: Context, options: UpOptions) -> ProjectOptions:
+    """The command's own project options, or else those that stood before it."""
+    before = context.place.project
+    return ProjectOptions(
+        options.file or before.files,
+        options.project_name or before.name,
+        before.directory,
+        options.env_file or before.env_files,
+    )
 
 
 def _refuse_foreign_name(base: Path) -> None:
@@ -156,10 +149,9 @@ def _restored(context: Context, options: UpOptions, backup_path: str) -> UpPlan:
     start = context.place.start
     if context.place.selector is not None:
         raise WrongUsage("--cluster selects an existing cluster and cannot be combined with --restore")
-    names_nodes = bool(options.file) or options.managers is not None or options.workers is not None
-    path = None if names_nodes else nearest_file(start)
+    has_files = bool(select(context, Scope.FILES, project_options(context, options)).files)
     backup = context.machine.read_backup((start / backup_path).expanduser())
-    if names_nodes or path is not None:
+    if has_files or _has_counts(options):
         plan = _plan(context, options)
     else:
         file = context.machine.file_of_backup(backup)
@@ -172,111 +164,73 @@ def _restored(context: Context, options: UpOptions, backup_path: str) -> UpPlan:
     return attrs.evolve(plan, backup=backup)
 
 
+def _has_counts(options: UpOptions) -> bool:
+    return options.managers is not None or options.workers is not None
+
+
 def _plan(context: Context, options: UpOptions) -> UpPlan:
-    managers, workers = options.managers, options.workers
-    choice = Choice(
-        options.file,
-        options.env_file,
-        options.profile,
-        options.names,
-        options.no_deps,
-        project_name=options.project_name,
-        awaited=options.exit_code_from,
-    )
-    if context.place.selector is not None and not _selects_own_cluster(context, options):
-        if options.file:
-            raise WrongUsage("--cluster selects an existing cluster and cannot be combined with -f")
+    wanted = project_options(context, options)
+    is_new = _has_counts(options) and context.place.selector is None
+    selection = select(context, Scope.FILES if is_new else Scope.PROJECT, wanted)
+    base = selection.base
+    if is_new:
+        check_trusted(selection.directory)
+    if selection.files:
+        return _with_files(context, options, selection)
+    if selection.is_packaged:
+        return _packaged(context, base)
+    if is_new:
         try:
-            directory = context.machine.find(context.place.selector, context.place.start)
-        except CopiedCluster as copy:
-            directory = copy.directory
-        return _resumed(context, directory.parent, choice, managers, workers)
-    paths = named_files(choice.files, context.place.start)
-    if not paths and managers is None and workers is None:
-        return _nearest(context, choice)
-    if not paths and (path := nearest_file(context.place.start)) is not None:
-        paths = compose_files(path, context.place.start, context.place.environment) or with_override(path)
-    if paths:
-        return _found(context, paths, choice, managers, workers)
-    base = context.place.start
-    try:
-        return UpPlan(base, bare_cluster_file(options.project_name or _name_here(context, base), managers, workers))
-    except InvalidClusterFile as error:
-        raise refusal(error, "") from None
+            name = wanted.name or _name_here(context, base)
+            return UpPlan(base, bare_cluster_file(name, options.managers, options.workers))
+        except InvalidClusterFile as error:
+            raise refusal(error, "") from None
+    if unused := file_in(base):
+        named = shlex.quote(os.path.relpath(unused, context.place.start))
+        without = f"using the cluster in {base}, which was created without a file"
+        return UpPlan(base, None, (), f"{without}; to use {unused}: swarmtui up -f {named}")
+    return UpPlan(base, None)
 
 
-def _nearest(context: Context, choice: Choice) -> UpPlan:
-    """The nearest cluster upward with the files it was made from; the nearest project, if there is no cluster, or a cluster.toml
-    is as near, or the cluster was made from no file and lies above; with neither, the packaged default."""
-    start = context.place.start.resolve()
-    project: Path | None = None
-    for base in (start, *start.parents):
-        is_cluster = is_own_cluster(base / CLUSTER_DIRECTORY)
-        if is_cluster and (paths := _made_from(context, base)) and all(trusted_file(path, start) for path in paths):
-            return _beside(_found(context, paths, choice), project, start)
-        project = project or file_in(base, start)
-        if project is not None and (project.name == CLUSTER_FILE or (is_cluster and project.parent != base)):
-            break
-        if is_cluster:
-            without = f"using the cluster in {base}, which was created without a file" if project is not None else ""
-            return _beside(UpPlan(base, None, (), without), project, start)
-    shell = context.place.environment
-    paths = compose_files(project, start, shell) or (with_override(project) if project is not None else ())
-    if paths:
-        return _found(context, paths, choice)
-    base, text = context.machine.default_base(), context.machine.default_text()
+def _with_files(context: Context, options: UpOptions, selection: Selection) -> UpPlan:
+    place, base, wanted = context.place, selection.base, project_options(context, options)
+    choice = Choice(
+        env_files=wanted.env_files,
+        profiles=options.profile,
+        services=options.names,
+        alone=options.no_deps,
+        project_name=wanted.name,
+        awaited=options.exit_code_from,
+        piped=selection.piped,
+    )
+    name, existing = _name_here(context, base), _cluster_in(context, base)
+    file = read_project_files(
+        selection.files, choice, place.start, place.environment, name, options.managers, options.workers, existing
+    )
+    is_resumed = place.selector is not None and not selection.is_named
+    introduction = "" if is_resumed else f"using {described(selection.files, place.start)}"
+    return UpPlan(base, file, selection.files, introduction, selection=selection)
+
+
+def described(paths: Sequence[Path], start: Path) -> str:
+    """Such as "compose.yaml with compose.override.yaml"."""
+    return " with ".join(
+        "the file from standard input" if path.name == PIPED_NAME else short_path(path, start) for path in paths
+    )
+
+
+def short_path(path: Path, start: Path) -> str:
+    return path.name if path.parent == start.resolve() else str(path)
+
+
+def _packaged(context: Context, base: Path) -> UpPlan:
     try:
-        file = parse_cluster_file(text, environment=shell, name=DEFAULT_NAME)
+        text = context.machine.default_text()
+        file = parse_cluster_file(text, environment=context.place.environment, name=DEFAULT_NAME)
     except InvalidClusterFile as error:
         raise refusal(error, "packaged ") from None
     introduction = f"{NO_PROJECT}: using the built-in default cluster {file.name!r}, with data in {base}"
     return UpPlan(base, file, (), introduction, is_packaged=True)
-
-
-def _beside(plan: UpPlan, nearer: Path | None, start: Path) -> UpPlan:
-    """A Compose file or a Procfile beside a cluster that was not made from it may be another tool's; whoever means it is told how."""
-    if nearer is None:
-        return plan
-    named = shlex.quote(os.path.relpath(nearer, start))
-    return attrs.evolve(plan, introduction=f"{plan.introduction}; to use {nearer}: swarmtui up -f {named}")
-
-
-def _found(
-    context: Context, paths: tuple[Path, ...], choice: Choice, managers: int | None = None, workers: int | None = None
-) -> UpPlan:
-    """The cluster of these files, which are named."""
-    base, start = paths[0].parent, context.place.start.resolve()
-    file = _read(context, paths, choice, managers, workers)
-    names = [os.path.relpath(path, start) if path.parent == start else str(path) for path in paths]
-    return UpPlan(base, file, paths, f"using {' with '.join(names)}")
-
-
-def _read(
-    context: Context, paths: tuple[Path, ...], choice: Choice, managers: int | None, workers: int | None
-) -> ClusterFile:
-    name, existing = _name_here(context, paths[0].parent), _cluster_in(context, paths[0].parent)
-    place = context.place
-    return read_project_files(paths, choice, place.start, place.environment, name, managers, workers, existing)
-
-
-def _resumed(
-    context: Context, base: Path, choice: Choice, managers: int | None = None, workers: int | None = None
-) -> UpPlan:
-    """A cluster that exists: with the files it was made from, if they still lie there."""
-    paths = _made_from(context, base)
-    if paths:
-        return UpPlan(base, _read(context, paths, choice, managers, workers), paths)
-    return UpPlan(base, None)
-
-
-def _made_from(context: Context, base: Path) -> tuple[Path, ...]:
-    """The files of a cluster that exists; none if they are there no more, or never were."""
-    manifest = context.machine.manifest(base / CLUSTER_DIRECTORY)
-    names = (manifest.cluster_file, *manifest.later_files) if manifest.cluster_file else ()
-    paths = tuple(base / name for name in names)
-    if not all(path.is_file() for path in paths):
-        return ()
-    return with_override(paths[0]) if len(paths) == 1 else paths
 
 
 def _name_here(context: Context, base: Path) -> str:

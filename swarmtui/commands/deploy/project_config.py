@@ -6,12 +6,12 @@ import os
 import shlex
 from pathlib import Path
 
-from swarmtui.commands.deploy.cluster_files import PROJECT_FILES
-from swarmtui.commands.deploy.plan import NO_PROJECT, plan_up
+from swarmtui.commands.deploy.plan import plan_up
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Document, Line, Note
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.selection.files import NO_PROJECT, PROJECT_FILES
 from swarmtui.objects.states import MountType
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.export.cluster_toml import as_toml, tables_of
@@ -25,7 +25,7 @@ async def show_config(context: Context, arguments: Arguments) -> None:
     if plan.file is None or not plan.paths:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
     _refuse_own_output(plan.paths[0])
-    if not arguments.flag("quiet"):
+    if plan.introduction and not arguments.flag("quiet"):
         context.out.show(Note(plan.introduction))
     for note in plan.file.notes:
         context.out.show(Note(note))

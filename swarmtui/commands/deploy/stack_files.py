@@ -7,38 +7,31 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.deploy.apply_file import apply_file, orphans_of
-from swarmtui.commands.deploy.cluster_files import (
-    Choice,
-    named_files,
-    nearest_file,
-    project_texts,
-    read_project_files,
-    with_override,
-)
-from swarmtui.commands.deploy.compose_files import compose_files
+from swarmtui.commands.deploy.cluster_files import Choice, project_texts, read_project_files
 from swarmtui.commands.deploy.network_check import check_declared_networks
-from swarmtui.commands.deploy.plan import NO_PROJECT, name_of
+from swarmtui.commands.deploy.plan import name_of
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.deploy.volume_check import check_declared_volumes
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments, Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.images.build import with_images
 from swarmtui.commands.query.service_health import rolled_back_since
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.selection.files import NO_PROJECT
+from swarmtui.commands.selection.project import select
+from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.commands.waiting.stop_start import start_or_say
+from swarmtui.datadir.kept_files import read_kept_files
 from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.file_labels import DEPLOYED_LABEL
 from swarmtui.objects.project_paths import from_directory
 from swarmtui.objects.stacks import STACK_LABEL, in_stack, prefix_of
-from swarmtui.parsing.text_files import decode_text
-from swarmtui.parsing.yaml import YAML_BYTES_MAX
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile
 from swarmtui.project.compose.secrets import in_namespace
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, swarm_file
-
-PIPED_NAME = "(standard input).yaml"
 
 
 async def deploy(context: Context, arguments: Arguments) -> None:
@@ -87,7 +80,18 @@ async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFi
     if directory != project:
         moved = {name: from_directory(spec, directory, project) for name, spec in file.services.items()}
         file = attrs.evolve(file, services=moved)
-    return _as_stack(file, stack) if stack else file
+    if stack:
+        return _as_stack(file, stack)
+    kept = read_kept_files(cluster.directory, cluster.manifest).names
+    return file if not kept or project / kept[0] in paths else _as_deployed(file)
+
+
+def _as_deployed(file: ClusterFile) -> ClusterFile:
+    """Marks services that are not in the project's own files, so that `up` does not think that they have left them."""
+    services = {
+        name: attrs.evolve(spec, labels={**spec.labels, DEPLOYED_LABEL: "true"}) for name, spec in file.services.items()
+    }
+    return attrs.evolve(file, services=services)
 
 
 def _as_stack(file: ClusterFile, stack: str) -> ClusterFile:
@@ -109,7 +113,7 @@ def show_for_docker(context: Context, arguments: Arguments) -> None:
 
 
 def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> SwarmFile:
-    paths, choice = _chosen(context, arguments)
+    paths, choice = _chosen(context, arguments, context.place.project.paths)
     directory, texts = paths[0].parent, project_texts(paths, choice, context.place.start, context.place.environment)
     try:
         made = swarm_file(
@@ -125,13 +129,12 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     return attrs.evolve(made, notes=(*texts.notes, *made.notes))
 
 
-def _chosen(context: Context, arguments: Arguments) -> tuple[tuple[Path, ...], Choice]:
-    start, names = context.place.start.resolve(), arguments.texts("compose_file")
-    piped = {start / PIPED_NAME: decode_text(context.read_input(YAML_BYTES_MAX + 1))} if "-" in names else {}
-    paths = tuple(path for name in names for path in (piped if name == "-" else named_files([name], start)))
-    if not names:
-        found = nearest_file(start)
-        paths = compose_files(found, start, context.place.environment) or (with_override(found) if found else ())
-    if not paths:
-        raise CommandFailed("-c requires a file name" if names else f"{NO_PROJECT}; specify one with -c")
-    return paths, Choice(profiles=arguments.texts("profile"), piped=piped)
+def _chosen(context: Context, arguments: Arguments, default: tuple[str, ...] = ()) -> tuple[tuple[Path, ...], Choice]:
+    """The files of -c, or else `default`, or else the nearest project's."""
+    names = arguments.texts("compose_file") or default
+    if names and not any(names):
+        raise CommandFailed("-c requires a file name")
+    selection = select(context, Scope.FILES, ProjectOptions(files=tuple(filter(None, names))))
+    if not selection.files:
+        raise CommandFailed(f"{NO_PROJECT}; specify one with -c")
+    return selection.files, Choice(profiles=arguments.texts("profile"), piped=selection.piped)

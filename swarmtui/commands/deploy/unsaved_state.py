@@ -10,11 +10,10 @@ import attrs
 import trio
 
 from swarmtui.commands.deploy.plan import plan_up
-from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.datadir.host_info import is_same
 from swarmtui.objects.records import Config, KeyValue, Secret, Service
 from swarmtui.objects.spec_merging import differences
 from swarmtui.project.cluster_file import ClusterFile
@@ -68,12 +67,13 @@ def _is_readable(source: ValueSource) -> bool:
 
 def _project_file(context: Context, directory: Path) -> ClusterFile | None:
     try:
-        plan = plan_up(context, UpOptions())
+        place = Place(str(directory), context.place.start, context.place.environment)
+        plan = plan_up(attrs.evolve(context, place=place), UpOptions())
     except Exception as error:
         if exit_code_of(error) is None:
             raise
         return None
-    return plan.file if is_same(plan.directory, directory) else None
+    return plan.file
 
 
 async def _read_records(context: Context, directory: Path) -> Sequence[object] | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+import os
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from importlib import import_module
@@ -171,6 +172,24 @@ class DockerTarget:
 
 
 @attrs.frozen
+class ProjectOptions:
+    """The options that select a project: -f, -p, --project-directory and --env-file."""
+
+    files: tuple[str, ...] = ()
+    name: str = ""
+    directory: str = ""
+    env_files: tuple[str, ...] = ()
+
+    @property
+    def paths(self) -> tuple[str, ...]:
+        """The files, or else the directory, which stands for its default files."""
+        return self.files or ((self.directory,) if self.directory else ())
+
+
+DELETED_DIRECTORY = Path(os.devnull) / "deleted-directory"  # as `Place.start`: no relative path leads to a file
+
+
+@attrs.frozen
 class Place:
     """Where an order was given: which cluster was named, from which directory, with which variables."""
 
@@ -179,6 +198,7 @@ class Place:
     environment: Mapping[str, str]
     is_terminal: bool = False
     docker: DockerTarget | None = None
+    project: ProjectOptions = ProjectOptions()
 
     @property
     def has_screen(self) -> bool:

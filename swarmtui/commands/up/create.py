@@ -9,6 +9,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.deploy.apply_secrets import withhold_variables
+from swarmtui.commands.deploy.file_choice import keep_files
 from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
@@ -35,7 +36,9 @@ class Deployment:
 
 def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Deployment:
     running = is_running(context, plan)
+    is_new = not plan.is_there or plan.copied is not None
     manifest = _manifest(context, plan)
+    keep_files(context, options, plan, is_new=is_new)
     leave_out(plan.directory, plan.file.others if plan.file is not None and (options.names or not running) else ())
     _note_purpose(plan.directory, options.for_run, is_new=not running)
     return Deployment(options, plan, manifest, running, bring_shell(context, plan))

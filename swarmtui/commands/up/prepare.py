@@ -8,9 +8,10 @@ from pathlib import Path
 
 import attrs
 
+from swarmtui.commands.deploy.file_choice import plan_with_chosen_files
 from swarmtui.commands.deploy.network_check import check_declared_networks
 from swarmtui.commands.deploy.other_project import refuse_second_project
-from swarmtui.commands.deploy.plan import UpPlan, plan_up
+from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.timing import with_timing
 from swarmtui.commands.deploy.volume_check import check_declared_volumes
@@ -29,7 +30,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
-    plan = _scaled(plan_up(context, options), options)
+    plan = _scaled(plan_with_chosen_files(context, options), options)
     refuse_second_project(context, options, plan)
     existing = context.machine.manifest(plan.directory) if plan.is_there else None
     file = with_timing(plan.file, options.timing, existing)

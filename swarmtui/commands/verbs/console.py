@@ -12,6 +12,8 @@ from swarmtui.commands.framework.command import (
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.follow_ups import OpenConsole, OpenDockerConsole
 from swarmtui.commands.options.share import SHARE_OPTIONS
+from swarmtui.commands.selection.project import select
+from swarmtui.commands.selection.scopes import SCOPES
 
 
 def _require_screen(context: Context) -> None:
@@ -30,7 +32,7 @@ async def run_docker_console(context: Context, arguments: Arguments) -> None:
 
 
 async def run_console(context: Context, arguments: Arguments) -> None:
-    directory = context.machine.find(context.place.selector, context.place.start)
+    directory = select(context, SCOPES["console"]).directory
     _require_screen(context)
     if not context.machine.is_running(directory):
         name = context.machine.manifest(directory).name

@@ -17,16 +17,16 @@ from swarmtui.commands.framework.command import (
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.compose import REMOVE_ORPHANS, TIMEOUT
-from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.commands.selection.project import ProjectNotStarted, select
+from swarmtui.commands.selection.scopes import SCOPES
 
 
 async def run_down(context: Context, arguments: Arguments) -> None:
     from swarmtui.client.discovery import CopiedCluster
-    from swarmtui.client.errors import NoCluster
 
     machine, volumes = context.machine, arguments.flag("volumes")
     try:
-        directory = machine.find(context.place.selector, context.place.start, stopped_default=True)
+        directory = select(context, SCOPES["down"], stopped_default=True).directory
     except CopiedCluster as copy:
         if not volumes:
             raise
@@ -36,9 +36,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
         machine.remove(copy.directory)
         context.out.show(Line(f"deleted the copy {copy.directory}; the cluster in {copy.original.parent} is unchanged"))
         return
-    except NoCluster as error:
-        if not _is_unstarted_compose_project(context):
-            raise
+    except ProjectNotStarted as error:  # scripts written for Compose often begin with `down`, and expect it to succeed
         context.out.show(Note(str(error)))
         return
     manifest = machine.manifest(directory)
@@ -68,15 +66,6 @@ async def run_down(context: Context, arguments: Arguments) -> None:
         await delete_container_volumes(context, directory, manifest)
         machine.remove(directory)
         context.out.show(Line(f"deleted {name}'s data: {directory}"))
-
-
-def _is_unstarted_compose_project(context: Context) -> bool:
-    """Scripts written for Compose often begin with `down`, and expect it to succeed."""
-    from swarmtui.commands.deploy.cluster_files import nearest_file
-    from swarmtui.project.loader import is_yaml
-
-    path = None if context.place.selector else nearest_file(context.place.start)
-    return path is not None and is_yaml(path.name) and not path.with_name(DIRECTORY_NAME).exists()
 
 
 def _parse_rmi(text: str) -> str:

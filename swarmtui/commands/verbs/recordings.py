@@ -15,6 +15,8 @@ from swarmtui.commands.framework.follow_ups import MakeDockerRecording, MakeReco
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.options.share import SHARE_OPTIONS, share_address
 from swarmtui.commands.query.event_lines import event_line
+from swarmtui.commands.selection.project import select
+from swarmtui.commands.selection.scopes import SCOPES
 from swarmtui.objects.events import Event
 from swarmtui.objects.quantities import parse_duration_s
 
@@ -30,7 +32,7 @@ def parse_frame_size(text: str) -> tuple[int, int]:
 
 
 async def run_record(context: Context, arguments: Arguments) -> None:
-    directory = context.machine.find(context.place.selector, context.place.start)
+    directory = select(context, SCOPES["record"]).directory
     if not context.machine.is_running(directory):
         raise TryLater(f"{context.machine.manifest(directory).name} is not running; start it with: swarmtui up")
     context.follow_up = MakeRecording(directory, Path(arguments.text("file")), arguments.get("for"))

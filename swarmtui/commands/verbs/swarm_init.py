@@ -22,6 +22,8 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage, exit_code_of
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.query.quorum_advice import RESTORE
+from swarmtui.commands.selection.project import select
+from swarmtui.commands.selection.scopes import SCOPES
 from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.objects.membership import majority, node_of
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, LogLines, LogRange, NodeReport
@@ -125,7 +127,7 @@ async def run_init(context: Context, arguments: Arguments) -> None:
             "create a cluster with: swarmtui up; to recover one whose managers are lost, add --force-new-cluster"
         )
     machine = context.machine
-    directory = machine.find(context.place.selector, context.place.start)
+    directory = select(context, SCOPES["swarm init"]).directory
     if not machine.is_running(directory):
         plan = await _agreed(context, arguments, directory)
         epoch = await _begin(context, directory, plan)

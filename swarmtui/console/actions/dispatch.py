@@ -42,7 +42,12 @@ class OrderDispatch:
         await self._carry_out(order, typed=False)
 
     async def _carry_out(self, order: Order, typed: bool) -> None:
+        from swarmtui.interpreter.captured_run import refusal_of_other_cluster  # imported after the first frame
+
         try:
+            if refused := refusal_of_other_cluster(order.words, self._app.directory):
+                self._tell(order, refused, typed, self._app.now())
+                return
             if not await self._may_be_done(order):
                 return
             self._app.clear_notifications()

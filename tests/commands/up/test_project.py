@@ -77,22 +77,6 @@ async def test_a_cluster_keeps_to_the_files_it_was_made_from(order, empty, tmp_p
     assert first_line(await order("up -d")) == "using cluster.toml"
 
 
-async def test_a_compose_file_below_does_not_hide_the_cluster_above(order, empty, tmp_path, autojump_clock):
-    """It may be any tool's; whoever means it is told how to say so. A cluster.toml is a cluster's."""
-    (tmp_path / "Procfile").write_text("web: x\n")
-    await order("up -d")
-    below = tmp_path / "lib"
-    below.mkdir()
-    (below / "compose.yaml").write_text(COMPOSE)
-    out = await order("config --volumes", start=below)
-    assert lines(out) == [
-        f"using {tmp_path / 'Procfile'}; to use {below / 'compose.yaml'}: swarmtui up -f compose.yaml"
-    ]
-    (below / "cluster.toml").write_text("[services.web]\ncommand = 'x'\n")
-    assert lines(await order("config --volumes", start=below)) == ["using cluster.toml"]
-    assert not (await order("config -q", start=below)).items
-
-
 async def test_a_compose_file_beside_a_cluster_that_has_none_is_not_taken(order, empty, tmp_path, autojump_clock):
     """It lay there before, for another tool, and `up` went on without it."""
     await order("up -d --managers 3")

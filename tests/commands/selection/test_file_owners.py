@@ -7,10 +7,15 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.deploy.cluster_files import nearest_file, with_override
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.selection.files import search, upward, with_override
+from swarmtui.commands.selection.variables import EnvFiles
 
 STRANGER = 54_321
+
+
+def nearest_file(start: Path) -> Path:
+    return search(list(upward(start)), EnvFiles((), start, {})).trusted(start)[0]
 
 
 @pytest.fixture

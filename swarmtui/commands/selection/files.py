@@ -1,0 +1,161 @@
+"""Finds project files, by name or by searching upward, and checks that they can be trusted.
+
+A project's commands run as the user who says `up`. So a file that was only found must belong to that user or to root.
+In the current directory it may be any user's, as in a container that shares a project, unless everyone may write there.
+A file that is named with -f is always trusted.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+import stat
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.selection.variables import EnvFiles, dot_env
+from swarmtui.datadir.directory_identity import user_name
+from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
+
+COMPOSE_FILES = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml")
+PROJECT_FILES = (CLUSTER_FILE_NAME, *COMPOSE_FILES, "Procfile", "Procfile.dev")  # in order of precedence
+OVERRIDE_FILES = (
+    "compose.override.yaml",
+    "compose.override.yml",
+    "docker-compose.override.yaml",
+    "docker-compose.override.yml",
+)
+STANDARD_INPUT = "-"
+PIPED_NAME = "(standard input).yaml"  # stands for it among the project's files
+COMPOSE_FILE, SEPARATOR = "COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR"
+NO_PROJECT = f"no {CLUSTER_FILE_NAME}, Compose file or Procfile in this directory or its parents"
+
+
+@attrs.frozen
+class FoundFiles:
+    """The result of a search, before the owners are checked. `is_listed`: COMPOSE_FILE names them."""
+
+    paths: tuple[Path, ...]
+    is_listed: bool = False
+
+    @property
+    def base(self) -> Path:
+        return self.paths[0].parent
+
+    @property
+    def is_compose(self) -> bool:
+        return self.is_listed or self.paths[0].name in COMPOSE_FILES
+
+    def trusted(self, start: Path) -> tuple[Path, ...]:
+        """The files to read, with the override file. Raises CommandFailed if one may be anybody's."""
+        for path in self.paths:
+            _check_owner(path, start)
+        return self.paths if self.is_listed or len(self.paths) > 1 else with_override(self.paths[0])
+
+
+def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None) -> tuple[Path, ...]:
+    """The files of -f. A directory stands for its default files, and `-` for a file in `piped_in` or `start`."""
+    paths: list[Path] = []
+    for name in filter(None, names):
+        if name == STANDARD_INPUT:
+            paths.append((piped_in or start) / PIPED_NAME)
+        elif not os.path.isdir(path := located(name, start)):
+            paths.append(path)
+        elif found := file_in(path):
+            paths += with_override(found)
+        else:
+            raise CommandFailed(f"no {CLUSTER_FILE_NAME}, Compose file or Procfile in {name}")
+    return tuple(paths)
+
+
+def located(name: str, start: Path) -> Path:
+    """The absolute path of an existing file or directory.
+
+    A symbolic link to a file stands for its target, unless the link's directory is a project of its own: it has a
+    cluster, or lies below the target's directory."""
+    path = start / os.path.expanduser(name)
+    if not os.path.exists(path):
+        raise CommandFailed(f"no such file: {name}")
+    target, directory = path.resolve(), path.parent.resolve()
+    is_project = os.path.isdir(directory / DIRECTORY_NAME) or target.parent in directory.parents
+    is_link_out = path.is_symlink() and target.is_file() and directory != target.parent
+    return directory / path.name if is_link_out and is_project else target
+
+
+def with_override(path: Path) -> tuple[Path, ...]:
+    """A Compose file with a default name, followed by its override file if there is one."""
+    override = _first_in(path.parent, OVERRIDE_FILES) if path.name in COMPOSE_FILES else None
+    if override is None:
+        return (path,)
+    if override.stat().st_uid not in (os.getuid(), 0, path.stat().st_uid):
+        raise _foreign_file_error(override, f"-f {shlex.quote(str(path))} -f {shlex.quote(str(override))}")
+    return (path, override)
+
+
+def file_in(base: Path) -> Path | None:
+    return _first_in(base, PROJECT_FILES)
+
+
+def upward(start: Path, below: Path | None = None) -> Iterator[Path]:
+    """`start` and its parents, ending before `below`."""
+    for base in (start, *start.parents):
+        if base == below:
+            return
+        yield base
+
+
+def search(directories: Sequence[Path], env_files: EnvFiles) -> FoundFiles | None:
+    """The default files of the first directory that has any. COMPOSE_FILE replaces them, unless they are a cluster.toml.
+
+    Raises CommandFailed if COMPOSE_FILE or an env file names a missing file."""
+    found = next(filter(None, map(file_in, directories)), None)
+    if found is None or found.name != CLUSTER_FILE_NAME:
+        is_compose = found is None or found.name in COMPOSE_FILES
+        named = env_files.named(is_compose=is_compose)
+        if listed := _listed({**(named or {}), **env_files.shell}, env_files.start):
+            return listed
+        for base in directories if named is None else ():
+            if listed := _listed(_own_dot_env(base, env_files.shell), base):
+                return listed
+            if found is not None and base == found.parent:
+                break
+    return FoundFiles((found,)) if found else None
+
+
+def _listed(variables: Mapping[str, str], base: Path) -> FoundFiles | None:
+    names = variables.get(COMPOSE_FILE, "").split(variables.get(SEPARATOR) or os.pathsep)
+    try:
+        paths = named_files([name.strip() for name in names], base)
+    except CommandFailed as error:
+        raise CommandFailed(f"{COMPOSE_FILE}: {error}") from None
+    return FoundFiles(paths, is_listed=True) if paths else None
+
+
+def _own_dot_env(base: Path, shell: Mapping[str, str]) -> Mapping[str, str]:
+    """Another user's `.env` must not choose the files."""
+    try:
+        found = (base / ".env").stat()
+    except OSError:
+        return {}
+    return dot_env(base, shell)[0] if stat.S_ISREG(found.st_mode) and found.st_uid in (os.getuid(), 0) else {}
+
+
+def _first_in(base: Path, names: Sequence[str]) -> Path | None:
+    return next((path for name in names if os.path.exists(path := base / name) and not os.path.isdir(path)), None)
+
+
+def _check_owner(path: Path, start: Path) -> None:
+    if path.name == PIPED_NAME or path.stat().st_uid in (os.getuid(), 0):
+        return
+    if path.parent != start or path.parent.stat().st_mode & stat.S_IWOTH:
+        raise _foreign_file_error(path, f"-f {shlex.quote(str(path))}")
+
+
+def _foreign_file_error(path: Path, words: str) -> CommandFailed:
+    owner = user_name(path.stat().st_uid)
+    return CommandFailed(
+        f"{path} belongs to {owner}, and its commands would run as you; to use it anyway: swarmtui up {words}"
+    )

@@ -1,0 +1,45 @@
+"""Finds out whether a project includes or extends a file, which makes that file's directory a part of it."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.selection.variables import EnvFiles, dot_env
+from swarmtui.parsing.tables import InvalidClusterFile, Problems
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
+from swarmtui.project.loader import FileText, ProjectReader, is_yaml
+
+_MAY_REFER = re.compile("include|extends", re.IGNORECASE)
+
+
+def is_part_of(file: Path, project: Sequence[Path], piped: Mapping[Path, str], env_files: EnvFiles) -> bool:
+    """Whether `file` is read with the `project`'s files. Raises CommandFailed if they are too broken to tell.
+
+    A symbolic link to one of them is not a part: Compose makes a separate project of it."""
+    base, read = project[0].parent, list(project)
+
+    def read_file(name: str) -> str:
+        read.append(base / os.path.expanduser(name))
+        return decode_text(read_user_file(read[-1]))
+
+    def is_read() -> bool:
+        return any(file in (path.resolve(), path.parent.resolve() / path.name) for path in read)
+
+    try:
+        names = {path: os.path.relpath(path, base) for path in project}
+        texts = [FileText(name, piped[path] if path in piped else read_file(name)) for path, name in names.items()]
+        if any(_MAY_REFER.search(one.text) for one in texts):
+            named = env_files.named(is_compose=is_yaml(project[0].name))
+            variables = dot_env(base, env_files.shell)[0] if named is None else named
+            ProjectReader({**variables, **env_files.shell}, read_file, Problems()).read(texts)
+    except (OSError, InvalidClusterFile) as error:
+        if not is_read():
+            raise CommandFailed(
+                f"cannot tell whether the project in {base} includes {file}: {error}; select a project with -f or --cluster"
+            ) from None
+    return is_read()

@@ -1,0 +1,264 @@
+"""Decides which project, files and cluster a command means. The first rule that applies wins:
+
+    --cluster, SWARMTUI_CLUSTER   that cluster, with the files that it keeps
+    -f, --project-directory       those files, and the cluster beside the first one
+    -p                            the cluster with that name; for a command that reads the project, it only names a new one
+    a nested project              that project, if the command's scope says so (`scopes`)
+    a cluster here or above       that cluster, with the files that it keeps
+    a project here or above       that project's default files
+    otherwise                     the built-in default cluster
+
+Nothing is written, and no project is validated.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+import attrs
+
+from swarmtui.client import discovery
+from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, no_cluster_yet
+from swarmtui.client.errors import NoCluster
+from swarmtui.commands.framework.command import Context, ProjectOptions
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.selection import files
+from swarmtui.commands.selection.files import PIPED_NAME, STANDARD_INPUT, FoundFiles
+from swarmtui.commands.selection.scopes import Scope
+from swarmtui.commands.selection.surroundings import Surroundings
+from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import BYTES_MAX
+
+
+class ProjectNotStarted(NoCluster):
+    """The selected project has no cluster: it was never started, or its data was deleted."""
+
+
+@attrs.frozen
+class Selection:
+    """What a command means. Only the scopes FILES and PROJECT get files."""
+
+    directory: Path  # the cluster's `.swarmtui/`, which need not exist for those two scopes
+    files: tuple[Path, ...] = ()
+    piped: Mapping[Path, str] = {}  # the text of the file that came from standard input
+    defaults: tuple[Path, ...] = ()  # the files that the directory's project would have without a cluster or -f
+    is_named: bool = False  # `files` are those of -f
+    is_packaged: bool = False  # the built-in default cluster
+
+    @property
+    def base(self) -> Path:
+        return self.directory.parent
+
+
+def select(
+    context: Context, scope: Scope, options: ProjectOptions | None = None, *, stopped_default: bool = False
+) -> Selection:
+    """Raises NoCluster or CommandFailed if the command must not run.
+
+    `options` default to those before the command. With `stopped_default`, the built-in default cluster is found even
+    if it does not run."""
+    selector = _Selector(context, options or context.place.project)
+    if scope is Scope.FILES:
+        return selector.default_project()
+    if scope is Scope.PROJECT:
+        return selector.project()
+    return Selection(selector.cluster(scope, stopped_default))
+
+
+class _Selector:
+    """The steps of `select` for one command."""
+
+    def __init__(self, context: Context, options: ProjectOptions) -> None:
+        self._context, self._machine, self._options = context, context.machine, options
+        self._around = Surroundings(context, options.env_files)
+        self._start = self._around.start
+
+    # ------------------------------------------------------------------------------------------------------- projects
+
+    def default_project(self) -> Selection:
+        if self._options.paths:
+            return self._named_project()
+        found = self._around.nearest_project()
+        return self._found_project(found) if found else Selection(self._start / DIRECTORY_NAME)
+
+    def project(self) -> Selection:
+        if selector := self._selector_outside_task():
+            try:
+                directory = self._selected(selector)
+            except CopiedCluster as copy:
+                directory = copy.directory
+            return self._named_project() if self._options.paths else self._project_of(directory)
+        if self._options.paths:
+            selection = self._named_project()
+            discovery.check_trusted(selection.directory)
+            return selection
+        try:
+            nearest = discovery.nearest_cluster(self._around.here())
+        except UntrustedCluster as error:
+            if nested := self._around.nested_project(error.directory):
+                return self._found_project(nested)
+            raise
+        found = self._around.nested_project(nearest) if nearest else self._around.nearest_project()
+        if found is None:
+            default = self._machine.default_base() / DIRECTORY_NAME
+            return self._project_of(nearest) if nearest else Selection(default, is_packaged=True)
+        directory = found.base / DIRECTORY_NAME
+        discovery.check_trusted(directory)
+        return self._project_of(directory) if discovery.holds_cluster(directory) else self._found_project(found)
+
+    def _named_project(self) -> Selection:
+        base = self._named_base()
+        paths = files.named_files(self._options.paths, self._start, piped_in=base)
+        return Selection(base / DIRECTORY_NAME, paths, self._piped(paths), self._around.defaults(base), is_named=True)
+
+    def _found_project(self, found: FoundFiles) -> Selection:
+        paths = found.trusted(self._start)
+        return Selection(found.base / DIRECTORY_NAME, paths, self._piped(paths), defaults=paths)
+
+    def _project_of(self, directory: Path) -> Selection:
+        """The project of an existing cluster."""
+        found, piped = self._around.files_of(directory)
+        paths = found.trusted(directory.parent if self._context.place.selector else self._start) if found else ()
+        return Selection(directory, paths, piped, self._around.defaults(directory.parent))
+
+    def _piped(self, paths: Sequence[Path]) -> dict[Path, str]:
+        if not (piped := [path for path in paths if path.name == PIPED_NAME]):
+            return {}
+        data = self._context.read_input(BYTES_MAX + 1)
+        if len(data) > BYTES_MAX:
+            raise CommandFailed(f"the file on standard input is longer than {BYTES_MAX} bytes")
+        if not data.strip():
+            raise CommandFailed("standard input is empty; pipe a Compose file into the command")
+        return dict.fromkeys(piped, decode_text(data))
+
+    # ------------------------------------------------------------------------------------------------------- clusters
+
+    def cluster(self, scope: Scope, stopped_default: bool) -> Path:
+        selector = self._selector_outside_task()
+        if selector:
+            return self._selected(selector)
+        task = self._context.place.selector
+        if task and scope is Scope.NEAREST_CLUSTER and not (self._options.paths or self._options.name):
+            return self._machine.find(task, self._start)
+        if self._options.paths or self._options.name:
+            directory = self._machine.find(str(self._named_cluster()), self._start)
+        else:
+            directory = self._nearest_cluster(scope, stopped_default)
+        if task and self._machine.manifest(directory).id == self._machine.manifest(Path(task)).id:
+            raise CommandFailed(
+                f"a task may only use the keys and locks of its cluster; for anything else, add {_option_for(directory)}"
+            )
+        return directory
+
+    def _selector_outside_task(self) -> str | None:
+        """In a task, SWARMTUI_CLUSTER leads to the task's credentials. They are good for `kv`, but are no project."""
+        selector = self._context.place.selector
+        if not selector or (layout := Layout(self._start / selector)).directory.name == DIRECTORY_NAME:
+            return selector
+        return None if os.path.isfile(layout.manifest) and not os.path.isdir(layout.nodes) else selector
+
+    def _selected(self, selector: str) -> Path:
+        """The cluster of --cluster, which is used whoever owns it. The other options may only confirm it."""
+        base = self._named_base() if self._options.paths else None
+        if base and Path(self._start, selector).resolve() not in (base, base / DIRECTORY_NAME):
+            raise WrongUsage("--cluster selects an existing cluster and cannot be combined with -f")
+        directory = self._machine.find(selector, self._start)
+        if self._options.name and not self._has_name(directory):
+            raise WrongUsage(f"--cluster and -p select different clusters: {selector} and {self._options.name}")
+        try:
+            discovery.check_trusted(directory)
+        except UntrustedCluster as error:
+            self._context.out.show(Note(error.warning))
+        return directory
+
+    def _named_base(self) -> Path:
+        """The directory that -f and --project-directory name."""
+        bases = set()
+        for name in (*self._options.files[:1], self._options.directory):
+            if name and name != STANDARD_INPUT:
+                path = files.located(
+                    name, self._start if os.path.isabs(os.path.expanduser(name)) else self._around.here()
+                )
+                bases.add(path if path.is_dir() else path.parent)
+        if len(bases) > 1:
+            raise WrongUsage(
+                "--project-directory must be the directory of the first file; to use a file from elsewhere, "
+                "write a compose.yaml there with: include: [{path: FILE, project_directory: .}]"
+            )
+        return bases.pop() if bases else self._around.here()
+
+    def _named_cluster(self) -> Path:
+        """The cluster of -f or -p. Of several with one name, the one around the current directory wins."""
+        name = self._options.name
+        if self._options.paths:
+            directory = self._named_base() / DIRECTORY_NAME
+            discovery.check_trusted(directory)
+            if not discovery.holds_cluster(directory) or not self._has_name(directory):
+                named = f"named {name} " if name else ""
+                raise ProjectNotStarted(f"no cluster {named}in {directory.parent}; see: swarmtui ls")
+            return directory
+        nearest = discovery.nearest_cluster(self._start)  # may be a copy, whose original has the same name
+        if nearest is not None and self._has_name(nearest):
+            return nearest
+        found = [one.directory for one in self._machine.clusters() if self._has_name(one.directory)]
+        if not found:
+            raise ProjectNotStarted(f"no cluster named {name}; see: swarmtui ls")
+        if len(found) > 1:
+            where = ", ".join(str(directory.parent) for directory in found)
+            raise NoCluster(f"{len(found)} clusters are named {name}; select one with --project-directory ({where})")
+        discovery.check_trusted(found[0])
+        return found[0]
+
+    def _has_name(self, directory: Path) -> bool:
+        manifest = self._machine.manifest(directory)
+        return self._options.name in ("", manifest.name, manifest.compose_project)
+
+    def _nearest_cluster(self, scope: Scope, stopped_default: bool) -> Path:
+        try:
+            directory = self._machine.find(None, self._around.here(), stopped_default=stopped_default)
+        except UntrustedCluster:
+            raise
+        except CopiedCluster as copy:
+            if nearer := self._instead_of(copy.directory, scope):
+                return nearer
+            raise
+        except NoCluster as error:
+            if (found := self._around.found_in(self._around.upward())) is None:
+                raise
+            return self._cluster_of(found, _not_started(found, str(error)))
+        return self._instead_of(directory, scope) or directory
+
+    def _instead_of(self, directory: Path, scope: Scope) -> Path | None:
+        """The cluster of a project that is nearer than this cluster. Raises NoCluster if that project has none, and the
+        command must not go past it."""
+        is_above = self._start.is_relative_to(directory.parent)  # otherwise it is the built-in default cluster
+        found = self._around.found_in(self._around.upward(directory))
+        if scope is not Scope.OWN_CLUSTER and not (found and discovery.holds_cluster(found.base / DIRECTORY_NAME)):
+            return None  # whether that project is included makes no difference, and takes long to find out
+        if (project := self._around.nested_project(directory) if is_above else found) is None:
+            return None
+        refusal = no_cluster_yet(project.paths[0], directory)
+        return self._cluster_of(project, NoCluster(refusal) if is_above else _not_started(project, refusal))
+
+    def _cluster_of(self, project: FoundFiles, missing: NoCluster) -> Path:
+        """The search for a cluster has missed this one if COMPOSE_FILE leads to another directory."""
+        directory = project.base / DIRECTORY_NAME
+        discovery.check_trusted(directory)
+        if not discovery.holds_cluster(directory):
+            raise missing
+        return self._machine.find(str(directory), self._start)
+
+
+def _not_started(project: FoundFiles, text: str) -> NoCluster:
+    """As in Compose, `down` succeeds in a Compose project that has nothing to take down."""
+    is_clean = project.is_compose and not os.path.exists(project.base / DIRECTORY_NAME)
+    return ProjectNotStarted(text) if is_clean else NoCluster(text)
+
+
+def _option_for(directory: Path) -> str:
+    return f"--cluster {shlex.quote(str(directory.parent))}"

@@ -1,0 +1,55 @@
+"""Says for each command what it may select.
+
+The scopes differ in a nested project: a subdirectory with a project file of its own, which has no cluster yet and
+which the project above it does not include.
+"""
+
+from __future__ import annotations
+
+import enum
+
+from swarmtui.commands.framework.command import Arguments, Command
+
+
+class Scope(enum.Enum):
+    NOTHING = enum.auto()  # uses neither a project nor a cluster
+    FILES = enum.auto()  # reads the nearest project's default files, whichever cluster exists
+    PROJECT = enum.auto()  # reads the project, whose cluster may not exist yet; a nested project is itself
+    OWN_CLUSTER = enum.auto()  # stops, deletes or changes something; refused in a nested project
+    NEAREST_CLUSTER = enum.auto()  # reads or adds something; from a nested project it reaches the cluster above
+
+
+_COMMANDS = {
+    Scope.NOTHING: (
+        "ls, version, completion, replay, demo, lesson ls, lesson run, lesson show, lesson check, lab, lab ls, lab check"
+    ),
+    Scope.FILES: "stack config",
+    Scope.PROJECT: "up, run, config, build, pull, push, images",
+    Scope.OWN_CLUSTER: (
+        "down, rm, kill, stop, start, restart, pause, resume, unpause, scale, exec, attach, cp, watch, docker, "
+        "partition, cut, link, heal, undo, pace, timeout, offer, fill, "
+        "drain, activate, node update, node promote, node demote, node rm, swarm join, swarm leave, swarm init, "
+        "service update, service rollback, service scale, service rebalance, service rm, "
+        "secret update, secret rm, config update, config rm, stack rm, raft transfer, raft snapshot"
+    ),
+    Scope.NEAREST_CLUSTER: (
+        "console, status, ps, logs, top, port, stats, events, explain, record, ask, node ls, node inspect, node ps, "
+        "service create, service ls, service ps, service inspect, service logs, "
+        "secret create, secret ls, secret inspect, config create, config ls, config inspect, "
+        "stack deploy, stack ls, stack ps, stack services, "
+        "kv get, kv put, kv cas, kv delete, kv ls, kv watch, lock, raft log, raft state, raft snapshot save"
+    ),
+}
+SCOPES = {words: scope for scope, text in _COMMANDS.items() for words in text.split(", ")}
+
+# Docker's verbs that correspond to the commands with the scope NEAREST_CLUSTER.
+_DOCKER_VERBS = {"info", "version", "events", "ls", "list", "ps", "inspect", "logs", "services", "create", "deploy"}
+
+
+def scope_of(command: Command, arguments: Arguments) -> Scope:
+    """A command that is missing from the table gets the scope that can do no harm."""
+    if command.words == "stack deploy" and arguments.flag("prune") and not arguments.text("stack"):
+        return Scope.OWN_CLUSTER  # it would remove the services of the project above
+    if command.words == "docker" and _DOCKER_VERBS.intersection(arguments.texts("args")[:2]):
+        return Scope.NEAREST_CLUSTER
+    return SCOPES.get(command.words, Scope.OWN_CLUSTER)

@@ -1,0 +1,72 @@
+"""Reads a project's variables from env files, by Compose's rules.
+
+`--env-file`, or else COMPOSE_ENV_FILES, replaces the project's `.env`, and COMPOSE_DISABLE_ENV_FILE turns it off.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.parsing.env_file import read_env_file
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
+
+ENV_FILES, DISABLE_ENV_FILE = "COMPOSE_ENV_FILES", "COMPOSE_DISABLE_ENV_FILE"
+_TRUE, _FALSE = ("1", "t", "true"), ("", "0", "f", "false")
+
+
+@attrs.frozen
+class EnvFiles:
+    """The env files that a command was given: `names` are those of --env-file, relative to `start`."""
+
+    names: Sequence[str]
+    start: Path
+    shell: Mapping[str, str]
+
+    def named(self, *, is_compose: bool) -> dict[str, str] | None:
+        """The variables that replace those of `.env`, or None if `.env` applies. Raises CommandFailed.
+
+        Compose's variables may be exported for other projects, so they do not affect a cluster.toml or a Procfile."""
+        if self.names:
+            return self._read(self.names, "--env-file")
+        if not is_compose:
+            return None
+        if listed := [name for name in self.shell.get(ENV_FILES, "").split(",") if name]:
+            return self._read(listed, f"{ENV_FILES} file")
+        disable = self.shell.get(DISABLE_ENV_FILE, "")
+        if disable.lower() not in (*_TRUE, *_FALSE):
+            raise CommandFailed(f"{DISABLE_ENV_FILE} must be true or false, not {disable!r}")
+        return {} if disable.lower() in _TRUE else None
+
+    def _read(self, names: Sequence[str], source: str) -> dict[str, str]:
+        variables: dict[str, str] = {}
+        for name in names:
+            try:
+                text = decode_text(read_user_file(self.start / os.path.expanduser(name)))
+            except OSError as error:
+                raise CommandFailed(f"cannot read {source} {name}: {error.strerror or error}") from None
+            read = read_env_file(text, {**variables, **self.shell})
+            if read.faults:
+                raise CommandFailed(f"{source} {name}: {read.faults[0]}")
+            variables |= read.variables
+        return variables
+
+
+def dot_env(directory: Path, shell: Mapping[str, str]) -> tuple[dict[str, str], list[str]]:
+    """The variables of a directory's `.env`, and warnings. The user may not know of this file, so nothing in it is an error."""
+    env = directory / ".env"
+    try:
+        read = read_env_file(decode_text(read_user_file(env)), shell)
+    except FileNotFoundError:
+        return {}, []
+    except OSError as error:
+        return {}, [f"cannot read {env}: {error.strerror}"]
+    return read.variables, [
+        *(f"{env}: {fault}; ignored" for fault in read.faults),
+        *(f"{env}: {note}" for note in read.notes),
+    ]

@@ -1,0 +1,36 @@
+"""Records the project files that a cluster keeps: those that `up` reads when it is given no -f.
+
+At first they are those in the manifest. The host rewrites that file while it runs, so a command that changes them
+writes `project-files.json` instead.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import attrs
+
+from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.manifest import Manifest
+from swarmtui.storage.files import replace_file
+
+FILE_NAME = "project-files.json"
+
+
+@attrs.frozen
+class KeptFiles:
+    names: tuple[str, ...] = ()  # relative to the directory that holds `.swarmtui/`
+    piped_text: str = ""  # of the one that came from standard input
+    is_from_run: bool = False  # `run` created the cluster, and the first `up` replaces them
+
+
+def read_kept_files(directory: Path, manifest: Manifest) -> KeptFiles:
+    try:
+        return decode_json((directory / FILE_NAME).read_bytes(), KeptFiles)
+    except (OSError, MalformedObject):
+        return KeptFiles((manifest.cluster_file, *manifest.later_files) if manifest.cluster_file else ())
+
+
+def write_kept_files(directory: Path, files: KeptFiles) -> None:
+    """Raises OSError."""
+    replace_file(directory / FILE_NAME, encode_json(files).encode())

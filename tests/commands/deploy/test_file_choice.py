@@ -1,0 +1,96 @@
+"""The files that a cluster keeps, and the way back to the directory's defaults."""
+
+from __future__ import annotations
+
+import attrs
+import pytest
+
+from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.output import Line, Note, Recorder
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.up.bring_up import bring_up
+
+PRODUCTION = "using compose.yaml with prod.yaml"
+DEFAULT = "using compose.yaml with compose.override.yaml"
+
+
+@pytest.fixture(autouse=True)
+def files(machine, tmp_path, autojump_clock):
+    machine.cluster = None
+    for name in ("compose", "compose.override", "prod"):
+        (tmp_path / f"{name}.yaml").write_text(f"services: {{web: {{command: {name}}}}}")
+
+
+@pytest.fixture
+def up_again(order):
+    """Takes the cluster down and up, and returns the line that names the files, and the warnings about them."""
+
+    async def run(options: str = "", **changes) -> tuple[str, list[str]]:
+        await order("down")
+        items = (await order(f"up -d {options}", **changes)).items
+        notes = [item.text for item in items if isinstance(item, Note) and "earlier up" in item.text]
+        return next(item.text for item in items if isinstance(item, Line)), notes
+
+    return run
+
+
+async def test_a_plain_up_warns_and_the_way_back_that_it_names_lasts(order, up_again):
+    await order("up -d -f compose.yaml -f prod.yaml")
+    assert not any(isinstance(item, Note) for item in (await order("up -d")).items)
+    assert await up_again("-f compose.yaml -f prod.yaml") == (PRODUCTION, [])
+    used, (warning,) = await up_again()
+    assert used == PRODUCTION
+    assert "instead of the default, compose.yaml with compose.override.yaml" in warning
+    await order(warning.rpartition(": swarmtui ")[2])
+    assert await up_again() == (DEFAULT, [])
+
+
+async def test_a_plain_up_asks_on_a_terminal(order, up_again):
+    await order("up -d -f compose.yaml -f prod.yaml")
+    questions = []
+    assert await up_again(confirm=questions.append) == (PRODUCTION, [])
+    assert "compose.override.yaml" in questions.pop()
+    assert await up_again(confirm=lambda question: True) == (DEFAULT, [])
+    assert await up_again(confirm=questions.append) == (DEFAULT, [])
+    assert not questions
+
+
+async def test_other_files_apply_once(order, up_again):
+    await order("up -d")
+    assert await up_again("-f compose.yaml -f prod.yaml") == (PRODUCTION, [])
+    assert await up_again() == (DEFAULT, [])
+
+
+async def test_compose_file_counts_as_the_default(order, up_again):
+    await order("up -d")
+    order.environment["COMPOSE_FILE"] = "compose.yaml:prod.yaml"
+    used, (warning,) = await up_again()
+    assert used == DEFAULT
+    assert warning.endswith("swarmtui up -f compose.yaml -f prod.yaml")
+
+
+async def test_defaults_with_another_project_name_are_not_offered(order, up_again, machine, tmp_path):
+    await order("up -d -f prod.yaml")
+    machine.cluster.manifest = attrs.evolve(machine.cluster.manifest, compose_project="prod")
+    (tmp_path / "compose.yaml").write_text("name: shop")
+    used, (warning,) = await up_again(confirm=lambda question: True)
+    assert used == "using prod.yaml"
+    assert warning.endswith("swarmtui down --volumes")
+
+
+@pytest.mark.parametrize(("options", "kept"), [("", DEFAULT), ("-f compose.yaml -f prod.yaml", PRODUCTION)])
+async def test_the_first_up_replaces_the_files_of_a_run(machine, up_again, tmp_path, options, kept):
+    (tmp_path / "test.yaml").write_text("services: {mock: {command: mock}}")
+    context = Context(out=Recorder(), place=Place(None, tmp_path, {}), machine=machine)
+    await bring_up(context, UpOptions(file=("test.yaml",), names=("mock",), detach=True, for_run=True))
+    assert await up_again(options) == (kept, [])
+    assert (await up_again())[0] == kept
+
+
+async def test_a_cluster_keeps_the_latest_file_from_standard_input(order, up_again):
+    for service in ("first", "second"):
+        await order("up -d -f -", read_input=f"services: {{{service}: {{command: x}}}}".encode())
+        assert Line(service) in (await order("config --services")).items
+    used, (warning,) = await up_again()
+    assert used == "using the file from standard input"
+    assert warning.endswith("swarmtui up -f compose.yaml -f compose.override.yaml")
