@@ -1,0 +1,60 @@
+"""Runs random sequences of commands, reports each finding, and goes on with the next seed."""
+
+from __future__ import annotations
+
+import argparse
+import itertools
+import shlex
+import signal
+import sys
+import time
+from contextlib import nullcontext
+
+from tests.container_engine import own_engine, why_none
+from tests.sequences.generator import generate
+from tests.sequences.projects import Variant
+from tests.sequences.runner import THIS_CHECKOUT, Outcome, run_seed, script
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="python -m tests.sequences", description=__doc__)
+    parser.add_argument("--command", type=shlex.split, default=THIS_CHECKOUT, help="default: this checkout")
+    parser.add_argument("--minutes", type=float, default=5.0, help="start no seed after this time (default: 5)")
+    parser.add_argument("--first-seed", type=int, default=int(time.time()), help="default: a new one")
+    parser.add_argument("--seeds", type=int, help="stop after this many seeds")
+    names = [variant.value for variant in Variant]
+    parser.add_argument("--variant", action="append", choices=names, help="repeat for several (default: all in turn)")
+    parser.add_argument("--print", action="store_true", help="print the first seed's sequence instead of running it")
+    return parser.parse_args()
+
+
+def main() -> int:
+    arguments = parse_arguments()
+    variants = [Variant(name) for name in arguments.variant or Variant]
+    seeds = itertools.islice(itertools.count(arguments.first_seed), arguments.seeds)
+    plan = ((seed, variants[seed % len(variants)]) for seed in seeds)
+    if arguments.print:
+        print(script(generate(*next(plan))))
+        return 0
+    needs_engine = variants != [Variant.PROCESSES]
+    if needs_engine and (reason := why_none()):
+        sys.exit(f"{reason}; use --variant processes")
+    # Both signals clean up. A background job starts with SIGINT ignored, which the commands would inherit.
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.default_int_handler)
+    deadline = time.monotonic() + 60 * arguments.minutes
+    outcomes: list[Outcome] = []
+    try:
+        with own_engine() if needs_engine else nullcontext() as engine:
+            for seed, variant in itertools.takewhile(lambda _: time.monotonic() < deadline, plan):
+                outcomes.append(outcome := run_seed(seed, variant, engine, arguments.command))
+                print(outcome.report() if outcome.finding else outcome, flush=True)
+    finally:
+        findings = [outcome for outcome in outcomes if outcome.finding]
+        steps = sum(len(outcome.steps) for outcome in outcomes)
+        print(f"\n{len(outcomes)} seeds, {steps} steps, {len(findings)} findings", *findings, sep="\n")
+    return 1 if findings else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

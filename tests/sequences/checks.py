@@ -1,0 +1,163 @@
+"""Performs a step and compares what happened, in all three projects, with what the model promises."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from tests.sequences.actions import Command
+from tests.sequences.driver import Driver, Entry, Finding, Result, wait_until_right
+from tests.sequences.generator import Step
+from tests.sequences.model import Project
+
+UNFINISHED_UPDATE = ("updating", "rollback_started")
+
+
+class Checker:
+    """Checks the steps of one sequence, in order. Each check raises `Finding`."""
+
+    def __init__(self, driver: Driver) -> None:
+        self._driver = driver
+        self._checked = 0  # lines of the journal
+        self._before: list[Entry] = []
+        self._earlier: dict[str, Project] = {}
+        self._data: dict[tuple[str, str], str] = {}  # by project and volume
+        self._all_data: set[str] = set()
+        self._volumes: dict[tuple[str, str], str] = {}  # by project and service
+
+    def take(self, step: Step) -> list[int]:
+        """Returns the exit codes of the step's commands."""
+        driver, project = self._driver, step.projects[step.directory]
+        driver.begin_step()
+        codes = []
+        for action in step.actions:
+            if isinstance(action, Command):
+                result = driver.run(action)
+                _check_result(action, result)
+                codes.append(result.code)
+            else:
+                driver.perform(action)
+        if codes and codes[-1] == 0:
+            self._check_exit_code_is_true(project)
+        wait_until_right(lambda: self._difference(step))
+        wait_until_right(lambda: self._unrecorded(project))
+        wait_until_right(lambda: self._difference(step))
+        entries = self._new_entries()
+        self._check_starts(step, entries)
+        self._check_data(step, entries)
+        self._checked += len(entries)
+        self._before, self._earlier = driver.serving(), step.projects
+        return codes
+
+    def _new_entries(self) -> list[Entry]:
+        return self._driver.journal()[self._checked :]
+
+    def _check_exit_code_is_true(self, project: Project) -> None:
+        serving, promise = self._driver.serving(), project.promise
+        for name in sorted(promise.awaited):
+            programs = _of(serving, project, name)
+            if name in promise.runs:
+                right = any(entry.event == "done" for entry in _of(self._new_entries(), project, name))
+                right |= 0 in promise.runs[name]
+            elif wanted := project.wanted(name):
+                new = [entry for entry in programs if name not in promise.replaced or entry not in self._before]
+                right = sum(entry.version == str(project.services[name].spec) for entry in new) >= wanted
+            else:
+                right = not programs
+            if not right:
+                raise Finding(f"exit code 0 came before {name} was in its new state; it runs {_versions(programs)}")
+
+    def _difference(self, step: Step) -> str | None:
+        """Returns what still differs from the model. Raises for what waiting cannot repair."""
+        serving, entries = self._driver.serving(), self._new_entries()
+        for entry in self._before:
+            if entry not in serving and entry.service not in step.projects[entry.project].promise.touched:
+                raise Finding(f"{entry.service} of {entry.project} was stopped or replaced, but should be left alone")
+        self._check_starts(step, entries)
+        for directory, project in step.projects.items():
+            for name in sorted(project.services.keys() | {one.service for one in serving if one.project == directory}):
+                programs, wanted = _of(serving, project, name), project.wanted(name)
+                if wanted and project.services[name].broken:
+                    continue
+                expected = [str(project.services[name].spec)] * wanted if wanted else []
+                if _versions(programs) != expected:
+                    return f"{name} of {directory} runs {_versions(programs)} instead of {expected}"
+                if name in project.promise.replaced and set(programs) & set(self._before):
+                    return f"{name} of {directory} was not replaced"
+            for name, allowed in project.promise.runs.items():
+                if sum(entry.event in ("done", "failed") for entry in _of(entries, project, name)) < allowed.start:
+                    return f"{name} of {directory} has not run"
+        return None
+
+    def _unrecorded(self, project: Project) -> str | None:
+        """The next step must not fall into a monitor period, or come before a job's exit is recorded."""
+        directory, promise = project.files.directory, project.promise
+        if not project.running:
+            return None
+        if names := [name for name in sorted(promise.touched) if project.wanted(name)]:
+            for row in self._driver.query(directory, "service", "inspect", *names):
+                if (state := (row.get("UpdateStatus") or {}).get("State")) in UNFINISHED_UPDATE:
+                    return f"the update of {row['Spec']['Name']} is still in the state {state}"
+        for name in promise.runs:
+            for row in self._driver.query(directory, "service", "ps", name):
+                if not row["CurrentState"].startswith(("Complete", "Failed", "Shutdown")):
+                    return f"a task of {name} is still {row['CurrentState']}"
+        return None
+
+    def _check_starts(self, step: Step, entries: list[Entry]) -> None:
+        runs: Counter[tuple[str, str]] = Counter()
+        for entry in entries:
+            project, name = step.projects[entry.project], entry.service
+            if entry.event == "start" and not self._may_start(project, entry):
+                raise Finding(f"{name} of {entry.project} started in version {entry.version}, which should not run")
+            if entry.event == "job":
+                runs[entry.project, name] += 1
+                if runs[entry.project, name] >= project.promise.runs.get(name, range(1)).stop:
+                    raise Finding(f"{name} of {entry.project} ran once too often, in version {entry.version}")
+                if entry.version != str(project.services[name].spec):
+                    raise Finding(f"{name} of {entry.project} ran in the outdated version {entry.version}")
+            if entry.event in ("once", "waiting") and entry.project != step.directory:
+                raise Finding(f"`run` in {step.directory} ran {name} of {entry.project}")
+
+    def _may_start(self, project: Project, entry: Entry) -> bool:
+        """A bad version is restarted for as long as it is the service's version."""
+        earlier = self._earlier[entry.project]
+        service = earlier.services.get(entry.service)
+        if service and earlier.wanted(entry.service) and service.spec.bad and entry.version == str(service.spec):
+            return True
+        return (entry.service, entry.version) in project.promise.may_start
+
+    def _check_data(self, step: Step, entries: list[Entry]) -> None:
+        for directory, project in step.projects.items():
+            if project.promise.wipes_data:
+                self._data = {key: data for key, data in self._data.items() if key[0] != directory}
+            for name, definition in project.files.services.items():
+                self._volumes[directory, name] = definition.volume
+        for entry in entries:
+            if entry.data == "-":
+                continue
+            volume = self._volumes[entry.project, entry.service]
+            known = self._data.get((entry.project, volume))
+            if known is None and entry.data in self._all_data:
+                raise Finding(f"the volume {volume} of {entry.project} holds deleted data, or another project's")
+            if known not in (None, entry.data):
+                raise Finding(f"the volume {volume} of {entry.project} lost its data")
+            self._data[entry.project, volume] = entry.data
+            self._all_data.add(entry.data)
+
+
+def _check_result(command: Command, result: Result) -> None:
+    line = " ".join(command.words)
+    if "Traceback" in result.output or "internal error" in result.output:
+        raise Finding(f"`{line}` crashed")
+    if result.code not in command.codes:
+        raise Finding(f"`{line}` exited with {result.code} instead of {' or '.join(map(str, sorted(command.codes)))}")
+    if command.says not in result.output:
+        raise Finding(f"`{line}` did not print {command.says}")
+
+
+def _of(entries: list[Entry], project: Project, service: str) -> list[Entry]:
+    return [entry for entry in entries if (entry.project, entry.service) == (project.files.directory, service)]
+
+
+def _versions(programs: list[Entry]) -> list[str]:
+    return sorted(entry.version for entry in programs)
