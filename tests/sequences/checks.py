@@ -93,7 +93,9 @@ class Checker:
         directory, promise = project.files.directory, project.promise
         if not project.running:
             return None
-        if names := [name for name in sorted(promise.touched) if project.wanted(name)]:
+        if names := [
+            name for name in sorted(promise.touched) if project.wanted(name) and not project.services[name].blocked
+        ]:
             for row in self._driver.query(directory, "service", "inspect", *names):
                 if (state := (row.get("UpdateStatus") or {}).get("State")) in UNFINISHED_UPDATE:
                     return f"the update of {row['Spec']['Name']} is still in the state {state}"

@@ -100,6 +100,9 @@ class Driver:
                     ids.add(process.environ().get("SERVING"))
         return [entry for entry in self.journal() if entry.id in ids]
 
+    def containers(self) -> list[str]:
+        return self._docker("ps", "--quiet")
+
     def volumes(self) -> list[str]:
         return sorted(self._docker("volume", "ls", "--quiet"))
 

@@ -245,7 +245,7 @@ class Project:
             and self.services.keys() == self.files.services.keys()
             and all(
                 not (service.broken or service.stopped or service.fallback)
-                and service.applied == self._in_file(name, "dev")
+                and service.applied == self.in_file(name, "dev")
                 for name, service in self.services.items()
             )
         )
@@ -277,7 +277,7 @@ class Project:
             return OK
         return FAILED if self.services[name].broken else OK | FAILED
 
-    def _in_file(self, name: str, mode: str) -> Spec:
+    def in_file(self, name: str, mode: str) -> Spec:
         definition = self.files.services[name]
         has_mode = self.files.has_overrides and name == "web"
         return Spec(definition.version, self.image if definition.built else "", mode if has_mode else "")
@@ -287,7 +287,7 @@ class Project:
         definition = self.files.services[name]
         if definition.built and (build or not self.image):
             self.image = self.files.source
-        new = self._in_file(name, mode)
+        new = self.in_file(name, mode)
         if name not in self.services:
             self.services[name] = Service(definition, new, new, definition.replicas)
             self.promise.touched.add(name)

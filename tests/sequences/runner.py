@@ -9,7 +9,8 @@ from dataclasses import dataclass
 
 from tests.container_engine import OwnEngine
 from tests.sequences.checks import Checker
-from tests.sequences.driver import Finding, driving
+from tests.sequences.comparison import COMPOSE, State, compare, observe
+from tests.sequences.driver import Driver, Finding, driving
 from tests.sequences.generator import Step, generate
 from tests.sequences.projects import Variant
 
@@ -45,18 +46,28 @@ def script(steps: list[Step]) -> str:
 
 def run_seed(seed: int, variant: Variant, engine: OwnEngine | None, command: Sequence[str] = THIS_CHECKOUT) -> Outcome:
     steps = generate(seed, variant)
+    seen: list[tuple[list[int], State]] = []
     with driving(command, None if variant is Variant.PROCESSES else engine) as driver:
         checker = Checker(driver)
-        for count, step in enumerate(steps, 1):
+        for index, step in enumerate(steps):
             try:
-                checker.take(step)
+                seen.append((checker.take(step), observe(driver, step)))
             except Finding as finding:
-                journal = [" ".join(entry[:4]) for entry in driver.journal()]
-                evidence = _quote("The last command printed", driver.last_output.splitlines())
-                return Outcome(
-                    seed, variant, steps[:count], str(finding), evidence + _quote("The journal ends", journal)
-                )
+                return Outcome(seed, variant, steps[: index + 1], str(finding), _evidence(driver))
+    if variant is Variant.COMPARED:
+        with driving(COMPOSE, engine) as driver:
+            for index, step in enumerate(steps):
+                try:
+                    if not compare(driver, steps[index - 1], step, *seen[index]):
+                        break
+                except Finding as finding:
+                    return Outcome(seed, variant, steps[: index + 1], str(finding), _evidence(driver))
     return Outcome(seed, variant, steps)
+
+
+def _evidence(driver: Driver) -> str:
+    journal = [" ".join(entry[:4]) for entry in driver.journal()]
+    return _quote("The last command printed", driver.last_output.splitlines()) + _quote("The journal ends", journal)
 
 
 def _quote(heading: str, lines: list[str]) -> str:

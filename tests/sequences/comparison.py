@@ -1,0 +1,64 @@
+"""Repeats a sequence with Docker Compose, and compares exit codes, running containers and volumes after each step."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import NamedTuple
+
+from tests.sequences.actions import Command
+from tests.sequences.differences import for_compose
+from tests.sequences.driver import Driver, Finding, wait_until_right
+from tests.sequences.generator import Step
+
+COMPOSE = ("docker-compose",)
+
+
+class State(NamedTuple):
+    """What can be seen after a step. It leaves out a service whose update failed."""
+
+    programs: list[str]
+    containers: int | None
+    volumes: list[str]
+
+
+def observe(driver: Driver, step: Step) -> State:
+    """A volume's contents are numbered in the order of their creation, which is the same in both runs."""
+    broken = {
+        (directory, name)
+        for directory, project in step.projects.items()
+        for name, service in project.services.items()
+        if project.wanted(name) and service.broken
+    }
+    journal, programs = driver.journal(), []
+    for entry in driver.serving():
+        if (entry.project, entry.service) not in broken:
+            own = [one.data for one in journal if (one.project, one.service) == (entry.project, entry.service)]
+            contents = list(dict.fromkeys(own)).index(entry.data)
+            programs.append(f"{entry.project} {entry.service} {entry.version} data{contents}")
+    return State(sorted(programs), None if broken else len(driver.containers()), driver.volumes())
+
+
+def compare(driver: Driver, earlier: Step, step: Step, codes: list[int], state: State) -> bool:
+    """Takes the step with Compose. Returns False if the two cannot be compared from here on."""
+    driver.begin_step()
+    for action in step.actions:
+        if not isinstance(action, Command):
+            driver.perform(action)
+            continue
+        call = for_compose(action.words, earlier.projects[step.directory], step.projects[step.directory])
+        if not call.comparable:
+            return False
+        code = driver.run(replace(action, words=call.words)).code
+        if call.same_code and [code] != codes:
+            raise Finding(f"Compose's `{' '.join(call.words)}` exited with {code}, and swarmtui with {codes[0]}")
+        if call.then:
+            driver.run(Command(action.directory, tuple(call.then), action.codes))
+    wait_until_right(lambda: _difference(observe(driver, step), state))
+    return True
+
+
+def _difference(theirs: State, ours: State) -> str | None:
+    for what, left, right in zip(State._fields, theirs, ours, strict=True):
+        if left != right:
+            return f"Compose has the {what} {left}, and swarmtui {right}"
+    return None
