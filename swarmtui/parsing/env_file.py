@@ -61,10 +61,11 @@ def read_raw_env_file(text: str, shell: Mapping[str, str]) -> EnvFile:
     return EnvFile(variables, tuple(faults[:FAULTS_MAX]))
 
 
-def read_env_file(text: str, shell: Mapping[str, str] | None = None) -> EnvFile:
-    """Every variable of the file, a later one in the place of an earlier one of its name."""
+def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Mapping[str, str] = {}) -> EnvFile:
+    """Returns the file's variables. A value may refer to those of `shell`, of the lines above and of `earlier` files, in
+    that order of precedence."""
     variables: dict[str, str] = {}
-    known = ChainMap(dict(shell or {}), variables)
+    known = ChainMap(dict(shell or {}), variables, dict(earlier))
     faults: list[str] = []
     notes: list[str] = []
     room = CHARACTERS_MAX

@@ -3,6 +3,8 @@
 `$VAR` and `${VAR}`, `${VAR:-default}` (unset or empty) and `${VAR-default}` (unset), `${VAR:?why}` and `${VAR?why}` (refused),
 `${VAR:+other}` and `${VAR+other}`, nested inside one another; `$$` is a dollar sign, and so is a `$` before anything else. A
 variable that is not set and has no default becomes nothing and is named in `missing`, which Compose warns about.
+
+The text after an operator may contain pairs of braces, and is evaluated only if it is used.
 """
 
 from __future__ import annotations
@@ -14,78 +16,76 @@ NESTING_MAX = 20
 VALUE_CHARACTERS_MAX = 1024 * 1024  # with its variables; a few that double one another would fill the memory
 
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+_DOLLAR = re.compile(rf"\$(\$|\{{|{_NAME.pattern})")
+_BODY = re.compile(rf"({_NAME.pattern})(?:(:?)([-?+])(.*))?", re.DOTALL)
+_ALL_BRACES = re.compile(r"[{}]")
+_VARIABLE_BRACES = re.compile(r"\$\$|\$\{|\}")
+
+_NO_NAME = "missing variable name after ${; use $$ for a dollar sign"
+_NOT_CLOSED = "a variable is missing its closing }; use $$ for a dollar sign"
+_NO_OPERATOR = "${ is not closed; use ${NAME} or ${NAME:-default}, and $$ for a dollar sign"
 
 
 class InvalidInterpolation(ValueError):
     """The text is no valid interpolation, or asks for a variable that must be set. Never shows the text, which may be secret."""
 
 
-def interpolate(text: str, environment: Mapping[str, str], missing: set[str]) -> str:
+def interpolate(text: str, environment: Mapping[str, str], missing: set[str], depth: int = 0) -> str:
     """`text` with every variable replaced; names of variables that were not set are added to `missing`."""
     if "$" not in text:
         return text
-    return _interpolate_until(text, 0, None, environment, missing, 0)[0]
-
-
-def _interpolate_until(
-    text: str, position: int, end: str | None, environment: Mapping[str, str], missing: set[str], depth: int
-) -> tuple[str, int]:
-    """Reads up to `end` (None: the end of the text), which is not consumed."""
     if depth > NESTING_MAX:
         raise InvalidInterpolation(f"variables are nested more than {NESTING_MAX} deep")
+    # A variable with a stray `{` in its default ends at the first `}` that closes no other variable.
+    closing = _closing_braces(text, _VARIABLE_BRACES) | _closing_braces(text, _ALL_BRACES)
     parts: list[str] = []
-    taken = 0  # characters of variables
-    while position < len(text):
-        character = text[position]
-        if character == end:
-            return "".join(parts), position
-        if character != "$":
-            parts.append(character)
-            position += 1
-        elif text.startswith("$$", position):
-            parts.append("$")
-            position += 2
-        elif text.startswith("${", position):
-            value, position = _braced(text, position + 2, environment, missing, depth)
-            parts.append(value)
-            taken += len(value)
-        elif match := _NAME.match(text, position + 1):
-            value, position = _plain(match[0], environment, missing), match.end()
-            parts.append(value)
-            taken += len(value)
+    position = expanded = 0
+    while match := _DOLLAR.search(text, position):
+        parts.append(text[position : match.start()])
+        position = match.end()
+        if match[1] == "$":
+            value = "$"
+        elif match[1] != "{":
+            value = _plain(match[1], environment, missing)
+        elif (end := closing.get(position)) is None:
+            raise InvalidInterpolation(_NOT_CLOSED if _NAME.match(text, position) else _NO_NAME)
         else:
-            parts.append("$")
-            position += 1
-        if taken > VALUE_CHARACTERS_MAX:
+            value, position = _braced(text[position:end], environment, missing, depth), end + 1
+        parts.append(value)
+        expanded += len(value)
+        if expanded > VALUE_CHARACTERS_MAX:
             raise InvalidInterpolation(f"expands to more than {VALUE_CHARACTERS_MAX} characters")
-    if end is not None:
-        raise InvalidInterpolation("a variable is missing its closing }; use $$ for a dollar sign")
-    return "".join(parts), position
+    return "".join(parts) + text[position:]
 
 
-def _braced(text: str, position: int, environment: Mapping[str, str], missing: set[str], depth: int) -> tuple[str, int]:
-    """What follows `${`, through the closing brace."""
-    match = _NAME.match(text, position)
+def _closing_braces(text: str, braces: re.Pattern[str]) -> dict[int, int]:
+    """Maps the position after each opening brace to the position of its closing brace."""
+    opened: list[int] = []
+    closing = {}
+    for match in braces.finditer(text):
+        if match[0].endswith("{"):
+            opened.append(match.end())
+        elif match[0] == "}" and opened:
+            closing[opened.pop()] = match.start()
+    return closing
+
+
+def _braced(body: str, environment: Mapping[str, str], missing: set[str], depth: int) -> str:
+    """Evaluates what is between `${` and `}`."""
+    match = _BODY.fullmatch(body)
     if match is None:
-        raise InvalidInterpolation("missing variable name after ${; use $$ for a dollar sign")
-    name, position = match[0], match.end()
-    if text.startswith("}", position):
-        return _plain(name, environment, missing), position + 1
-    empty_counts = text.startswith(":", position)
-    operator = text[position + empty_counts : position + empty_counts + 1]
-    if operator not in ("-", "?", "+") or not operator:
-        raise InvalidInterpolation("${ is not closed; use ${NAME} or ${NAME:-default}, and $$ for a dollar sign")
-    # The alternative is read even where it is not used: its own missing variables must then not be reported.
-    unused: set[str] = set()
-    is_set = bool(environment.get(name)) if empty_counts else name in environment
-    used = is_set if operator == "+" else not is_set
-    start = position + empty_counts + 1
-    alternative, position = _interpolate_until(text, start, "}", environment, missing if used else unused, depth + 1)
-    if operator == "?" and not is_set:
-        raise InvalidInterpolation(f"{name} must be set: {alternative or 'it is required'}")
-    if used:
-        return alternative, position + 1
-    return ("" if operator == "+" else environment[name]), position + 1
+        raise InvalidInterpolation(_NO_OPERATOR if _NAME.match(body) else _NO_NAME)
+    name, colon, operator, alternative = match.groups()
+    if operator is None:
+        return _plain(name, environment, missing)
+    is_set = bool(environment.get(name)) if colon else name in environment
+    is_used = is_set if operator == "+" else not is_set
+    if not is_used:
+        return environment.get(name, "")
+    value = interpolate(alternative, environment, missing, depth + 1)
+    if operator == "?":
+        raise InvalidInterpolation(f"{name} must be set: {value or 'it is required'}")
+    return value
 
 
 def _plain(name: str, environment: Mapping[str, str], missing: set[str]) -> str:

@@ -7,6 +7,7 @@ still names the file and the line that the user has to change.
 from __future__ import annotations
 
 import enum
+import posixpath
 import re
 from collections.abc import Mapping
 from typing import Any
@@ -24,6 +25,12 @@ class Source:
     name: str
     directory: str = ""
     environment: Mapping[str, str] = {}
+
+    def path(self, text: str) -> str:
+        """Returns a path that is written in this file as the project's directory sees it."""
+        if not self.directory or not text or text.startswith(("/", "~")):
+            return text
+        return posixpath.normpath(posixpath.join(self.directory, text))
 
 
 class Merge(enum.Enum):

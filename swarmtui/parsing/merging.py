@@ -1,78 +1,155 @@
-"""Merges a later file into an earlier one by Compose's rules.
+"""Merges a later definition into an earlier one by Compose's rules.
 
-Tables are joined key by key and lists one after the other, a plain value gives way. Commands are replaced whole. What Compose
-lets one write as a table or as a list (`environment`, `labels`) is joined as a table. `!reset` takes a value away, `!override`
-puts its own in the place of the old one.
+By default, tables are merged key by key, lists are appended, a plain value replaces the earlier one, and null changes nothing.
+`_RULES` has the exceptions, by path. `_IDENTITIES` has the lists in which a later entry replaces an earlier one.
+
+`!reset` removes the earlier value and `!override` replaces it. Both are used up by the merge, so a service that extends or
+includes the result does not inherit them.
 """
 
 from __future__ import annotations
 
+import posixpath
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import TypeVar
+
 from swarmtui.parsing.located import Merge, Written, written
+from swarmtui.parsing.tables import is_false
 
-REPLACED = ("command", "entrypoint", "test", "profiles")
-PAIRS = ("environment", "labels", "annotations", "args", "sysctls", "additional_contexts", "ssh")
-NAMES = ("depends_on", "networks")  # a list of names, or a table by name
-NAMED = (*NAMES, "services", "nodes")  # tables by names that are the user's own words
-LISTS = ("env_file", "dns", "dns_search", "tmpfs", "label_file")  # or one text
-UNIQUE = ("ports", "expose", "volumes", "secrets", "configs", "env_file", "profiles", "cap_add", "cap_drop")
+T = TypeVar("T")
+KeyPath = tuple[str, ...]
+Rule = Callable[[Written, Written, KeyPath], Written]
 
+OWN_KEY = "x-swarmtui"
+SERVICE: KeyPath = ("services", "*")
 
-def merged(base: Written, later: Written, key: str = "") -> Written:
-    """`base` with what `later` says of it, at this key."""
-    if later.merge is Merge.REPLACE:
-        return Written(later.value, later.source, later.line)
-    if later.value is None:
-        return base
-    if base.value is None or key in REPLACED:
-        return later
-    if key in PAIRS or key in NAMES:
-        base, later = as_table(base, key), as_table(later, key)
-    elif key == "extra_hosts":
-        base, later = _host_list(base), _host_list(later)
-    elif key in LISTS:
-        base, later = _as_list(base), _as_list(later)
-    if isinstance(base.value, dict) and isinstance(later.value, dict):
-        return base.with_value(
-            {**base.table(), **later.table()} if key in PAIRS else _joined(base, later, key in NAMED)
-        )
-    if isinstance(base.value, list) and isinstance(later.value, list):
-        return base.with_value(_once_each(base.value + later.value) if key in UNIQUE else base.value + later.value)
-    return later
+_DEFAULTS_BY_NAME: Mapping[str, dict[str, object]] = {
+    "depends_on": {"condition": "service_started", "required": True},
+    "networks": {},
+}
 
 
-def _joined(base: Written, later: Written, by_name: bool) -> dict[str, Written]:
-    joined = dict(base.table())
-    for name, item in later.table().items():
+def merged(base: Written, later: Written, path: KeyPath = ()) -> Written:
+    """Returns `base` with `later` applied to it. `path` is where both are in the project."""
+    return _merge(without_overridden(base, later), without_tags(later), path)
+
+
+def without_overridden(base: Written, later: Written) -> Written:
+    """Removes from `base` the values that `later` tags with `!reset` or `!override`."""
+    kept = dict(base.table())
+    for key, item in later.table().items():
+        if key not in kept:
+            continue
         if item.merge is Merge.REMOVE:
-            joined.pop(name, None)
-        elif name in joined:
-            joined[name] = merged(joined[name], item, "" if by_name else name)
+            del kept[key]
+        elif item.merge is Merge.REPLACE:
+            kept[key] = item.with_value(None)  # keeps its position
+        elif any(one.merge is not Merge.JOIN for one in item.table().values()):
+            kept[key] = without_overridden(as_table(kept[key], key), item)
         else:
-            joined[name] = item
-    return joined
+            kept[key] = without_overridden(kept[key], item)
+    return base.with_value(kept) if base.table() else base
+
+
+def without_tags(one: Written) -> Written:
+    """Drops the values tagged with `!reset`. Tags within `x-swarmtui` stay until it is merged into its service."""
+    value = one.value
+    if isinstance(value, dict):
+        value = {
+            key: Written(item.value, item.source, item.line) if key == OWN_KEY else without_tags(item)
+            for key, item in value.items()
+            if item.merge is not Merge.REMOVE
+        }
+    elif isinstance(value, list):
+        value = [without_tags(item) for item in value if item.merge is not Merge.REMOVE]
+    return Written(value, one.source, one.line)
+
+
+def without_repeats(one: Written, path: KeyPath = ()) -> Written:
+    """Keeps only the last of the entries that mean the same thing, as a merge does."""
+    if isinstance(one.value, dict):
+        return one.with_value({key: without_repeats(item, (*path, key)) for key, item in one.value.items()})
+    if isinstance(one.value, list) and (identity := _find(_IDENTITIES, path)):
+        return one.with_value(list({identity(item): item for item in one.value}.values()))
+    return one
 
 
 def as_table(one: Written, key: str) -> Written:
-    """What was written as a list under a key of PAIRS or NAMES, as the table that says the same."""
+    """Converts a list of `KEY=value`, or of names under `depends_on` or `networks`, to the equivalent table."""
     if not isinstance(one.value, list) or not all(isinstance(item.value, str) for item in one.value):
         return one
     table: dict[str, Written] = {}
     for item in one.value:
-        if key in NAMES:
-            table[item.value] = item.with_value(
-                {"condition": written("service_started", item.source, item.line)} if key == "depends_on" else {}
-            )
+        if key in _DEFAULTS_BY_NAME:
+            table[item.value] = written(_DEFAULTS_BY_NAME[key], item.source, item.line)
         else:
             name, equals, text = item.value.partition("=")
             table[name] = item.with_value(text if equals else None)
     return one.with_value(table)
 
 
+def _merge(base: Written, later: Written, path: KeyPath) -> Written:
+    rule = _find(_RULES, path) or _by_type
+    if base.value is None or rule is _replace:
+        return later
+    return base if later.value is None else rule(base, later, path)
+
+
+def _find(table: Mapping[str, T], path: KeyPath) -> T | None:
+    """A `*` in a key of the table matches any one name."""
+    for pattern, found in table.items():
+        if pattern.count(".") + 1 == len(path) and all(map(_matches, pattern.split("."), path)):
+            return found
+    return None
+
+
+def _matches(pattern: str, key: str) -> bool:
+    return pattern in ("*", key)
+
+
+def _by_type(base: Written, later: Written, path: KeyPath) -> Written:
+    if isinstance(base.value, dict) and isinstance(later.value, dict):
+        table = dict(base.value)
+        for key, item in later.value.items():
+            table[key] = _merge(table[key], item, (*path, key)) if key in table else item
+        return base.with_value(table)
+    if isinstance(base.value, list) and isinstance(later.value, list):
+        return without_repeats(base.with_value(base.value + later.value), path)
+    return later
+
+
+def _replace(base: Written, later: Written, path: KeyPath) -> Written:
+    """Applies to null as well."""
+    return later
+
+
+def _pairs(base: Written, later: Written, path: KeyPath) -> Written:
+    """A name without a value also replaces the earlier value."""
+    base, later = as_table(base, path[-1]), as_table(later, path[-1])
+    if isinstance(base.value, dict) and isinstance(later.value, dict):
+        return base.with_value(base.value | later.value)
+    return _by_type(base, later, path)
+
+
+def _after(convert: Callable[[Written], Written]) -> Rule:
+    """Returns the default rule for a key with two notations. `convert` turns the short one into the long one."""
+    return lambda base, later, path: _by_type(convert(base), convert(later), path)
+
+
 def _as_list(one: Written) -> Written:
     return one if isinstance(one.value, list) else one.with_value([one])
 
 
-def _host_list(hosts: Written) -> Written:
+def _as_build(one: Written) -> Written:
+    return one if isinstance(one.value, dict) else one.with_value({"context": one})
+
+
+def _as_gpu_list(one: Written) -> Written:
+    return written([{"count": "all"}], one.source, one.line) if one.value == "all" else one
+
+
+def _as_host_list(hosts: Written) -> Written:
     """A host may have several addresses, so a later file adds to them."""
     if not isinstance(hosts.value, dict):
         return hosts
@@ -80,9 +157,83 @@ def _host_list(hosts: Written) -> Written:
     return hosts.with_value([one.with_value(f"{name}={one.plain()}") for name, one in pairs if one.value is not None])
 
 
-def _once_each(items: list[Written]) -> list[Written]:
-    """What is said again is said once."""
-    kept: dict[str, Written] = {}
-    for item in items:
-        kept[repr(item.plain())] = item
-    return list(kept.values())
+def _logging(base: Written, later: Written, path: KeyPath) -> Written:
+    """The options of one driver are invalid for another."""
+    before, after = _plain_at(base, "driver"), _plain_at(later, "driver")
+    return later if before and after and before != after else _by_type(base, later, path)
+
+
+def _address_pools(base: Written, later: Written, path: KeyPath) -> Written:
+    """Only the later subnets remain, each with its earlier settings."""
+    if not isinstance(later.value, list):
+        return later
+    before = {repr(_plain_at(pool, "subnet")): pool for pool in _as_list(base).value}
+    pairs = ((before.get(repr(_plain_at(pool, "subnet"))), pool) for pool in later.value)
+    return later.with_value([_by_type(old, new, (*path, "*")) if old else new for old, new in pairs])
+
+
+def _one_of(*keys: str) -> Rule:
+    """Returns the rule for a table that may set only one of `keys`: the later choice wins."""
+
+    def rule(base: Written, later: Written, path: KeyPath) -> Written:
+        chosen = {key for key in keys if (value := _plain_at(later, key)) and not is_false(value)}
+        return _by_type(base.without(*set(keys) - chosen) if chosen else base, later, path)
+
+    return rule
+
+
+def _plain_at(one: Written, key: str) -> object:
+    return item.plain() if (item := one.get(key)) else None
+
+
+def _of_service(rule: T, *keys: str) -> dict[str, T]:
+    return {f"services.*.{key}": rule for key in keys}
+
+
+_RULES: Mapping[str, Rule] = {
+    **_of_service(_replace, "command", "entrypoint", "healthcheck.test"),
+    **_of_service(_pairs, "environment", "labels", "annotations", "sysctls", "deploy.labels"),
+    **_of_service(_pairs, "build.args", "build.labels", "build.additional_contexts", "build.ssh"),
+    **_of_service(_after(_as_list), "env_file", "label_file", "dns", "dns_opt", "dns_search", "tmpfs", "profiles"),
+    **_of_service(_after(_as_host_list), "extra_hosts", "build.extra_hosts"),
+    "services.*.depends_on": _after(partial(as_table, key="depends_on")),
+    "services.*.networks": _after(partial(as_table, key="networks")),
+    "services.*.build": _after(_as_build),
+    "services.*.gpus": _after(_as_gpu_list),
+    "services.*.logging": _logging,
+    f"services.*.{OWN_KEY}": lambda base, later, _: merged(base, later, SERVICE),
+    "*.*.labels": _pairs,  # of networks, volumes, secrets, configs and nodes
+    "networks": _after(partial(as_table, key="networks")),
+    "networks.*.ipam.config": _address_pools,
+    "volumes.*": _one_of("external", "driver_opts"),
+    "secrets.*": _one_of("external", "file", "environment"),
+    "configs.*": _one_of("external", "file", "environment", "content"),
+}
+
+
+def _whole(item: Written) -> str:
+    return repr(item.plain())
+
+
+def _volume_target(item: Written) -> str:
+    target = item.value.split(":")[:2][-1] if isinstance(item.value, str) else _plain_at(item, "target")
+    return posixpath.normpath(str(target or _whole(item)))
+
+
+def _file_target(directory: str, item: Written) -> str:
+    target = _plain_at(item, "target") or _plain_at(item, "source") or item.plain()
+    return posixpath.normpath(posixpath.join(directory, str(target)))
+
+
+def _file_path(item: Written) -> str:
+    return posixpath.normpath(item.source.path(str(_plain_at(item, "path") or item.plain())))
+
+
+_IDENTITIES: Mapping[str, Callable[[Written], str]] = {
+    **_of_service(_whole, "ports", "expose", "profiles", "cap_add", "cap_drop", "networks.*.link_local_ips"),
+    "services.*.volumes": _volume_target,
+    "services.*.tmpfs": lambda item: posixpath.normpath(str(item.plain()).partition(":")[0]),
+    "services.*.secrets": partial(_file_target, "/run/secrets"),
+    "services.*.configs": partial(_file_target, "/"),
+    "services.*.env_file": _file_path,
+}

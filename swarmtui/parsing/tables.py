@@ -7,11 +7,13 @@ noted (`Problems`) and reading goes on with the default, so that a file's errors
 from __future__ import annotations
 
 import enum
+import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import date, time
 from typing import Any, TypeVar
 
+from swarmtui.parsing.located import Written
 from swarmtui.parsing.suggestions import did_you_mean
 
 T = TypeVar("T")
@@ -21,6 +23,8 @@ MISSING: Any = object()
 NESTING_MAX = 50  # of tables and lists in a file
 DIGITS_MAX = 300  # of a number; Python cannot convert much longer ones to a float or to text
 SHOWN_LENGTH_MAX = 100  # characters of a value in an error message
+
+_INTEGER = re.compile(r"[+-]?\d+")
 
 
 class InvalidClusterFile(Exception):
@@ -52,6 +56,10 @@ class InvalidClusterFile(Exception):
         text = f"{self.file}: {text}" if self.file else text
         text = f"{text}; {self.valid}" if self.valid else text
         return "\n".join([text, *map(str, self.others)])
+
+
+def refusal_at(one: Written, key: str, message: str, valid: str = "") -> InvalidClusterFile:
+    return InvalidClusterFile(key, message, valid, line=one.line, file=one.source.name)
 
 
 class Problems:
@@ -190,7 +198,7 @@ def as_text(value: Any) -> str:
 def as_integer(value: Any, low: int, high: int) -> int:
     """A whole number; a text of digits counts, since that is what `"${N}"` leaves, and so does 3.0."""
     number = value
-    if (isinstance(value, str) and len(value) <= DIGITS_MAX and value.strip().lstrip("-").isdecimal()) or (
+    if (isinstance(value, str) and len(value) <= DIGITS_MAX and _INTEGER.fullmatch(value.strip())) or (
         isinstance(value, float) and value.is_integer()
     ):
         number = int(value)
@@ -242,7 +250,7 @@ class WrittenFloat(float):
 
 
 class WrittenInteger(int):
-    """A whole number that was written otherwise than Python writes it: `0o755`, `1_000`."""
+    """A whole number that was written in another base, and has other digits in decimal: `0o755`."""
 
 
 def as_scalar_text(value: Any) -> str:
@@ -250,7 +258,7 @@ def as_scalar_text(value: Any) -> str:
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, WrittenInteger):
-        raise ValueError("contains a number such as 0x1F or 1_000; quote it to keep it as written")
+        raise ValueError("contains a number such as 0x1F or 0o22; quote it to keep it as written")
     if isinstance(value, (str, int, float)):
         return value.written if isinstance(value, WrittenFloat) else str(value)
     if isinstance(value, (date, time)):
@@ -258,7 +266,12 @@ def as_scalar_text(value: Any) -> str:
     raise ValueError(f"must contain only strings and numbers, not {shown(value)}")
 
 
-_FLAGS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
+_FLAGS = dict.fromkeys(("true", "yes", "y", "on"), True) | dict.fromkeys(("false", "no", "n", "off"), False)
+
+
+def is_false(value: object) -> bool:
+    """A variable leaves text where the file means a flag."""
+    return _FLAGS.get(str(value).strip().lower()) is False
 
 
 def as_flag(value: Any) -> bool:

@@ -16,25 +16,36 @@ FILE_BYTES_MAX = 1024 * 1024
 KEY_DOTS_MAX = 50  # of one key; reading a dotted key takes a step of recursion, and time, for each
 
 _PLACE = re.compile(r" \(at line (\d+), column \d+\)$")
-_LONG_KEY = re.compile(rf"^[^=\"'#\n]*(?:\.[^=\"'#\n.]*){{{KEY_DOTS_MAX}}}", re.MULTILINE)
+# A closing quote is optional, so that a file with an unclosed string is still scanned only once.
+_STRING_OR_COMMENT = re.compile(
+    r'"""(?:[^"\\]|\\[\s\S]|"{1,2}(?!"))*+"{0,5}'
+    r"|'''(?:[^']|'{1,2}(?!'))*+'{0,5}"
+    r'|"(?:[^"\\\n]|\\.)*+"?'
+    r"|'[^'\n]*'?"
+    r"|#.*"
+)
+_LONG_KEY = re.compile(rf"(?<![\w-])(?:[\w-]++[ \t]*+\.[ \t]*+){{{KEY_DOTS_MAX}}}")
 _LONG_NUMBER = re.compile(rf"(?:^|[=\[,])[ \t]*[+-]?\d\w{{{DIGITS_MAX // 2}}}", re.MULTILINE)
-_ODD_INTEGER = re.compile(r"[=\[,]\s*[+-]?(?:0[xob]|\d+_)\w+")
+_PREFIXED_INTEGER = re.compile(rf"{_STRING_OR_COMMENT.pattern}|(?<![\w.-])(0[xob][0-9a-fA-F_]++)(?![\w.-])")
 
 
 def read_toml(text: str) -> dict[str, Any]:
     """The tables of a file. Raises InvalidClusterFile."""
     if len(text.encode(errors="surrogateescape")) > FILE_BYTES_MAX:
         raise InvalidClusterFile("", f"the file is larger than {FILE_BYTES_MAX} bytes")
-    if _LONG_KEY.search(text):
+    code = _STRING_OR_COMMENT.sub(lambda match: "s" + "\n" * match[0].count("\n"), text)
+    if _LONG_KEY.search(code):
         raise InvalidClusterFile("", "is nested too deeply")
     try:
         parsed = tomllib.loads(text, parse_float=WrittenFloat)
         _check_limits(parsed)
-        return _as_written(parsed, text) if _ODD_INTEGER.search(text) else parsed
+        # `tomllib` does not tell how an integer was written, so the file is read again with such integers in quotes.
+        quoted = _PREFIXED_INTEGER.sub(lambda match: f'"{match[1]}"' if match[1] else match[0], text)
+        return parsed if quoted == text else _as_written(parsed, tomllib.loads(quoted))
     except tomllib.TOMLDecodeError as error:
         raise _no_toml(str(error), text) from None
     except ValueError:
-        line = text.count("\n", 0, found.end()) + 1 if (found := _LONG_NUMBER.search(text)) else 0
+        line = code.count("\n", 0, found.end()) + 1 if (found := _LONG_NUMBER.search(code)) else 0
         raise InvalidClusterFile("", "a number is too large; put it in quotes if it is text", line=line) from None
     except RecursionError:
         raise InvalidClusterFile("", "is nested too deeply") from None
@@ -63,7 +74,11 @@ def read_written_toml(text: str, source: Source) -> Written:
             value = [written(item, source, line) for item in value]
         return Written(value, source, line)
 
-    return place(read_toml(text), (), 0)
+    try:
+        return place(read_toml(text), (), 0)
+    except InvalidClusterFile as error:
+        error.file = source.name
+        raise
 
 
 def _no_toml(why: str, text: str) -> InvalidClusterFile:
@@ -81,13 +96,13 @@ def _no_toml(why: str, text: str) -> InvalidClusterFile:
     return InvalidClusterFile("", f"invalid TOML: {why}", line=number)
 
 
-def _as_written(value: Any, text: str) -> Any:
-    """Marks whole numbers that the file writes in another way than Python would."""
+def _as_written(value: Any, quoted: Any) -> Any:
+    """Marks the integers that are strings in `quoted`, unless their digits are the same in decimal, as in `0x1`."""
     if isinstance(value, dict):
-        return {key: _as_written(item, text) for key, item in value.items()}
+        return {key: _as_written(item, quoted[key]) for key, item in value.items()}
     if isinstance(value, list):
-        return [_as_written(item, text) for item in value]
-    if isinstance(value, int) and not isinstance(value, bool) and str(value) not in text:
+        return list(map(_as_written, value, quoted))
+    if isinstance(value, int) and isinstance(quoted, str) and quoted[2:].lstrip("0") != str(value).lstrip("0"):
         return WrittenInteger(value)
     return value
 
@@ -110,6 +125,7 @@ def lines_of(text: str) -> dict[tuple[str, ...], int]:
     """The first line of every key and table, by its path in lower case."""
     lines: dict[tuple[str, ...], int] = {}
     table: tuple[str, ...] = ()
+    text = _STRING_OR_COMMENT.sub(lambda match: "\n" * match[0].count("\n") or match[0], text)
     for number, line in enumerate(text.split("\n"), 1):
         if header := _HEADER.match(line):
             path = table = _parts(header[1])

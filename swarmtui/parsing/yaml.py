@@ -7,11 +7,9 @@ sees numbers and dates. It is imported when the first YAML file is read, and not
 from __future__ import annotations
 
 import re
-from functools import reduce
 from typing import Any
 
 from swarmtui.parsing.located import Merge, Source, Written
-from swarmtui.parsing.merging import merged
 from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat
 from swarmtui.parsing.text_files import foreign_byte
 
@@ -23,8 +21,8 @@ _AFTER_INDENTATION = re.compile(r"\S.*")
 _MERGES = {"!reset": Merge.REMOVE, "!override": Merge.REPLACE}
 
 
-def read_yaml(text: str, source: Source) -> Written:
-    """Returns a file's documents, merged as Compose does; an empty file is an empty table. Raises InvalidClusterFile."""
+def read_yaml(text: str, source: Source) -> list[Written]:
+    """Returns a file's documents that are not empty, or else one empty table. Raises InvalidClusterFile."""
     from ruamel.yaml import YAML
     from ruamel.yaml.error import MarkedYAMLError, YAMLError
 
@@ -48,7 +46,8 @@ def read_yaml(text: str, source: Source) -> Written:
     except RecursionError:
         raise InvalidClusterFile("", "is nested too deeply", file=source.name) from None
     reader = _Reader(source)
-    return reduce(merged, (reader.read(root, 1, 0) for root in roots)) if roots else Written({}, source, 1)
+    documents = (reader.read(root, 1, 0) for root in roots)
+    return [one for one in documents if one.value is not None] or [Written({}, source, 1)]
 
 
 def _without_separating_tabs(text: str) -> str:

@@ -162,12 +162,21 @@ def parse_project(
     notes += ignored_notes(problems.skipped, read.services)
     return attrs.evolve(
         read,
+        sources=tuple(_with_own_variable(source, root) for source in read.sources),
         others=services.inactive,
         builds=services.builds,
         service_profiles=services.profiles,
         notes=tuple(notes),
         tables=root.plain(),
     )
+
+
+def _with_own_variable(source: ValueSource, root: Written) -> ValueSource:
+    """An included file has variables of its own."""
+    if not source.variable:
+        return source
+    known = root.place_of(f"{source.kind}s.{source.key}.environment").source.environment
+    return attrs.evolve(source, content=known.get(source.variable))
 
 
 def _no_services(inactive: Sequence[str]) -> str:

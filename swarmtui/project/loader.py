@@ -1,6 +1,7 @@
 """Loads a project's files and merges them into one table.
 
-    text  --by its format-->  tables with their lines  --variables filled in-->  --extends, later files, include-->  one tree
+Each document goes through Compose's steps in order: its variables are filled in, it is merged over the files that it includes,
+its services are merged over those that they extend, and the result is merged over the earlier documents.
 
 Three formats say the same: `cluster.toml`, a Compose file and a Procfile. What only a Compose file has is put into the words of
 `cluster.toml` here, so that one reader (`cluster_file`, `compose`) checks them all.
@@ -10,32 +11,32 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
+from functools import reduce
 from typing import Any
 
 import attrs
 
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
-from swarmtui.parsing.located import Source, Written, written
-from swarmtui.parsing.merging import merged
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, nearest, shown
+from swarmtui.parsing.located import Merge, Source, Written, written
+from swarmtui.parsing.merging import OWN_KEY, merged, without_overridden, without_repeats, without_tags
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, nearest, refusal_at, shown
 from swarmtui.parsing.text_files import foreign_byte
 from swarmtui.parsing.toml import read_written_toml
 from swarmtui.parsing.yaml import read_yaml
+from swarmtui.project.extends import CHAIN_TOO_LONG, Scope, with_base
 from swarmtui.project.procfile import is_procfile, read_procfile
 
-FILES_MAX = 100  # of one project, with those that it includes and extends
-EXTENDS_MAX = 100  # services in one chain of `extends`
+FILES_MAX = 5000  # read for one project; a file counts each time that it is included
+INCLUDE_DEPTH_MAX = 100
 ENV_FILE = ".env"
 
 _COMPOSE_KEYS = ("name", "version", "services", "include", "networks", "volumes", "secrets", "configs", "models")
-PASSED = ("services", "include", "networks", "volumes", "secrets", "configs")
-"""Of these, what the services need to be read."""
-_CHAIN_TOO_LONG = f"forms a chain of more than {EXTENDS_MAX} services"
-_OWN_KEY = "x-swarmtui"
+_SECTIONS = ("services", "networks", "volumes", "secrets", "configs")  # what an included file contributes
+_REMOTE_PREFIXES = ("https://", "http://", "git://", "ssh://", "oci://", "git@")
 _COMMANDS = ("command", "entrypoint", "healthcheck.test")
-_OF_COMMANDS = {*_COMMANDS, *(f"{_OWN_KEY}.{key}" for key in _COMMANDS)}
+_OF_COMMANDS = {*_COMMANDS, *(f"{OWN_KEY}.{key}" for key in _COMMANDS)}
 """Of a service: `$PORT` in them is the task's own, which takes a look at the whole service."""
 
 ReadFile = Callable[[str], str]
@@ -63,70 +64,78 @@ def is_cluster_file(name: str) -> bool:
 class ProjectReader:
     """Reads the files of one project. `missing` gathers the variables that are not set, `names` the files that were read."""
 
-    _environment: Mapping[str, str]
+    environment: Mapping[str, str]
     _read_file: ReadFile | None
     _problems: Problems
     missing: set[str] = attrs.field(factory=set, init=False)
     names: list[str] = attrs.field(factory=list, init=False)
+    _scopes: dict[tuple[Source, str], Scope] = attrs.field(factory=dict, init=False)  # of the files in `extends`
+    _unresolved: Problems = attrs.field(factory=Problems, init=False)  # errors of `include` and `extends`
 
     @property
     def notes(self) -> list[str]:
         return [f"variable {variable} is not set and defaults to an empty string" for variable in sorted(self.missing)]
 
     def read(self, files: Sequence[FileText]) -> Written:
-        """All of them, the later over the earlier."""
-        return self._joined(files, "", self._environment, ())
+        """Merges the files in order. Raises InvalidClusterFile if part of the project is missing, because checking the rest
+        would report errors that only follow from that."""
+        with self._unresolved.collecting():
+            root = self._merge_files(files, "", self.environment, ())
+        if self._unresolved.found:
+            *others, last = self._unresolved.found
+            self._problems.found += others
+            raise last
+        return root
 
-    def _joined(
+    def _merge_files(
         self, files: Sequence[FileText], directory: str, environment: Mapping[str, str], including: tuple[str, ...]
     ) -> Written:
-        joined: Written | None = None
+        """`including` is the chain of files that led to these."""
+        root: Written | None = None
         for file in files:
-            one = self._document(file, directory, environment)
-            one = self._extended(one, joined)
-            joined = one if joined is None else merged(joined, one)
-        assert joined is not None
-        return self._with_included(joined, (*including, *(file.name for file in files)))
+            for document in self._documents(file, directory, environment):
+                included = self._included(document, (*including, file.name))
+                own = self._with_bases(merged(included, document.without("include")), document, root)
+                root = own if root is None else merged(without_overridden(root, document), own)
+        assert root is not None
+        return root
 
-    def _document(self, file: FileText, directory: str, environment: Mapping[str, str]) -> Written:
-        """One file with its variables filled in, all but those of commands."""
+    def _documents(
+        self, file: FileText, directory: str, environment: Mapping[str, str], *, only_services: bool = False
+    ) -> list[Written]:
+        """Returns them with their variables filled in, except those of commands."""
         source = Source(file.name, directory, environment)
         self.names.append(file.name)
-        if len(self.names) > FILES_MAX:
-            raise InvalidClusterFile("", f"refers to more than {FILES_MAX} files", file=file.name)
         if is_procfile(file.name):
-            return read_procfile(file.text, source)
+            return [read_procfile(file.text, source)]
         if not is_yaml(file.name):
-            return self._filled(read_written_toml(file.text, source), ())
-        root = self._filled(read_yaml(file.text, source), ())
-        return self._in_words_of_cluster_file(root)
+            return [_with_own_profiles(self._filled(read_written_toml(file.text, source), ()))]
+        roots = read_yaml(file.text, source)
+        if only_services:
+            roots = [root.with_value({}).with_keys(services=root.get("services")) for root in roots]
+        return [without_repeats(self._in_words_of_cluster_file(self._filled(root, ()))) for root in roots]
 
     def _in_words_of_cluster_file(self, root: Written) -> Written:
         """Compose's `name` and our `x-swarmtui` are what `[cluster]` is in a cluster.toml."""
         if not isinstance(root.value, dict):
-            raise InvalidClusterFile(
-                "",
-                f"must be a table with keys such as services, not {shown(root.plain())}",
-                line=root.line,
-                file=root.source.name,
-            )
+            raise refusal_at(root, "", f"must be a table with keys such as services, not {shown(root.plain())}")
         for key, item in root.table().items():
             if key not in _COMPOSE_KEYS and not key.startswith("x-"):
                 self.refuse(item, key, "unknown key", nearest(key, sorted(_COMPOSE_KEYS)))
-        own = root.get(_OWN_KEY) or written({}, root.source)
+        own = root.get(OWN_KEY) or written({}, root.source)
         if not isinstance(own.value, dict):
-            self.refuse(own, _OWN_KEY, f"must be a table such as {{managers: 3}}, not {shown(own.plain())}")
+            self.refuse(own, OWN_KEY, f"must be a table such as {{managers: 3}}, not {shown(own.plain())}")
         cluster = own.without("raft", "nodes")
         if name := root.get("name"):
             cluster = cluster.with_value({"name": name, **cluster.table()})
         tables = {"cluster": cluster, "raft": own.get("raft"), "nodes": own.get("nodes")}
-        tables |= {key: root.get(key) for key in PASSED}
+        tables |= {key: root.get(key) for key in ("include", *_SECTIONS)}
         return root.with_value({key: item for key, item in tables.items() if item is not None})
 
     # -------------------------------------------------------------------------------------------------------- variables
 
     def _filled(self, one: Written, path: tuple[str, ...]) -> Written:
-        if path[:1] == ("services",) and ".".join(path[2:]) in _OF_COMMANDS:
+        if one.merge is Merge.REMOVE or (path[:1] == ("services",) and ".".join(path[2:]) in _OF_COMMANDS):
             return one
         if isinstance(one.value, dict):
             return one.with_value({key: self._filled(item, (*path, key)) for key, item in one.value.items()})
@@ -156,121 +165,121 @@ class ProjectReader:
         return self._problems.collecting()
 
     def refuse(self, one: Written, key: str, message: str, valid: str = "") -> None:
-        self._problems.found.append(InvalidClusterFile(key, message, valid, line=one.line, file=one.source.name))
+        self._problems.found.append(refusal_at(one, key, message, valid))
 
     # ------------------------------------------------------------------------------------------------ extends and include
 
-    def _extended(self, root: Written, earlier: Written | None) -> Written:
-        services = root.get("services")
-        if services is None or not isinstance(services.value, dict):
-            return root
-        known = {**(earlier.get("services") or services).table(), **services.table()} if earlier else services.table()
-        extended = {}
-        for name, service in services.table().items():
-            extended[name] = service
+    def _with_bases(self, root: Written, document: Written, earlier: Written | None) -> Written:
+        """Resolves `extends` in `root`, which is `document` with what it includes. A base may also be in an `earlier` file."""
+        services = _section(root, "services")
+        scope = Scope(_section(earlier or root, "services") | services, _section(document, "services"))
+        extended = dict(services)
+        for name in services:
             try:
-                extended[name] = self._with_base(name, service, known, ())
+                extended[name] = with_base(name, scope, self._open_scope)
             except InvalidClusterFile as error:
-                if error.message == _CHAIN_TOO_LONG:  # reported once, not for each service of the chain
+                if error.message == CHAIN_TOO_LONG:  # reported once, not for each service of the chain
                     raise
-                self._problems.found.append(error)
-        return root.with_value({**root.table(), "services": services.with_value(extended)})
+                self._unresolved.found.append(error)
+        return root.with_keys(services=root.table()["services"].with_value(extended)) if services else root
 
-    def _with_base(
-        self, name: str, service: Written, known: Mapping[str, Written], seen: tuple[tuple[str, str], ...]
-    ) -> Written:
-        """The service over the one that it extends, which may extend another one."""
-        reference = service.get("extends")
-        if reference is None or reference.value is None:
-            return service
-        key, place = f"services.{name}.extends", (service.source.name, name)
-        said = {"service": reference.value} if isinstance(reference.value, str) else reference.plain()
-        if len(seen) >= EXTENDS_MAX:
-            raise self.refusal(reference, key, _CHAIN_TOO_LONG)
-        if place in seen:
-            raise self.refusal(reference, key, "circular reference")
-        if not isinstance(said, dict) or not isinstance(said.get("service"), str) or set(said) - {"service", "file"}:
-            raise self.refusal(
-                reference, key, "must be {service: NAME}, plus file: FILE if the service is in another file"
-            )
-        if said.get("file"):
-            path = _joined_path(reference.source.directory, str(said["file"]))
-            other = self._document(
-                self._file(path, reference, key), posixpath.dirname(path), reference.source.environment
-            )
-            known = (other.get("services") or other).table()
-        base = known.get(said["service"])
-        if base is None or not isinstance(base.value, dict):
-            raise self.refusal(reference, key, f"no such service: {said['service']}", nearest(said["service"], known))
-        base = self._with_base(said["service"], base, known, (*seen, place))
-        own = service.without("extends")
-        return own.with_value(merged(base, own).value)
+    def _open_scope(self, name: Written, key: str) -> Scope:
+        """Implements `OpenScope`."""
+        path = _path_in(name.source, str(name.plain()))
+        if (name.source, path) not in self._scopes:
+            file = self._file(path, name, key)
+            documents = self._documents(file, posixpath.dirname(path), name.source.environment, only_services=True)
+            root = reduce(merged, documents[1:], without_tags(documents[0]))
+            self._scopes[name.source, path] = Scope(_section(root, "services"), _section(documents[-1], "services"))
+        return self._scopes[name.source, path]
 
-    def _with_included(self, root: Written, including: tuple[str, ...]) -> Written:
-        """What `include` names comes in as it is, each file with the variables and the paths of its own place."""
-        references = root.get("include")
-        if references is None:
-            return root
-        root = root.without("include")
-        for reference in references.value if isinstance(references.value, list) else [references]:
-            with self._problems.collecting():
-                root = self._include(root, reference, including)
-        return root
+    def _included(self, document: Written, including: tuple[str, ...]) -> Written:
+        """Returns the definitions of all that `document` includes. As in Compose, an earlier entry overrides a later one."""
+        sections: dict[str, dict[str, Written]] = {key: {} for key in _SECTIONS}
+        for reference in _references(document):
+            with self._unresolved.collecting():
+                other = self._include(reference, including)
+                for key, section in sections.items():
+                    for name, item in _section(other, key).items():
+                        first = section.setdefault(name, item)
+                        if not _is_same_definition(first, item):
+                            section[name] = merged(item, first, (key, name))
+        tables = {key: Written(section, document.source) for key, section in sections.items() if section}
+        return document.with_value(tables)
 
-    def _include(self, root: Written, reference: Written, including: tuple[str, ...]) -> Written:
-        said = {"path": reference.value} if isinstance(reference.value, str) else reference.plain()
-        if not isinstance(said, dict) or not said.get("path") or set(said) - {"path", "project_directory", "env_file"}:
-            raise self.refusal(
-                reference, "include", "must be a file, or {path: FILE, project_directory: …, env_file: …}"
-            )
-        paths = [_joined_path(reference.source.directory, path) for path in _texts(said["path"])]
-        if not paths or paths[0] in including:
-            raise self.refusal(reference, "include", "circular reference")
-        directory = posixpath.dirname(paths[0])
-        if said.get("project_directory"):
-            directory = _joined_path(reference.source.directory, str(said["project_directory"]))
-        own = [_joined_path(reference.source.directory, path) for path in _texts(said.get("env_file"))]
-        environment = self._beside(own or [posixpath.join(directory, ENV_FILE)], reference, bool(own))
+    def _include(self, reference: Written, including: tuple[str, ...]) -> Written:
+        """Reads one entry of `include`, with its own directory and variables."""
+        source = reference.source
+        fields = {"path": reference.value} if isinstance(reference.value, str) else reference.plain()
+        paths = [_path_in(source, path) for path in _texts(fields.get("path"))] if isinstance(fields, dict) else []
+        if not paths or set(fields) - {"path", "project_directory", "env_file"}:
+            raise refusal_at(reference, "include", "must be a file, or {path: FILE, project_directory: …, env_file: …}")
+        if any(path in including for path in paths):
+            raise refusal_at(reference, "include", "circular reference")
+        if len(including) > INCLUDE_DEPTH_MAX:
+            raise refusal_at(reference, "include", f"is nested more than {INCLUDE_DEPTH_MAX} deep")
+        directory = (
+            _path_in(source, str(fields["project_directory"]))
+            if fields.get("project_directory")
+            else posixpath.dirname(paths[0])
+        )
+        variables = self._variables_of_include(reference, list(_texts(fields.get("env_file"))), directory)
         files = [self._file(path, reference, "include") for path in paths]
-        other = self._joined(files, directory, {**environment, **reference.source.environment}, including)
-        services = root.get("services") or written({}, root.source, root.line)
-        for name, service in (other.get("services") or other.with_value({})).table().items():
-            if name in services.table():
-                self.refuse(
-                    service, f"services.{name}", f"is also defined in {services.table()[name].source.name}; keep one"
-                )
-            services = services.with_value({name: service, **services.table()})
-        for key in ("networks", "volumes", "secrets", "configs"):
-            if theirs := other.get(key):
-                root = root.with_keys(
-                    **{key: theirs.with_value({**theirs.table(), **(root.get(key) or theirs).table()})}
-                )
-        return root.with_value({**root.table(), "services": services})
+        return self._merge_files(files, directory, {**variables, **source.environment}, including)
 
-    def _beside(self, names: Sequence[str], reference: Written, must_be: bool) -> dict[str, str]:
+    def _variables_of_include(self, reference: Written, env_files: Sequence[str], directory: str) -> dict[str, str]:
+        """Without `env_files`, they come from the `.env` in `directory`, if there is one."""
+        texts = [self._file(_path_in(reference.source, name), reference, "include").text for name in env_files]
+        if not env_files and self._read_file is not None:
+            with suppress(OSError):
+                texts = [self._read_file(posixpath.join(directory, ENV_FILE))]
         variables: dict[str, str] = {}
-        for name in names:
-            if must_be:
-                variables |= read_env_file(
-                    self._file(name, reference, "include").text, reference.source.environment
-                ).variables
-            elif self._read_file is not None:
-                try:
-                    variables |= read_env_file(self._read_file(name), reference.source.environment).variables
-                except OSError:
-                    continue  # there need be none
+        for text in texts:
+            variables |= read_env_file(text, reference.source.environment, variables).variables
         return variables
 
     def _file(self, name: str, reference: Written, key: str) -> FileText:
+        if name.startswith(_REMOTE_PREFIXES):
+            raise refusal_at(reference, key, "remote files are not supported", "download the file and use its path")
+        if len(self.names) >= FILES_MAX:
+            raise refusal_at(reference, key, f"the project refers to more than {FILES_MAX} files")
+        if self._read_file is None:
+            raise refusal_at(reference, key, f"{name!r} cannot be read here")
         try:
-            if self._read_file is None:
-                raise self.refusal(reference, key, f"{name!r} cannot be read here")
             return FileText(name, self._read_file(name))
         except OSError as error:
-            raise self.refusal(reference, key, f"{name!r} cannot be read: {error.strerror or error}") from None
+            raise refusal_at(reference, key, f"{name!r} cannot be read: {error.strerror or error}") from None
 
-    def refusal(self, one: Written, key: str, message: str, valid: str = "") -> InvalidClusterFile:
-        return InvalidClusterFile(key, message, valid, line=one.line, file=one.source.name)
+
+def _section(root: Written, key: str) -> dict[str, Written]:
+    return section.table() if (section := root.get(key)) else {}
+
+
+def _references(document: Written) -> list[Written]:
+    """Returns the entries of its `include`."""
+    references = without_tags(document.with_value({}).with_keys(include=document.get("include"))).get("include")
+    if references is None or references.value is None:
+        return []
+    return references.value if isinstance(references.value, list) else [references]
+
+
+def _is_same_definition(first: Written, second: Written) -> bool:
+    """A file that is included twice must not have its lists, such as hooks, appended to themselves."""
+    return first.source.name == second.source.name and first.plain() == second.plain()
+
+
+def _with_own_profiles(root: Written) -> Written:
+    """TOML has no `!override`, so its `profiles` replace the inherited ones."""
+    services = {
+        name: service.with_keys(profiles=attrs.evolve(profiles, merge=Merge.REPLACE))
+        for name, service in _section(root, "services").items()
+        if (profiles := service.get("profiles"))
+    }
+    return (
+        root.with_keys(services=root.table()["services"].with_value(_section(root, "services") | services))
+        if services
+        else root
+    )
 
 
 def _texts(value: Any) -> Iterator[str]:
@@ -280,7 +289,9 @@ def _texts(value: Any) -> Iterator[str]:
             yield item
 
 
-def _joined_path(directory: str, path: str) -> str:
-    """As the project's directory sees it, which itself is ""."""
-    joined = posixpath.normpath(posixpath.join(directory, path))
-    return "" if joined == "." else joined
+def _path_in(source: Source, path: str) -> str:
+    """Returns the normalized path from the project's directory, which itself is ""."""
+    if path.startswith(_REMOTE_PREFIXES):
+        return path
+    normal = posixpath.normpath(source.path(path))
+    return "" if normal == "." else normal

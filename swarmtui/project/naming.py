@@ -71,7 +71,7 @@ def _written_name(files: Sequence[FileText], environment: Mapping[str, str]) -> 
     for file in reversed(files):
         if is_yaml(file.name) and _MAY_HAVE_NAME.search(file.text):
             with suppress(InvalidClusterFile, InvalidInterpolation):  # reported when the whole project is read
-                name = read_yaml(file.text, Source(file.name)).get("name")
-                if name is not None and isinstance(name.value, str):
-                    return interpolate(name.value, environment, set())
+                for document in reversed(read_yaml(file.text, Source(file.name))):
+                    if (name := document.get("name")) and isinstance(name.value, str):
+                        return interpolate(name.value, environment, set())
     return ""

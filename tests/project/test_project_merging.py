@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.objects.specs import PortConfig
+from swarmtui.project import loader
 from tests.objects.project_files import args, env, project, refusal
 
 BASE = """
@@ -82,7 +83,7 @@ def test_a_service_extends_another_one() -> None:
     text = """
     services:
       base: {command: serve, environment: {A: 1}, profiles: [never]}
-      web: {extends: base, environment: {B: 2}, profiles: []}
+      web: {extends: base, environment: {B: 2}, profiles: !reset []}
       api: {extends: {service: common, file: lib/common.yaml}, environment: {B: 3}}
     """
     common = """
@@ -142,14 +143,105 @@ def test_an_included_project_has_its_own_place_and_variables() -> None:
         ("no.yaml", "line 1: include: 'no.yaml' cannot be read: No such file or directory"),
         ("1.yaml", "line 1: include: circular reference"),
         ("round.yaml", "round.yaml: line 1: include: circular reference"),
-        ("twin.yaml", "twin.yaml: line 1: services.web: is also defined in 1.yaml; keep one"),
+        ("bad.toml", "bad.toml: line 1: invalid TOML"),
+        ("oci://example.test/app", "include: remote files are not supported"),
         ("{paht: x.yaml}", "must be a file, or {path: FILE"),
     ],
 )
 def test_what_cannot_be_included(include: str, said: str) -> None:
-    files = {"round.yaml": "include: [1.yaml]\n", "twin.yaml": "services: {web: {command: y}}\n"}
+    files = {"round.yaml": "include: [1.yaml]\n", "bad.toml": "services ="}
     files["1.yaml"] = "include: [round.yaml]\n"
     assert said in refusal(f"include: [{include}]\nservices: {{web: {{command: x}}}}\n", files=files)
+
+
+def test_an_included_service_can_be_overridden() -> None:
+    files = {"lib/db.yaml": "services: {db: {command: store, environment: {A: 1, B: 1, C: 1}}}"}
+    including = "{include: [lib/db.yaml], services: {db: {environment: {B: 2, C: !reset null}}}}"
+    file = project(including, "services: {db: {environment: [D=3]}}", files=files)
+    assert env(file, "db") == {"A": "1", "B": "2", "D": "3"}
+    assert file.services["db"].task_template.container_spec.dir == "lib"
+
+
+def test_a_file_that_is_included_twice_counts_once() -> None:
+    files = dict.fromkeys(("a.yaml", "b.yaml"), "include: [db.yaml]")
+    files["db.yaml"] = "services: {db: {image: box, post_start: [{command: migrate}]}}"
+    file = project("include: [a.yaml, b.yaml]", files=files)
+    assert len(file.services["db"].task_template.container_spec.post_start) == 1
+
+
+def test_many_services_may_each_have_a_file_and_extend_one_base() -> None:
+    service = "{extends: {file: base.yaml, service: base}}"
+    files = {f"s{number}.yaml": f"services: {{s{number}: {service}}}" for number in range(120)}
+    text = f"include: [{', '.join(files)}]"
+    file = project(text, files={**files, "base.yaml": "services: {base: {command: serve}}"})
+    assert list(file.services) == [f"s{number}" for number in range(120)]
+
+
+@pytest.mark.parametrize(("each", "said"), [(1, "nested more than 100 deep"), (2, "more than 200 files")])
+def test_includes_without_end_are_refused(each: int, said: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(loader, "FILES_MAX", 200)
+    count = 150 if each == 1 else 40
+    files = {f"f{number}.yaml": f"include: {[f'f{number + 1}.yaml'] * each}" for number in range(count)}
+    assert said in refusal("include: [f0.yaml]", files={**files, f"f{count}.yaml": ""})
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "{include: [none.yaml], services: {db: {user: me}, web: {command: x, depends_on: [cache]}}}",
+        "services: {web: {extends: {file: none.yaml, service: web}}}",
+    ],
+)
+def test_a_missing_file_causes_no_further_errors(text: str) -> None:
+    (error,) = refusal(text).splitlines()
+    assert "'none.yaml' cannot be read" in error
+
+
+def test_an_included_secret_comes_from_the_variables_of_its_file() -> None:
+    files = {"lib/more.yaml": "secrets: {token: {environment: TOKEN}}", "lib/.env": "TOKEN=lib"}
+    file = project("{include: [lib/more.yaml], services: {web: {command: x}}}", files=files)
+    assert [source.content for source in file.sources] == ["lib"]
+
+
+def test_a_later_source_of_a_secret_replaces_the_earlier_one() -> None:
+    files = {"more.yaml": "secrets: {token: {environment: TOKEN}}"}
+    text = "{include: [more.yaml], services: {web: {command: x}}, secrets: {token: {file: token}}}"
+    file = project(text, "secrets: {token: {external: false}}", files=files)
+    assert [(source.file, source.variable) for source in file.sources] == [("token", "")]
+
+
+def test_profiles_add_up_except_in_toml_which_cannot_reset_them() -> None:
+    yaml = "services: {base: {command: x, profiles: [a]}, web: {extends: base, profiles: [b]}}"
+    assert list(project(yaml, profiles=["a"]).services) == ["base", "web"]
+    toml = "[services]\nbase = {command = 'x', profiles = ['a']}\nweb = {extends = 'base', profiles = []}"
+    assert list(project(toml, names=("cluster.toml",)).services) == ["web"]
+
+
+def test_tags_in_x_swarmtui_apply_to_an_earlier_one_or_else_to_the_service() -> None:
+    base = "services: {web: {image: box, environment: [A=1], x-swarmtui: {command: x, environment: !override [B=2]}}}"
+    assert env(project(base)) == {"B": "2"}
+    file = project(base, "services: {web: {x-swarmtui: {command: !reset null}}}")
+    assert (file.services["web"].task_template.is_container, env(file)) == (True, {"B": "2"})
+
+
+def test_one_port_of_a_process_in_two_notations() -> None:
+    later = "services: {web: {ports: [{published: 8080, target: 80}]}}"
+    assert project(BASE, later, files=ENVS).services["web"].endpoint_spec.ports == (PortConfig(8080, 80),)
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("${SET:-${UNSET:?message}}", "set"),
+        ("${UNSET:+${UNSET:?message}}", ""),
+        ("${SET:-{{.Task.Slot}}}", "set"),
+        ("${UNSET:-{{.Task.Slot}}}", "{{.Task.Slot}}"),
+        ("${UNSET:-a{b} ${SET}", "a{b set"),
+    ],
+)
+def test_only_the_alternative_that_is_used_counts(text: str, value: str) -> None:
+    file = project(f"services: {{web: {{command: x, environment: ['A={text}']}}}}", SET="set")
+    assert (env(file), file.notes) == ({"A": value}, ())
 
 
 PROFILES = """

@@ -76,8 +76,9 @@ def read_build(service: Written, key: str, image: str, reader: ProjectReader, ro
                 }
             except ValueError as error:
                 reader.refuse(item, f"{key}.{name}", str(error))
-            known = item.source.environment
-            references.variables |= {arg: known[arg] for arg, one in args.items() if one.value is None and arg in known}
+            for arg, one in args.items():
+                if one.value is None and arg in one.source.environment:
+                    references.variables[arg] = one.source.environment[arg]
         elif isinstance(item.value, str):
             values[name] = item.value
         elif item.value is not None:
@@ -85,7 +86,8 @@ def read_build(service: Written, key: str, image: str, reader: ProjectReader, ro
     context = str(values.pop("context", "."))
     values["is_remote"] = is_url(context)
     if not values["is_remote"]:
-        context = posixpath.normpath(posixpath.join(written.source.directory, context))
+        place = said.get("context") or written
+        context = posixpath.normpath(posixpath.expanduser(place.source.path(context or ".")))
     return Build(
         image, context, variables=references.variables, flags=tuple(flags), bases=tuple(references.services), **values
     )

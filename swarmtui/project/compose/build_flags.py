@@ -10,7 +10,7 @@ import attrs
 
 from swarmtui.parsing.located import Written
 from swarmtui.parsing.merging import as_table
-from swarmtui.parsing.tables import as_flag, as_pairs, as_scalar_text
+from swarmtui.parsing.tables import as_flag, as_pairs, as_scalar_text, refusal_at
 from swarmtui.project.compose.engine_values import fields, hosts, items, list_of, platform, size, text, texts, ulimits
 from swarmtui.project.loader import ProjectReader
 
@@ -96,21 +96,23 @@ def read_flags(name: str, item: Written, key: str, reader: ProjectReader, refere
         if name == "additional_contexts":
             return list(_contexts(item, references))
         if name == "ssh":
-            return [BuildFlag("--ssh", f"{id}=" if path else id, _path(path, item)) for id, path in _pairs(item)]
+            return [
+                BuildFlag("--ssh", f"{id}=" if path else id, _path(path, entry)) for id, path, entry in _pairs(item)
+            ]
     except ValueError as error:
-        raise reader.refusal(item, key, str(error)) from None
+        raise refusal_at(item, key, str(error)) from None
     reader.skip(key)
     return []
 
 
-def _pairs(item: Written) -> list[tuple[str, str]]:
-    """Keeps names without a value."""
+def _pairs(item: Written) -> list[tuple[str, str, Written]]:
+    """Returns each name and value with its entry, which may come from any of the merged files. Keeps names without a value."""
     pairs = as_pairs(item.plain())
-    return [(text(name), text(pairs.get(name, ""))) for name in as_table(item, "args").table()]
+    return [(text(name), text(pairs.get(name, "")), entry) for name, entry in as_table(item, "args").table().items()]
 
 
 def _path(path: str, place: Written) -> str:
-    return path if path[:1] in ("", "~") else posixpath.normpath(posixpath.join(place.source.directory, path))
+    return path and posixpath.normpath(place.source.path(path))
 
 
 def _secret(value: Any, references: References) -> BuildFlag:
@@ -128,7 +130,7 @@ def _secret(value: Any, references: References) -> BuildFlag:
 
 
 def _contexts(item: Written, references: References) -> Iterator[BuildFlag]:
-    for name, place in _pairs(item):
+    for name, place, entry in _pairs(item):
         if not place:
             raise ValueError(f"{name} has no value: expected NAME=PATH")
         if place.startswith("service:"):
@@ -140,4 +142,4 @@ def _contexts(item: Written, references: References) -> Iterator[BuildFlag]:
         elif is_url(place):
             yield BuildFlag("--build-context", f"{name}={place}")
         else:
-            yield BuildFlag("--build-context", f"{name}=", _path(place, item))
+            yield BuildFlag("--build-context", f"{name}=", _path(place, entry))

@@ -103,7 +103,7 @@ def _security_fields(options: list[str], read: Callable[[str], str]) -> dict[str
 def _labels(files: list[str], read: Callable[[str], str], environment: Mapping[str, str]) -> dict[str, str]:
     labels: dict[str, str] = {}
     for name in files:
-        found = read_env_file(read(name), environment)
+        found = read_env_file(read(name), {**environment, **labels})
         if found.faults:
             raise ValueError(f"{name!r}: {'; '.join(found.faults)}")
         labels |= found.variables

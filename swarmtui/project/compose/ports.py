@@ -169,7 +169,19 @@ def normalize_ports(ports: Written, key: str, is_container: bool, reader: Projec
         elif completed != written and is_container:
             expanded = [_without_published_port(one) for one in expanded]
         found += [port.with_value(one) for one in expanded]
-    return list({repr(port.plain()): port for port in found}.values())
+    return list({_identity(port.plain()): port for port in found}.values())
+
+
+def _identity(port: Any) -> tuple[str, ...]:
+    """What makes two notations the same port for Compose: address, published port, target and protocol."""
+    if isinstance(port, dict):
+        address, published, target, protocol = (
+            str(port.get(key, "")) for key in ("host_ip", "published", "target", "protocol")
+        )
+    else:
+        words, _, protocol = port.partition("/")
+        address, published, target = ["", "", *words.rsplit(":", 2)][-3:]
+    return address.strip("[]") or "0.0.0.0", published, target, protocol or "tcp"
 
 
 def _without_published_port(text: str) -> str:

@@ -31,7 +31,9 @@ from swarmtui.parsing.tables import (
     Problems,
     Table,
     as_entries,
+    as_pairs,
     as_scalar_text,
+    is_false,
     shown,
 )
 from swarmtui.parsing.text_files import foreign_byte
@@ -140,13 +142,15 @@ def _container(table: Table, surroundings: Surroundings) -> ContainerSpec:
     """Its variables are those that it names alone, its command the image's unless it says another one."""
     if not table.text("image", ""):
         table.refuse("image", "is missing", 'a container needs an image, such as "redis:7"')
-    named = attrs.evolve(surroundings, for_all={})
+    from_files = read_env_files(table, attrs.evolve(surroundings, for_all={}))
+    for name in _unset_names(table, surroundings):  # as in Compose
+        from_files.pop(name, None)
     spec = ContainerSpec(
         image=table.text("image", ""),
         command=table.read("entrypoint", lambda value: read_words(value) or NO_ENTRYPOINT, ()),
         stop_signal="",  # the image's
         args=table.read("command", read_words, ()),
-        env=merge_env(_entries(read_env_files(table, named)), _environment(table, surroundings)),
+        env=merge_env(_entries(from_files), _environment(table, surroundings)),
     )
     spec = _common(table, spec, is_container=True)
     return with_container_options(spec, table, surroundings.read_file, surroundings.environment)
@@ -211,17 +215,27 @@ def _environment(table: Table, surroundings: Surroundings) -> tuple[str, ...]:
     return tuple(filled)
 
 
+def _unset_names(table: Table, surroundings: Surroundings) -> list[str]:
+    """Returns the entries of `environment` that have no value, in the file or in the shell."""
+    entries = table.read("environment", as_entries, list[str]()) if isinstance(table.raw("environment"), list) else []
+    return [entry for entry in entries if "=" not in entry and entry not in surroundings.environment]
+
+
 def _entries(variables: Mapping[str, str]) -> tuple[str, ...]:
     return tuple(f"{key}={as_template(text)}" for key, text in variables.items())
 
 
 def read_env_files(table: Table, surroundings: Surroundings) -> dict[str, str]:
+    """As in Compose, a value may refer to the service's `environment` and to earlier files."""
     value = table.raw("env_file", [])
     variables = dict(surroundings.for_all)
+    own = as_pairs(list(_environment(table, surroundings))) if value else {}
+    surroundings = attrs.evolve(surroundings, environment={**own, **surroundings.environment})
     for item in value if isinstance(value, list) else [value]:
-        name, may_lack = (item.get("path"), item.get("required") is False) if isinstance(item, dict) else (item, False)
+        name, may_lack = (item.get("path"), is_false(item.get("required"))) if isinstance(item, dict) else (item, False)
         try:
-            variables |= _env_file(name, item.get("format") if isinstance(item, dict) else None, surroundings)
+            syntax = item.get("format") if isinstance(item, dict) else None
+            variables |= _env_file(name, syntax, surroundings, variables)
         except OSError as error:
             if not (may_lack and isinstance(error, FileNotFoundError)):
                 table.refuse("env_file", f"{name!r} cannot be read: {error.strerror or error}")
@@ -231,14 +245,15 @@ def read_env_files(table: Table, surroundings: Surroundings) -> dict[str, str]:
     return {key: text for key, text in variables.items() if key not in secret}
 
 
-def _env_file(name: object, syntax: object, surroundings: Surroundings) -> dict[str, str]:
+def _env_file(name: object, syntax: object, surroundings: Surroundings, earlier: Mapping[str, str]) -> dict[str, str]:
     if not isinstance(name, str):
         raise ValueError(f"must be a file name or a list of file names, not {shown(name)}")
     if surroundings.read_file is None:
         raise ValueError(f"{name!r} cannot be read here")
     if syntax not in (None, "", "raw"):
         raise ValueError(f"unknown format {shown(syntax)}: expected raw")
-    read = (read_raw_env_file if syntax else read_env_file)(surroundings.read_file(name), surroundings.environment)
+    text, shell = surroundings.read_file(name), surroundings.environment
+    read = read_raw_env_file(text, shell) if syntax else read_env_file(text, shell, earlier)
     if read.faults:
         raise ValueError(f"{name!r}: {'; '.join(read.faults)}")
     for key, text in read.variables.items():

@@ -15,7 +15,8 @@ import attrs
 
 from swarmtui.objects.states import Runtime
 from swarmtui.parsing.located import Source, Written
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, shown
+from swarmtui.parsing.merging import OWN_KEY
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, is_false, refusal_at, shown
 from swarmtui.project.cluster_file import all_of
 from swarmtui.project.compose.build import default_image
 from swarmtui.project.compose.secrets import ValueSource, read_source
@@ -33,7 +34,7 @@ from swarmtui.project.export.stack_schema import (
 from swarmtui.project.export.stack_service import Translation, swarm_service
 from swarmtui.project.loader import FileText, ProjectReader, is_cluster_file
 from swarmtui.project.normalize.containers import items_of
-from swarmtui.project.normalize.services import OWN_KEY, is_active
+from swarmtui.project.normalize.services import is_active
 
 _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*", re.IGNORECASE)
 
@@ -168,12 +169,12 @@ def _declared(kind: str, name: str, root: Written, how: Translation) -> Written:
         return one
     path, variable = one.get("file"), one.get("environment")
     if path is None and variable is None and one.get("content") is None:
-        raise how.reader.refusal(one, f"{kind}.{name}", "needs one of file, environment, external")
+        raise refusal_at(one, f"{kind}.{name}", "needs one of file, environment, external")
     if path:
         one = one.with_keys(file=how.path(str(path.value), path))
     if how.to_deploy:
         table = Table(one.plain(), f"{kind}.{name}", tuple(one.table()), how.problems)
-        how.sources.append(read_source(kind.removesuffix("s"), name, table, how.surroundings.environment))
+        how.sources.append(read_source(kind.removesuffix("s"), name, table, (variable or one).source.environment))
         return one.without("environment", "content")
     if path:
         return one
@@ -185,44 +186,44 @@ def _declared(kind: str, name: str, root: Written, how: Translation) -> Written:
 
 def _is_external(one: Written) -> bool:
     external = one.get("external")
-    return external is not None and str(external.value).lower() not in ("false", "no")
+    return external is not None and not is_false(external.value)
 
 
 def _cut(one: Written, shape: Shape, key: str, how: Translation) -> Any:
     """What fits the shape; the rest is named in one note."""
     left_out: list[str] = []
-    value = _fitted(one, shape, key, how.reader, left_out)
+    value = _fitted(one, shape, key, left_out)
     if left_out:
         keys = ", ".join(dict.fromkeys(path.removeprefix(f"{key}.") for path in left_out))
         how.notes.append(f"{key.removeprefix('services.')}: left out keys that Docker Swarm does not support: {keys}")
     return value
 
 
-def _fitted(one: Written, shape: Shape, key: str, reader: ProjectReader, left_out: list[str]) -> Any:
+def _fitted(one: Written, shape: Shape, key: str, left_out: list[str]) -> Any:
     """Raises InvalidClusterFile for a value of the wrong kind."""
     if isinstance(shape, list):
         takes_text = key.endswith(SHORT_FORMS)
         return [
-            item.value if takes_text and isinstance(item.value, str) else _fitted(item, shape[0], key, reader, left_out)
+            item.value if takes_text and isinstance(item.value, str) else _fitted(item, shape[0], key, left_out)
             for item in items_of(one)
         ]
     if not isinstance(shape, dict):
         try:
             return shape(one.plain())
         except (ValueError, TypeError) as error:
-            raise reader.refusal(one, key, str(error)) from None
+            raise refusal_at(one, key, str(error)) from None
     if one.value is not None and not isinstance(one.value, dict):
-        raise reader.refusal(one, key, f"must be a table, not {shown(one.plain())}")
+        raise refusal_at(one, key, f"must be a table, not {shown(one.plain())}")
     fitted = {}
     for name, item in one.table().items():
         if "*" in shape:
-            fitted[name] = _fitted(item, shape["*"], f"{key}.{name}", reader, left_out)
+            fitted[name] = _fitted(item, shape["*"], f"{key}.{name}", left_out)
         elif name == OWN_KEY:
             left_out += [f"{key}.{name}.{own}" for own in item.table()]
         elif name not in shape:
             left_out += [] if name.startswith("x-") else [f"{key}.{name}"]
         elif item.value is not None:
-            value = _fitted(item, shape[name], f"{key}.{name}", reader, left_out)
+            value = _fitted(item, shape[name], f"{key}.{name}", left_out)
             fitted |= {name: value} if value not in ({}, []) else {}
     return fitted
 

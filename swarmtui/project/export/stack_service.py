@@ -13,8 +13,8 @@ import attrs
 
 from swarmtui.objects.templates import as_template
 from swarmtui.parsing.located import Written, written
-from swarmtui.parsing.merging import as_table, merged
-from swarmtui.parsing.tables import Problems, Table, as_scalar_text
+from swarmtui.parsing.merging import OWN_KEY, SERVICE, as_table, merged
+from swarmtui.parsing.tables import Problems, Table, as_scalar_text, refusal_at
 from swarmtui.project.compose.deploy import read_condition, read_restart
 from swarmtui.project.compose.keys import MEANINGLESS, NOT_HERE, SERVICE_KEYS
 from swarmtui.project.compose.ports import with_published_port
@@ -23,7 +23,7 @@ from swarmtui.project.compose.service import Surroundings, read_env_files
 from swarmtui.project.compose.volumes import is_path
 from swarmtui.project.loader import ProjectReader
 from swarmtui.project.normalize.containers import items_of
-from swarmtui.project.normalize.services import OWN_KEY, with_variables
+from swarmtui.project.normalize.services import with_variables
 
 _RESOURCES = {
     "mem_limit": ("limits", "memory"),
@@ -54,7 +54,7 @@ class Translation:
     def path(self, text: str, place: Written) -> str:
         """Whole, so that the printed file may be saved anywhere. Raises InvalidClusterFile."""
         if "\0" in text:
-            raise self.reader.refusal(place, "", "a path must not contain a NUL character")
+            raise refusal_at(place, "", "a path must not contain a NUL character")
         return os.path.normpath(os.path.join(self.directory, place.source.directory, os.path.expanduser(text)))
 
 
@@ -96,7 +96,7 @@ def _with_environment(service: Written, table: Table, how: Translation, said: li
     if own.value is not None and not isinstance(own.value, dict):
         table.refuse("environment", "must be a table, or a list of KEY=value")
     for name, item in own.table().items():
-        variables[name] = own.source.environment.get(name) if item.value is None else item.plain()
+        variables[name] = item.source.environment.get(name) if item.value is None else item.plain()
     for name, value in list(variables.items()):
         if isinstance(value, str) and _OWN_TEMPLATE.search(value):
             said.append(f"environment {name} is left out: Docker does not support its template")
@@ -115,7 +115,7 @@ def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[st
             short.setdefault("resources", {}).setdefault(part, {})[amount] = item.plain()
     if not deploy.get("restart_policy") and (policy := table.read("restart", read_restart, None)):
         short["restart_policy"] = {"condition": policy.condition.value, "max_attempts": policy.max_attempts or None}
-    deploy = merged(written(short, service.source, service.line), deploy)
+    deploy = merged(written(short, service.source, service.line), deploy, (*SERVICE, "deploy"))
     restart = deploy.get("restart_policy") or deploy.with_value({})
     if condition := restart.get("condition"):
         with suppress(ValueError):  # reported when the result is checked against Docker's schema

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import posixpath
 from typing import Any
 
 from swarmtui.objects.project_paths import bound_device
@@ -35,7 +34,7 @@ def _volume(item: Written, top: dict[str, Written]) -> Written:
             return item
         kind = item.get("type")
         if kind is not None and kind.value == MountType.BIND:
-            return item.with_keys(source=_from_project(source.value, item))
+            return item.with_keys(source=_from_project(source.value, source))
         return item.with_keys(**_declared(top.get(source.value)))
     if not isinstance(item.value, str):
         return item
@@ -64,7 +63,7 @@ def _declared(volume: Written | None) -> dict[str, Written]:
     if options := keys.get("driver_opts"):
         texts = {key: str(item.value or "") for key, item in options.table().items()}
         if device := bound_device(volume.plain().get("driver", ""), texts):
-            keys["driver_opts"] = options.with_keys(device=_from_project(device, options))
+            keys["driver_opts"] = options.with_keys(device=_from_project(device, options.table()["device"]))
     return keys
 
 
@@ -75,10 +74,11 @@ def ignored_by_process(service: Written, root: Written) -> set[str]:
 
 
 def _from_project(path: str, item: Written) -> str:
-    directory = item.source.directory
-    if not directory or path.startswith(("/", "~")):
+    """In the short syntax, a relative path needs its `./` to differ from a volume's name."""
+    if not item.source.directory:
         return path
-    return "./" + posixpath.normpath(posixpath.join(directory, path))
+    moved = item.source.path(path)
+    return moved if moved.startswith(("/", "~")) else f"./{moved}"
 
 
 def with_other_names(service: Written) -> Written:

@@ -6,8 +6,8 @@ something else: nothing is restarted unless it says so, and `8000` is the port t
 
 from __future__ import annotations
 
-import posixpath
 from collections.abc import Collection, Mapping
+from contextlib import suppress
 from typing import Any
 
 import attrs
@@ -15,7 +15,8 @@ import attrs
 from swarmtui.objects.states import Runtime
 from swarmtui.parsing.command_text import TASK_PORT
 from swarmtui.parsing.located import Written
-from swarmtui.parsing.merging import as_table, merged
+from swarmtui.parsing.merging import OWN_KEY, SERVICE, as_table, merged
+from swarmtui.parsing.tables import as_scalar_text, is_false
 from swarmtui.project.compose.build import Build, default_image, read_build
 from swarmtui.project.compose.ports import normalize_ports
 from swarmtui.project.loader import ProjectReader, is_cluster_file
@@ -24,7 +25,6 @@ from swarmtui.project.normalize.containers import ignored_by_process, project_mo
 from swarmtui.project.normalize.literals import with_literals
 from swarmtui.project.procfile import is_procfile
 
-OWN_KEY = "x-swarmtui"
 ALL_PROFILES = "*"
 
 _OF_A_CONTAINER = ("image", "build", "runtime")
@@ -107,7 +107,7 @@ def _refuse_inactive(
 ) -> None:
     for other, how in as_table(wait, "depends_on").table().items():
         required = how.get("required")
-        if other in inactive and (required is None or required.value is not False):
+        if other in inactive and (required is None or not is_false(required.value)):
             profile = _profiles_of(services.get(other))[0]
             reader.refuse(
                 wait,
@@ -139,7 +139,7 @@ def _as_process(service: Written) -> Written:
         service = service.without(
             *_COMMANDS, "working_dir", *(() if is_cluster_file(service.source.name) else _OF_A_CONTAINER)
         )
-    return merged(service.without(OWN_KEY), own)
+    return merged(service.without(OWN_KEY), own, SERVICE)
 
 
 def _with_runtime(service: Written) -> Written:
@@ -158,7 +158,9 @@ def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader:
     if environment := service.get("environment"):
         if (port := environment.get("PORT")) and is_procfile(port.source.name) and _has_auto_port(service):
             environment = environment.without("PORT")  # it would hide the task's own port
-        changed["environment"] = _environment(environment)
+        changed["environment"] = _environment(environment, reader.environment, has_file=bool(service.get("env_file")))
+    if (develop := service.get("develop")) and (watch := develop.get("watch")) and isinstance(watch.value, list):
+        changed["develop"] = develop.with_keys(watch=watch.with_value([_from_project(rule) for rule in watch.value]))
     for ignored in () if is_container else ignored_by_process(service, root):
         reader.skip(f"{key}.volumes.{ignored}")
     if is_container:
@@ -211,23 +213,34 @@ def _command(command: Written, key: str, has_port: bool, reader: ProjectReader) 
     return reader.filled_text(command, key, environment)
 
 
-def _environment(environment: Written) -> Written:
-    """A name without a value takes the one that stands here, if there is one."""
+def _environment(environment: Written, shell: Mapping[str, str], *, has_file: bool) -> Written:
+    """A name without a value takes it from the variables of its file. An included file has more of them than `shell`."""
+    if isinstance(environment.value, list):
+        return environment.with_value([_with_included_value(entry, shell) for entry in environment.value])
     if not isinstance(environment.value, dict):
         return environment
-    here = environment.source.environment
-    return environment.with_value(
-        {
-            name: item.with_value(here.get(name)) if item.value is None else item
-            for name, item in environment.value.items()
-        }
-    )
+    table = {
+        name: item.with_value(item.source.environment.get(name)) if item.value is None else item
+        for name, item in environment.table().items()
+    }
+    if has_file and any(item.value is None for item in table.values()):
+        with suppress(ValueError):  # reported when the table is read
+            # The name hides the env file's variable, and only a list keeps a name without a value.
+            return environment.with_value([_as_entry(name, item) for name, item in table.items()])
+    return environment.with_value(table)
+
+
+def _with_included_value(entry: Written, shell: Mapping[str, str]) -> Written:
+    name, known = str(entry.value), entry.source.environment
+    return entry.with_value(f"{name}={known[name]}") if name in known and name not in shell else entry
+
+
+def _as_entry(name: str, item: Written) -> Written:
+    return item.with_value(name if item.value is None else f"{name}={as_scalar_text(item.plain())}")
 
 
 def _from_project(path: Written) -> Written:
-    """A path as the project's directory sees it; of an env file also `{path: FILE, required: false}`."""
+    """A path as the project's directory sees it, also the `path` of an env file or a watch rule."""
     if isinstance(path.value, dict) and (own := path.get("path")):
         return path.with_keys(path=_from_project(own))
-    if not path.source.directory or not isinstance(path.value, str) or path.value.startswith("~"):
-        return path
-    return path.with_value(posixpath.normpath(posixpath.join(path.source.directory, path.value)))
+    return path.with_value(path.source.path(path.value)) if isinstance(path.value, str) else path

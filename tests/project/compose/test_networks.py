@@ -80,7 +80,7 @@ def test_ports_that_the_engine_cannot_publish_are_reported(keys: str) -> None:
         ("networks: {back: {ipv4_address: 10.8.0.5}}", "outside the network's subnets"),
         ("networks: {back: {ipv4_address: 10.9.0.5}}, scale: 2", "only one task can run"),
         ("ports: ['89-81:80']", "the range ends before it starts"),
-        ("ports: ['80:80', '0.0.0.0:80:80']", "published twice"),
+        ("ports: ['80:80', '0.0.0.0:80:81']", "published twice"),
     ],
 )
 def test_errors(keys: str, message: str) -> None:

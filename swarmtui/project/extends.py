@@ -1,0 +1,54 @@
+"""Resolves `extends`: a service is merged over its base, which is in the same file or in another one."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+
+import attrs
+
+from swarmtui.parsing.located import Written
+from swarmtui.parsing.merging import SERVICE, merged, without_overridden
+from swarmtui.parsing.tables import nearest, refusal_at
+
+EXTENDS_MAX = 100  # services in one chain
+CHAIN_TOO_LONG = f"forms a chain of more than {EXTENDS_MAX} services"
+
+
+@attrs.frozen
+class Scope:
+    """The services that a file can extend by name. `tagged` are its own, still with their `!reset` and `!override`."""
+
+    services: Mapping[str, Written]
+    tagged: Mapping[str, Written]
+
+
+OpenScope = Callable[[Written, str], Scope]
+"""Reads the file that a value names, given the key for errors. Raises InvalidClusterFile."""
+
+
+def with_base(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[tuple[str, str], ...] = ()) -> Written:
+    """Returns the service merged over all its bases. Raises InvalidClusterFile."""
+    service = scope.services[name]
+    reference = service.get("extends")
+    if reference is None or reference.value is None:
+        return service
+    key, place = f"services.{name}.extends", (reference.source.name, name)
+    fields = {"service": reference.value} if isinstance(reference.value, str) else reference.plain()
+    if len(seen) >= EXTENDS_MAX:
+        raise refusal_at(reference, key, CHAIN_TOO_LONG)
+    if place in seen:
+        raise refusal_at(reference, key, "circular reference")
+    if not isinstance(fields, dict) or not isinstance(fields.get("service"), str) or set(fields) - {"service", "file"}:
+        raise refusal_at(reference, key, "must be {service: NAME}, plus file: FILE if the service is in another file")
+    base_name = fields["service"]
+    base_scope = open_scope(reference.table()["file"], key) if fields.get("file") else scope
+    base = base_scope.services.get(base_name)
+    if base is None:
+        raise refusal_at(reference, key, f"no such service: {base_name}", nearest(base_name, base_scope.services))
+    if not isinstance(base.value, dict | None):
+        raise refusal_at(reference, key, f"{base_name} must be a table")
+    base = with_base(base_name, base_scope, open_scope, (*seen, place))
+    if (build := base.get("build")) and build.table():  # the default context is the directory of the extending project
+        base = base.with_keys(build=reference.with_value(build.value))
+    base = without_overridden(base, scope.tagged.get(name, service))
+    return service.with_value(merged(base, service.without("extends"), SERVICE).value)
