@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import socket
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -51,6 +52,11 @@ class Attachment(Output):
     async def write(self, data: bytes) -> None:
         with _or_away():
             await self._stream.write(data)
+
+    def end_input(self) -> None:
+        """Close the container's standard input. Its output can still be read."""
+        with _or_away():
+            self._stream.get_extra_info("socket").shutdown(socket.SHUT_WR)
 
 
 AWAY = (httpcore.NetworkError, httpcore.TimeoutException, httpcore.ProtocolError, OSError)

@@ -43,6 +43,26 @@ def test_run_starts_what_it_needs_and_ends_it(cluster: RealCluster) -> None:
     assert not (cluster.data / "host.json").exists()
 
 
+@pytest.mark.slow
+def test_run_updates_a_dependency_whose_settings_have_changed(cluster: RealCluster) -> None:
+    describe(cluster, "echo old >> begun")
+    cluster.run("up", "-d", "migrate")
+    cluster.run("run", "web", "true")
+    assert begun(cluster) == ["db", "migrate", "old"]
+    describe(cluster, "echo new >> begun")
+    cluster.run("run", "web", "true")
+    assert begun(cluster) == ["migrate", "new"]
+
+
+@pytest.mark.slow
+def test_the_first_run_creates_the_volume_of_a_process(cluster: RealCluster) -> None:
+    service = {"command": ["sh", "-c", "ls $$DATA"], "environment": {"DATA": '{{.Volume "data"}}'}}
+    (cluster.directory / "compose.yaml").write_text(json.dumps({"services": {"web": service}}))
+    cluster.run("run", "web", "sh", "-c", "touch $DATA/library")
+    assert cluster.run("run", "web").stdout == "library\n"
+    assert not (cluster.data / "host.json").exists()
+
+
 @pytest.mark.soak
 def test_run_fails_with_what_it_requires(cluster: RealCluster) -> None:
     describe(cluster, "sleep 1; echo no table >&2; exit 1")

@@ -16,7 +16,7 @@ import trio
 
 from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.agent.task import sweep
-from swarmtui.commands.interactive import attach
+from swarmtui.commands.interactive import local_terminal
 from swarmtui.commands.machine import port_holders
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import processes
@@ -55,8 +55,8 @@ async def test_attach_reads_input_that_kqueue_cannot_wait_for(monkeypatch, tmp_p
     (tmp_path / "input").write_text("typed")
     monkeypatch.setattr(trio.lowlevel, "wait_readable", Mock(side_effect=OSError(errno.EINVAL, "Invalid argument")))
     with (tmp_path / "input").open() as file:
-        monkeypatch.setattr(attach, "STANDARD_INPUT", file.fileno())
-        assert [await attach._read(), await attach._read()] == [b"typed", b""]
+        monkeypatch.setattr(local_terminal, "STANDARD_INPUT", file.fileno())
+        assert [await local_terminal.read_input(), await local_terminal.read_input()] == [b"typed", b""]
 
 
 @pytest.mark.parametrize(

@@ -22,6 +22,17 @@ def variable_of(name: str) -> str:
     return PREFIX + re.sub("[^A-Z0-9]", "_", name.upper())
 
 
+def uses_volumes(container: ContainerSpec) -> bool:
+    return any(_references(container))
+
+
+def _references(container: ContainerSpec) -> tuple[set[str], set[str]]:
+    """Return the volumes that a process names, and those that it mentions as variables (without the prefix)."""
+    texts = (*container.args, *container.env, container.dir)
+    names = {mount.source for mount in container.mounts} | {name for text in texts for name in volumes_in(text)}
+    return names, {found for text in texts for found in _VARIABLE.findall(text)}
+
+
 class Volumes:
     """Those of a cluster, as a task with these labels sees them: a stack has its own. `make` and `variables` raise OSError."""
 
@@ -34,11 +45,8 @@ class Volumes:
 
     def make(self, container: ContainerSpec) -> list[Path]:
         """Those that a service names are there from now on."""
-        texts = (*container.args, *container.env, container.dir)
-        names = {mount.source for mount in container.mounts}
-        names |= {name for text in texts for name in volumes_in(text)}
+        names, mentioned = _references(container)
         known = {variable_of(name) for name in (*names, *self._names())}
-        mentioned = {found for text in texts for found in _VARIABLE.findall(text)}
         names |= {found.lower() for found in mentioned if PREFIX + found not in known}
         for name in names:
             self._directory.mkdir(mode=0o700, exist_ok=True)

@@ -102,6 +102,11 @@ def labelled(spec: ServiceSpec) -> ServiceSpec:
     return _with_label_of(spec, spec)
 
 
+def is_applied(file: ServiceSpec, stored: ServiceSpec) -> bool:
+    """Whether the stored spec was written from this version of the file. It may have been changed by hand since."""
+    return stored.labels.get(FILE_LABEL) == labelled(file).labels[FILE_LABEL]
+
+
 def _with_label_of(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
     text = json.dumps(fields_for_digest(unbound(file)), sort_keys=True)
     digest = hashlib.sha256(text.encode()).hexdigest()[:DIGEST_LENGTH]

@@ -7,21 +7,22 @@ from __future__ import annotations
 
 import contextlib
 import os
-import shutil
-import signal
 import sys
-import termios
-import tty
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from typing import Any, Protocol
 
 import attrs
 import trio
 
 from swarmtui.agent.launcher.frames import BadFrame, FrameReader, pack
-
-READ_BYTES = 64 * 1024
-STANDARD_INPUT, STANDARD_OUTPUT = 0, 1
+from swarmtui.commands.interactive.local_terminal import (
+    STANDARD_INPUT,
+    STANDARD_OUTPUT,
+    follow_size,
+    raw_terminal,
+    read_input,
+    write_all,
+)
 
 
 class NotReached(Exception):
@@ -87,7 +88,8 @@ async def relay_terminal(task: OtherEnd, *, is_terminal: bool, keys: bytes | Non
     """The same with an end that is reached already."""
     is_raw = is_terminal and keys is not None and os.isatty(STANDARD_INPUT)
     status = 0
-    with _raw_terminal() if is_raw else contextlib.nullcontext():
+    sys.stdout.flush()
+    with raw_terminal() if is_raw else contextlib.nullcontext():
         async with trio.open_nursery() as nursery:
             if is_terminal:
                 nursery.start_soon(_tell_size, task)
@@ -95,7 +97,7 @@ async def relay_terminal(task: OtherEnd, *, is_terminal: bool, keys: bytes | Non
                 nursery.start_soon(_pass_on, task, Typed(keys), is_raw, nursery.cancel_scope)
             async for frame in task.frames():
                 if isinstance(shown := frame.get("shown"), str):
-                    _show(shown.encode("latin-1"))
+                    write_all(STANDARD_OUTPUT, shown.encode("latin-1"))
                 elif "exit" in frame:
                     status = int(frame["exit"])
             nursery.cancel_scope.cancel()
@@ -114,7 +116,7 @@ async def _frames(stream: trio.SocketStream) -> AsyncIterator[dict[str, Any]]:
 async def _pass_on(task: OtherEnd, typed: Typed, is_raw: bool, scope: trio.CancelScope) -> None:
     """What is written here, to the task."""
     with contextlib.suppress(trio.BrokenResourceError):
-        while data := await _read():
+        while data := await read_input():
             passed = typed.take(data) if is_raw else data
             if passed:
                 await task.tell(type=passed.decode("latin-1"))
@@ -124,41 +126,6 @@ async def _pass_on(task: OtherEnd, typed: Typed, is_raw: bool, scope: trio.Cance
         await task.tell(eof=True)
 
 
-async def _read() -> bytes:
-    """Of standard input; b"" at its end."""
-    # A file or /dev/null is always ready. epoll refuses to wait for it with EPERM, and kqueue with EINVAL.
-    with contextlib.suppress(OSError):
-        await trio.lowlevel.wait_readable(STANDARD_INPUT)
-    try:
-        return os.read(STANDARD_INPUT, READ_BYTES)
-    except OSError:  # the terminal was closed
-        return b""
-
-
 async def _tell_size(task: OtherEnd) -> None:
-    with contextlib.suppress(trio.BrokenResourceError), trio.open_signal_receiver(signal.SIGWINCH) as changes:
-        await task.tell(size=_size())
-        async for _ in changes:
-            await task.tell(size=_size())
-
-
-def _size() -> list[int]:
-    columns, rows = shutil.get_terminal_size()
-    return [rows, columns]
-
-
-def _show(data: bytes) -> None:
-    sys.stdout.flush()
-    while data:
-        data = data[os.write(STANDARD_OUTPUT, data) :]
-
-
-@contextlib.contextmanager
-def _raw_terminal() -> Iterator[None]:
-    """Every key goes to the task, Ctrl-C too."""
-    before = termios.tcgetattr(STANDARD_INPUT)
-    tty.setraw(STANDARD_INPUT)
-    try:
-        yield
-    finally:
-        termios.tcsetattr(STANDARD_INPUT, termios.TCSADRAIN, before)
+    with contextlib.suppress(trio.BrokenResourceError):
+        await follow_size(lambda rows, columns: task.tell(size=[rows, columns]))

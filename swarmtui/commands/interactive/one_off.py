@@ -23,7 +23,6 @@ from swarmtui.agent.task.other_user import account_of, may_be_others, run_as
 from swarmtui.agent.task.ports import Ports, is_free
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.agent.task.sweep import MARK
-from swarmtui.agent.task.volumes import Volumes
 from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
 from swarmtui.objects.health import has_own_port
 from swarmtui.objects.identifiers import new_id
@@ -35,7 +34,6 @@ from swarmtui.objects.states import NodeRole
 
 __all__ = ["CannotRun", "Program", "Project", "as_user", "one_off"]
 
-NO_VOLUMES_YET = "the service's volumes need a cluster; create one with: swarmtui up"
 OF_CLUSTERS = (
     "SWARMTUI_CLUSTER",
     "SWARMTUI_NODE_STATE",
@@ -86,8 +84,6 @@ def one_off(
         task = _task(service, command)
         if project.manifest is not None:
             make_task_credentials(around, private)
-        elif _needs_volumes(task, around):
-            raise CannotRun(NO_VOLUMES_YET)
         program = make_program(task, around, _port(service, around.manifest), private, project.addresses)
         left_out = {MARK, *(() if project.manifest is not None else OF_CLUSTERS)}
         env = {key: value for key, value in program.env.items() if key not in left_out}
@@ -119,14 +115,6 @@ def _task(service: ServiceSpec, command: Sequence[str]) -> Task:
         spec=attrs.evolve(template, container_spec=container),
         ports=service.endpoint_spec.ports,
     )
-
-
-def _needs_volumes(task: Task, around: Surroundings) -> bool:
-    try:
-        Volumes(around.state_directory, task.spec.container_spec.labels).make(task.spec.container_spec)
-    except OSError:
-        return True
-    return False
 
 
 def _port(service: ServiceSpec, manifest: Manifest) -> int:

@@ -22,15 +22,16 @@ from swarmtui.agent.containers.executor import have_images
 from swarmtui.agent.containers.lifecycle import REMOVE_LIMIT_S
 from swarmtui.agent.containers.networks import prepare_networking
 from swarmtui.agent.containers.options import create_container
-from swarmtui.agent.containers.volumes import check_volumes, is_own_volume
+from swarmtui.agent.containers.volumes import check_volumes
 from swarmtui.agent.task.executor import TaskRejected, Tell
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.containers import engine_at
-from swarmtui.commands.interactive.one_off import NO_VOLUMES_YET, CannotRun, Project
+from swarmtui.commands.interactive.one_off import CannotRun, Project
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.engine.address import NoEngine, find_engine
+from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, NODE, TASK
 from swarmtui.engine.removal import remove_containers
 from swarmtui.objects.identifiers import new_id
@@ -53,12 +54,10 @@ class Request:
 @contextlib.asynccontextmanager
 async def one_off_container(
     service: ServiceSpec, request: Request, project: Project, shell: Mapping[str, str], tell: Tell
-) -> AsyncIterator[tuple[str, str]]:
-    """The engine's address and the id of a container that is made and not yet started. Raises CannotRun."""
+) -> AsyncIterator[tuple[Engine, str]]:
+    """The engine and the id of a container that is made and not yet started. Raises CannotRun."""
     around = project.surroundings(shell)
     task = Task(id=new_id(), service_id=new_id(), service_name=service.name, spec=service.task_template)
-    if project.manifest is None and any(is_own_volume(mount) for mount in task.spec.container_spec.mounts):
-        raise CannotRun(NO_VOLUMES_YET)
     labels = {CLUSTER: around.manifest.id or task.id, TASK: task.id}
     ports = (
         () if not request.publishes_ports else tuple(one for one in service.endpoint_spec.ports if _can_publish(one))
@@ -85,7 +84,7 @@ async def one_off_container(
                 async with _removed_afterwards(engine.address, labels, private):
                     container = await create_container(engine, name, config, task.spec, around)
                     await networking.connect(engine, container)
-                    yield engine.address, container
+                    yield engine, container
     except (NoEngine, NotReached, TaskRejected, OSError) as error:
         raise CannotRun(str(error)) from None
 

@@ -13,9 +13,9 @@ from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_c
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.interactive import containers
 from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.foreground_container import run_in_foreground
 from swarmtui.commands.interactive.one_off import CannotRun, Project
 from swarmtui.commands.interactive.one_off_container import Request, one_off_container
-from swarmtui.commands.machine.docker_command import docker_at
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ServiceSpec
@@ -26,7 +26,7 @@ ASKED_AT_ONCE = 32
 
 
 async def run_container(context: Context, service: ServiceSpec, request: Request, project: Project) -> int:
-    """Its exit code. The docker command brings it together with our streams and signals."""
+    """Run a one-off container in the foreground and return its exit code."""
 
     def tell(text: str, trouble: str = "") -> None:
         context.out.show(Note(text))
@@ -35,8 +35,7 @@ async def run_container(context: Context, service: ServiceSpec, request: Request
     grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
     try:
         async with one_off_container(service, request, project, shell, tell) as (engine, id):
-            argv = (*docker_at(engine, shell), "start", "--attach", "--interactive", id)
-            return await context.machine.run_program(argv, shell, grace_s)
+            return await run_in_foreground(engine, id, is_terminal=request.is_terminal, grace_s=grace_s)
     except CannotRun as error:
         raise FailedWith(str(error), CANNOT_RUN) from None
 

@@ -8,18 +8,20 @@ from __future__ import annotations
 
 import fcntl
 import signal
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import ExitStack, asynccontextmanager, suppress
-from functools import partial
 from pathlib import Path
 
 import attrs
 import trio
 
+from swarmtui.commands.deploy.apply_file import is_applied
+from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
 from swarmtui.commands.framework.output import Item, Line, Note, Output
+from swarmtui.commands.images.provide import provide_images
 from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
@@ -27,11 +29,14 @@ from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.service_health import trouble_of
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.bring_up import bring_up
+from swarmtui.commands.up.create import create_deployment
+from swarmtui.commands.up.prepare import prepare_project
 from swarmtui.commands.waiting.polling import STILL_S, Poller
 from swarmtui.commands.waiting.stop_start import say_stopped
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.dependencies import known_from, unmet, waits_for
-from swarmtui.objects.specs import Dependency, ServiceSpec
+from swarmtui.objects.records import Service
+from swarmtui.objects.specs import Dependency
 from swarmtui.project.selection import chosen
 
 
@@ -46,18 +51,17 @@ class _Aside:
 
 
 @asynccontextmanager
-async def dependencies_up(
-    context: Context, options: UpOptions, name: str, directory: Path, services: Mapping[str, ServiceSpec]
-) -> AsyncIterator[None]:
+async def dependencies_up(context: Context, options: UpOptions, name: str, plan: UpPlan) -> AsyncIterator[None]:
     """Keep the dependencies of the service `name` running. Raises CommandFailed if a required one does not come up."""
+    directory = plan.directory
     marker = Layout(directory).for_run
     context = attrs.evolve(context, out=_Aside(context.out))
-    needs = _Needs(context, directory, services, name)
+    needs = _Needs(context, options, plan, name)
     try:
         with ExitStack() as locks:
             _lock(marker, fcntl.LOCK_SH, locks)
             if not await needs.are_met():
-                await _unless_signalled(partial(needs.start, options))
+                await _unless_signalled(needs.start)
                 _lock(marker, fcntl.LOCK_SH, locks)  # it may be new
                 await _unless_signalled(needs.wait)
             yield
@@ -65,6 +69,13 @@ async def dependencies_up(
         with ExitStack() as locks, trio.CancelScope(shield=True):
             if _lock(marker, fcntl.LOCK_EX, locks) and context.machine.is_running(directory):
                 await shut_down(context, directory, context.machine.manifest(directory).name)
+
+
+async def create_for_run(context: Context, options: UpOptions, name: str) -> None:
+    """Create the cluster without starting it, because the volumes of the service `name` belong to one."""
+    context = attrs.evolve(context, out=_Aside(context.out))
+    options = attrs.evolve(options, names=(name,), no_deps=True, for_run=True, build=False, pull="")
+    create_deployment(context, options, await prepare_project(context, options))
 
 
 async def _unless_signalled(step: Callable[[], Awaitable[None]]) -> None:
@@ -95,9 +106,10 @@ def _lock(path: Path, kind: int, held: ExitStack) -> bool:
 class _Needs:
     """The dependencies of one service. One that was stopped by an order stays so: somebody may be running it by hand."""
 
-    def __init__(self, context: Context, directory: Path, services: Mapping[str, ServiceSpec], name: str) -> None:
-        self._context, self._directory, self._services, self._name = context, directory, services, name
-        self._direct = tuple(one for one in services[name].depends_on if one.service in services)
+    def __init__(self, context: Context, options: UpOptions, plan: UpPlan, name: str) -> None:
+        self._context, self._options, self._plan, self._name = context, options, plan, name
+        self._directory, self._services = plan.directory, plan.services
+        self._direct = tuple(one for one in plan.services[name].depends_on if one.service in plan.services)
         self._way_out = f"run it alone with: swarmtui run --no-deps {name}"
 
     async def are_met(self) -> bool:
@@ -109,12 +121,23 @@ class _Needs:
         there = [one for one in tables.services if one.name in names and not one.left_out]
         if len(there) < len(names) or self._unmet(tables) or self._trouble(tables, self._direct):
             return False
+        if await self._differ_from_file(there):
+            return False
         say_stopped(self._context, there)
         return True
 
-    async def start(self, options: UpOptions) -> None:
+    async def _differ_from_file(self, services: list[Service]) -> bool:
+        """Whether `up` would update one of these, because its settings or its built image have changed."""
+        if self._options.build or self._options.pull:
+            return True
+        assert self._plan.file is not None
+        file = attrs.evolve(self._plan.file, services={one.name: self._services[one.name] for one in services})
+        wanted = (await provide_images(self._context, file, self._plan.env_file.parent, self._options)).services
+        return not all(is_applied(wanted[one.name], one.spec) for one in services)
+
+    async def start(self) -> None:
         names = tuple(one.service for one in self._direct)
-        up = attrs.evolve(options, names=names, detach=True, wait_timeout=STILL_S, for_run=True)
+        up = attrs.evolve(self._options, names=names, detach=True, wait_timeout=STILL_S, for_run=True)
         try:
             await bring_up(self._context, up)
         except SomeFailed:

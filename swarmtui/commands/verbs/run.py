@@ -51,10 +51,25 @@ async def run_run(context: Context, arguments: Arguments) -> None:
     if name in services and services[name].depends_on and not arguments.flag("no_deps"):
         from swarmtui.commands.up.run_dependencies import dependencies_up  # all of `up`
 
-        async with dependencies_up(context, options, name, plan.directory, services):
+        async with dependencies_up(context, options, name, plan):
             await _run(context, arguments, plan)
-    else:
-        await _run(context, arguments, plan)
+        return
+    if name in services and (not plan.is_there or plan.copied) and _has_own_volumes(services[name]):
+        from swarmtui.commands.up.run_dependencies import create_for_run
+
+        await create_for_run(context, options, name)
+    await _run(context, arguments, plan)
+
+
+def _has_own_volumes(service: ServiceSpec) -> bool:
+    from swarmtui.agent.task.volumes import uses_volumes
+
+    container = service.task_template.container_spec
+    if not service.task_template.is_container:
+        return uses_volumes(container)
+    from swarmtui.agent.containers.volumes import is_own_volume  # loads an HTTP client
+
+    return any(map(is_own_volume, container.mounts))
 
 
 async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
@@ -138,10 +153,9 @@ def _service(name: str, described: dict[str, ServiceSpec], there: dict[str, Serv
     """As its tasks have it, unless the file says something else by now."""
     wanted, stands = described.get(name), there.get(name)
     if wanted is not None and stands is not None:
-        from swarmtui.commands.deploy.apply_file import FILE_LABEL, labelled
+        from swarmtui.commands.deploy.apply_file import is_applied
 
-        is_same = stands.labels.get(FILE_LABEL) == labelled(wanted).labels[FILE_LABEL]
-        return stands if is_same else wanted
+        return stands if is_applied(wanted, stands) else wanted
     found = wanted or stands
     if found is None:
         from swarmtui.parsing.tables import nearest
@@ -155,7 +169,7 @@ COMMANDS: tuple[Command, ...] = (
         name=("run",),
         summary="Run a one-off command in a service's environment",
         detail=(
-            "The command runs in this terminal with the service's variables and working directory, and its exit "
+            "The command runs in this terminal with the service's variables and working directory, and gets the signals that swarmtui gets. Its exit "
             "code is passed on. PORT is the service's published port if that is free (for example after `stop`), "
             "otherwise another free port. Everything is cleaned up afterwards. No cluster is needed; if one is "
             "running, the command can use its keys and locks, as tasks do. Dependencies are started first, and a "

@@ -68,13 +68,6 @@ async def test_the_exit_code_is_the_commands_and_nothing_is_left(order, said, tm
     assert failed.value.exit_code == 127
 
 
-async def test_a_service_with_volumes_needs_its_cluster(order, said, tmp_path):
-    (tmp_path / "cluster.toml").write_text('[services.db]\ncommand = ["ls", "{{.Volume \\"data\\"}}"]\n')
-    with pytest.raises(FailedWith, match=r"the service's volumes need a cluster; .* swarmtui up"):
-        await order("run db")
-    assert ".swarmtui" not in os.listdir(tmp_path)
-
-
 async def test_a_service_of_a_profile_is_there_when_it_is_named(order, said, tmp_path):
     describe(tmp_path, free_port())
     await order("run debug")

@@ -1,0 +1,86 @@
+"""Starts a container and connects it to this process's streams and signals until it exits.
+
+`docker start --attach` cannot do this for us: after a signal it exits with 0, and drops the rest of the output.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import signal
+from collections.abc import AsyncIterator
+from functools import partial
+
+import trio
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.interactive.local_terminal import follow_size, raw_terminal, read_input, write_all
+from swarmtui.commands.machine.child import SIGNALED
+from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
+from swarmtui.util.exception_groups import open_unwrapping_nursery
+
+TERMINATING = (signal.SIGTERM, signal.SIGHUP)
+FORWARDED = (*TERMINATING, signal.SIGINT, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2)
+INTERRUPTS_TO_KILL = 3  # as with `docker run`
+GRACE_MIN_S = 10.0  # Docker's default
+
+
+async def run_in_foreground(engine: Engine, id: str, *, is_terminal: bool, grace_s: float) -> int:
+    """Return the exit code of the container, which has been created but not started. Raises CommandFailed, EngineAway."""
+    numbers = [number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN]  # as under nohup
+    with trio.open_signal_receiver(*numbers) as signals, raw_terminal() if is_terminal else contextlib.nullcontext():
+        async with contextlib.aclosing(await engine.attach(id, is_terminal=is_terminal)) as attachment:
+            try:
+                await engine.start(id)
+            except EngineRefused as error:
+                raise CommandFailed(str(error)) from None
+            async with open_unwrapping_nursery() as nursery:
+                nursery.start_soon(_forward_signals, signals, engine, id, max(grace_s, GRACE_MIN_S))
+                nursery.start_soon(_forward_input, attachment)
+                if is_terminal:
+                    nursery.start_soon(follow_size, partial(_resize, engine, id))
+                code = await engine.wait(id) if await _forward_output(attachment) else SIGNALED + signal.SIGPIPE
+                nursery.cancel_scope.cancel()
+    return code
+
+
+async def _forward_signals(signals: AsyncIterator[int], engine: Engine, id: str, grace_s: float) -> None:
+    """A container's first process ignores the signals that it has no handler for, so it may have to be killed."""
+    interrupts = 0
+    with trio.CancelScope() as patience:
+        async for number in signals:
+            interrupts += number == signal.SIGINT
+            if interrupts == INTERRUPTS_TO_KILL:
+                break
+            if number in TERMINATING:
+                patience.deadline = min(patience.deadline, trio.current_time() + grace_s)
+            await _send(engine, id, signal.Signals(number))
+    await _send(engine, id, signal.SIGKILL)
+
+
+async def _send(engine: Engine, id: str, number: signal.Signals) -> None:
+    with contextlib.suppress(EngineRefused):  # the container has just exited
+        await engine.signal(id, number.name)
+
+
+async def _resize(engine: Engine, id: str, rows: int, columns: int) -> None:
+    with contextlib.suppress(EngineRefused):  # the container has just exited
+        await engine.resize(id, rows, columns)
+
+
+async def _forward_input(attachment: Attachment) -> None:
+    with contextlib.suppress(EngineAway):  # the container has exited without reading all of it
+        while data := await read_input():
+            await attachment.write(data)
+        attachment.end_input()
+
+
+async def _forward_output(attachment: Attachment) -> bool:
+    """Return True at the end of the output, or False if nobody reads it any more."""
+    # The engine resets the connection if input is left unread. If it has really gone, `wait` fails next.
+    with contextlib.suppress(EngineAway):
+        async for descriptor, data in attachment:
+            try:  # in a thread, so that signals are forwarded while a pipe is full
+                await trio.to_thread.run_sync(write_all, descriptor, data, abandon_on_cancel=True)
+            except BrokenPipeError:
+                return False
+    return True

@@ -1,0 +1,58 @@
+"""This process's standard streams and terminal, as `attach` and `run` connect them to another program."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import select
+import shutil
+import signal
+import termios
+import tty
+from collections.abc import Awaitable, Callable, Iterator
+
+import trio
+
+READ_BYTES = 64 * 1024
+STANDARD_INPUT, STANDARD_OUTPUT = 0, 1
+
+
+async def read_input() -> bytes:
+    """Return the next bytes of standard input, or b"" at its end."""
+    # A file or /dev/null is always ready. epoll refuses to wait for it with EPERM, and kqueue with EINVAL.
+    with contextlib.suppress(OSError):
+        await trio.lowlevel.wait_readable(STANDARD_INPUT)
+    try:
+        return os.read(STANDARD_INPUT, READ_BYTES)
+    except OSError:  # the terminal was closed
+        return b""
+
+
+def write_all(descriptor: int, data: bytes) -> None:
+    """Block until all data is written. Raises OSError."""
+    while data:
+        try:
+            data = data[os.write(descriptor, data) :]
+        except BlockingIOError:  # another program has made the stream non-blocking
+            select.select([], [descriptor], [])
+
+
+async def follow_size(resize: Callable[[int, int], Awaitable[None]]) -> None:
+    """Call `resize` with the terminal's rows and columns, now and whenever they change."""
+    with trio.open_signal_receiver(signal.SIGWINCH) as changes:
+        while True:
+            columns, rows = shutil.get_terminal_size()
+            await resize(rows, columns)
+            await anext(changes)
+
+
+@contextlib.contextmanager
+def raw_terminal() -> Iterator[None]:
+    """Deliver every key as input, including Ctrl-C."""
+    before = termios.tcgetattr(STANDARD_INPUT)
+    tty.setraw(STANDARD_INPUT, termios.TCSADRAIN)  # the default would discard what was typed ahead
+    try:
+        yield
+    finally:
+        with contextlib.suppress(termios.error):  # the terminal was closed
+            termios.tcsetattr(STANDARD_INPUT, termios.TCSADRAIN, before)
