@@ -89,6 +89,8 @@ def _no_toml(why: str, text: str) -> InvalidClusterFile:
     why = _PLACE.sub("", why).removesuffix(" (at end of document)")
     if "overwrite a value" in why or "twice" in why:
         why = f"{line[0].partition('=')[0].strip()[:80]!r} is defined twice; keep one"
+    elif "".join(line).startswith("```"):
+        why = "found a Markdown code fence; remove this line"
     elif any(quote in "".join(line) for quote in "“”„‘’"):
         why = "found typographic quotes; use \" or '"
     elif "\N{NO-BREAK SPACE}" in "".join(line):

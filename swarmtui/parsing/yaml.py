@@ -73,6 +73,8 @@ def _why(error: Any, lines: list[str]) -> str:
     problem = str(error.problem or error.context or "syntax error")
     if "\N{NO-BREAK SPACE}" in "".join(lines):
         return "found a no-break space, perhaps copied from a web page; use a regular space"
+    if "".join(lines[-1:]).startswith("```"):
+        return "found a Markdown code fence; remove this line"
     if "'\\t'" in problem:
         column = error.problem_mark.column
         if "".join(lines[-1:])[:column].strip():

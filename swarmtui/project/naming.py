@@ -42,13 +42,15 @@ def name_project(
     is_compose = is_yaml(files[0].name)
     asked = option or (environment.get(NAME_VARIABLE, "") if is_compose else "")
     source = "--project-name" if option else NAME_VARIABLE
-    wanted = asked or (_written_name(files, environment) if is_compose else "")
+    written = _written_name(files, environment) if is_compose else None
+    wanted = asked or ("" if written is None else _valid_name(written, directory))
     if existing is None:
         if asked:
             check_name(asked, source)
         project = compose_name(wanted or directory) if is_compose else ""
         # `name: ${COMPOSE_PROJECT_NAME:-shop}-dev` must not be interpolated again with its own result.
-        return Naming(wanted if asked or any(NAME_VARIABLE in file.text for file in files) else "", project)
+        overrides = wanted != written or bool(asked) or any(NAME_VARIABLE in file.text for file in files)
+        return Naming(wanted if overrides else "", project)
     if wanted in ("", existing.name, existing.compose_project):
         return Naming(wanted and existing.name, existing.compose_project)
     # swarmtui 0.5.0 ignored the variable, so its clusters must still start with it.
@@ -66,7 +68,15 @@ def compose_name(text: str) -> str:
     return re.sub("[^a-z0-9_-]", "", text.lower()).lstrip("_-")
 
 
-def _written_name(files: Sequence[FileText], environment: Mapping[str, str]) -> str:
+def _valid_name(written: str, directory: str) -> str:
+    """Compose accepts any `name`, and uses the directory's if nothing is left of it."""
+    try:
+        return check_name(written, "name")
+    except ValueError:
+        return compose_name(written) or compose_name(directory)
+
+
+def _written_name(files: Sequence[FileText], environment: Mapping[str, str]) -> str | None:
     """Read ahead of the other keys, which may refer to it as ${COMPOSE_PROJECT_NAME}."""
     for file in reversed(files):
         if is_yaml(file.name) and _MAY_HAVE_NAME.search(file.text):
@@ -74,4 +84,4 @@ def _written_name(files: Sequence[FileText], environment: Mapping[str, str]) -> 
                 for document in reversed(read_yaml(file.text, Source(file.name))):
                     if (name := document.get("name")) and isinstance(name.value, str):
                         return interpolate(name.value, environment, set())
-    return ""
+    return None

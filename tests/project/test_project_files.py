@@ -200,3 +200,8 @@ def test_a_container_runs_as_a_process_where_the_file_says_how() -> None:
     )
     assert (args(file), env(file)) == (("python", "app.py"), {"A": "1", "B": "3"})
     assert file.services["web"].task_template.container_spec.dir == ""
+
+
+@pytest.mark.parametrize("name", ["compose.yaml", "cluster.toml"])
+def test_a_markdown_fence_is_named(name: str) -> None:
+    assert refusal("```\n\n```\n", names=(name,)).endswith("found a Markdown code fence; remove this line")

@@ -50,7 +50,7 @@ class EnvFiles:
                 text = decode_text(read_user_file(self.start / os.path.expanduser(name)))
             except OSError as error:
                 raise CommandFailed(f"cannot read {source} {name}: {error.strerror or error}") from None
-            read = read_env_file(text, {**variables, **self.shell})
+            read = read_env_file(text, self.shell, variables)
             if read.faults:
                 raise CommandFailed(f"{source} {name}: {read.faults[0]}")
             variables |= read.variables

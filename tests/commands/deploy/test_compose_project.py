@@ -37,6 +37,8 @@ def cluster(compose_project: str) -> Manifest:
         ("", "b", {"name": "c"}, "b"),
         ("", "", {"name": "c"}, "c"),
         ("", "", {"name": "${COMPOSE_PROJECT_NAME:-c}-dev"}, "c-dev"),
+        ("", "", {"name": "My Shop.v2"}, "myshopv2"),
+        ("", "", {"name": "${UNSET}"}, "shop"),
         ("", "", {}, "shop"),
     ],
 )
@@ -82,3 +84,9 @@ def test_modes_follow_the_source_file(tmp_path: Path, source: int, secret: int |
     file = read(tmp_path, Choice(), services={"web": web}, secrets={"s": value}, configs={"c": value})
     spec = file.services["web"].task_template.container_spec
     assert [one.mode for one in (*spec.secrets, *spec.configs)] == [secret, 0o400, config]
+
+
+def test_a_later_env_file_sees_its_own_values_before_those_of_an_earlier_one(tmp_path: Path) -> None:
+    (tmp_path / "a.env").write_text("A=a\nB=a\n")
+    (tmp_path / "b.env").write_text("B=b\nNAME=$A$B\n")
+    assert read(tmp_path, Choice(env_files=("a.env", "b.env")), name="$NAME").name == "ab"
