@@ -74,5 +74,5 @@ def _whereabouts(task: Task, facts: Facts) -> str:
     if not task.slot:
         return f"{name} belongs to its node and is not replaced elsewhere."
     if why := why_not_moved(task, facts):
-        return f"{name} on {source} has not been replaced: {why}."
+        return f"{name} on {source} has no running replacement: {why}."
     return f"{name} ran on {source} and was replaced on {facts.node_name(slot_of(task, facts)[-1].node_id)}."

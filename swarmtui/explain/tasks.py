@@ -31,8 +31,14 @@ def slot_of(task: Task, facts: Facts) -> list[Task]:
 def why_not_moved(old: Task, facts: Facts) -> str:
     """Return why a task on a lost or drained node has no running replacement, or "" if it has one."""
     slot, node = slot_of(old, facts), facts.nodes.get(old.node_id)
+    failed = [task for task in slot if task.spec_version > old.spec_version and has_failed(task)]
     if slot[-1].id != old.id:
-        return _waits_for(slot[-1], slot, facts)
+        why = _waits_for(slot[-1], slot, facts)
+        if not why or not failed or slot[-1].status.state.is_terminal:
+            return why
+        count = "1 replacement has" if len(failed) == 1 else f"{len(failed)} replacements have"
+        last = failed[-1].status
+        return f"{count} failed ({last.error or f'exit {last.exit_code}'}), and {why}"
     if not facts.leader:
         return "there is no leader"
     if old.desired_state > TaskState.RUNNING and old.spec.restart_policy.condition is RestartCondition.NONE:
@@ -43,7 +49,7 @@ def why_not_moved(old: Task, facts: Facts) -> str:
         and node.spec.availability is not Availability.DRAIN
     ):
         return _patience(node.name, facts)
-    if failed := [task for task in slot if task.spec_version > old.spec_version and has_failed(task)]:
+    if failed:
         return _waits_for(failed[-1], slot, facts)
     return "the leader has not replaced it yet"
 
@@ -104,7 +110,7 @@ def _standing(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rule
         return f"{name} ended on {where} at {at} ({status.state.word.lower()}){error}.", rules.DESIRED_STATE
     if node is not None and status.state > TaskState.PENDING:
         why = why_not_moved(task, facts) if task.slot else "it belongs to its node"
-        stays = f" It has not been replaced: {why}." if why else ""
+        stays = f" It has no running replacement: {why}." if why else ""
         if node.status.state is not NodeState.READY or where not in facts.standings:
             text = (
                 f"{name} was last seen {status.state.word.lower()} on {where}, which the managers cannot reach.{stays}"

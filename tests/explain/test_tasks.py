@@ -102,3 +102,15 @@ def test_a_service_says_why_its_update_failed(state):
     facts = facts_of(started(1, 1))
     service = attrs.evolve(facts.services["id-web"], update_status=UpdateStatus(state, message="web.1: bad version"))
     assert "web.1: bad version" in explain_service(service, facts).answer[0]
+
+
+def test_replacements_that_crashed_are_named_before_the_restart_delay():
+    cluster = started(3, 1)
+    (task,) = cluster.running()
+    cluster.programs["web"] = Program(ends=0.1, code=3)
+    cluster.kill("n1")
+    cluster.run_until(lambda: sum(one.status.exit_code == 3 for one in cluster.tasks()) == 3)
+    cluster.run(0.1)
+    assert why_not_moved(task, facts_of(cluster)) == (
+        "3 replacements have failed (exit 3), and the restart delay has not elapsed"
+    )
