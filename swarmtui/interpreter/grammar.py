@@ -29,7 +29,9 @@ from swarmtui.version import __version__
 if TYPE_CHECKING:
     from swarmtui.commands.framework.command import Arguments, Command
 
-SYNONYMS = {"backup": "raft snapshot save FILE", "restore": "up --restore FILE"}
+SYNONYMS = {"backup": "raft snapshot save FILE", "restore": "up --restore FILE", "init": "up"}
+SUGGESTIONS_MAX = 2
+COMPOSE_PROGRAMS = ("compose", "docker-compose")
 
 
 class UsageProblem(Exception):
@@ -165,10 +167,12 @@ def words_after(prefix: tuple[str, ...]) -> tuple[str, ...]:
 def _nearest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str]) -> str:
     if not prefix and word in SYNONYMS:
         return f"; use: {PROGRAM} {SYNONYMS[word]}"
-    if near := _nearest(word, [choice for choice in choices if _may_be_meant(word, (*prefix, choice))]):
-        return near
-    elsewhere = [name for name in INDEX if word in name]
-    return f"; did you mean '{' '.join(elsewhere[0])}'?" if elsewhere and not prefix else ""
+    if not prefix and word in COMPOSE_PROGRAMS:
+        return f"; leave that word out, as in: {PROGRAM} up"
+    elsewhere = [repr(" ".join(name)) for name in INDEX if word in name[1:]]
+    if elsewhere and not prefix:
+        return f"; did you mean {' or '.join(elsewhere[:SUGGESTIONS_MAX])}?"
+    return _nearest(word, [choice for choice in choices if _may_be_meant(word, (*prefix, choice))])
 
 
 def _may_be_meant(word: str, name: tuple[str, ...]) -> bool:
@@ -283,7 +287,10 @@ def _no_such_option(command: Entry, error: click.NoSuchOption) -> str:
     if reason is None:
         text = _lower(error.format_message())
         values = [word.metavar for word in command.parameters if not word.flags]
-        if values and error.option_name[1:2].isdecimal():
+        first = error.option_name[1:2]
+        if command.words == "kill" and (first.isdecimal() or first.isupper()):  # a signal, as for kill(1)
+            text = f"{text.rstrip('.')}; kill always sends SIGKILL. To stop gracefully: {PROGRAM} stop TARGET"
+        elif command.name[0] == "kv" and first.isdecimal():
             text = (
                 f"{text.rstrip('.')}; put -- before a value that starts with a dash: {PROGRAM} {command.words} -- "
                 f"{' '.join(values)}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import partial
 
 SIMILAR = 0.6
 LOOSELY_SIMILAR = 0.5  # for very short names, such as n9 and n1
@@ -12,5 +13,8 @@ def did_you_mean(word: str, names: Iterable[str], show: Callable[[str], str] = s
     """Returns `did you mean replicas?`, or "" if no name is close. `show` formats the suggested name."""
     import difflib  # only needed for errors
 
-    close = difflib.get_close_matches(word, list(names), n=1, cutoff=cutoff)
+    names = list(names)
+    swapped = [name for name in names if sorted(name) == sorted(word)]  # difflib prefers a name with one letter less
+    closest = partial(difflib.get_close_matches, word, n=1, cutoff=cutoff)
+    close = closest(swapped) or closest(names)
     return f"did you mean {show(close[0])}?" if close else ""

@@ -65,7 +65,15 @@ def test_lines_become_orders(line, name, values):
 @pytest.mark.parametrize(
     ("line", "sentence"),
     [
-        ("statsu", "unknown command 'statsu'; did you mean 'stats'? See 'swarmtui --help'"),
+        ("statsu", "unknown command 'statsu'; did you mean 'status'? See 'swarmtui --help'"),
+        ("stauts", "did you mean 'status'?"),
+        ("inspect web", "did you mean 'node inspect' or 'service inspect'?"),
+        ("init", "unknown command 'init'; use: swarmtui up."),
+        ("compose up -d", "unknown command 'compose'; leave that word out, as in: swarmtui up."),
+        ("docker-compose up", "leave that word out"),
+        ("kill -9 web", "no such option '-9'; kill always sends SIGKILL. To stop gracefully: swarmtui stop TARGET."),
+        ("kill -TERM web", "kill always sends SIGKILL"),
+        ("logs -5 web", "no such option '-5'. See"),
         ("stat", "unknown command 'stat'; did you mean 'stats'?"),
         ("put", "did you mean 'kv put'?"),  # and not: did you mean 'cut'?
         ("kil n1", "unknown command 'kil'; did you mean 'kill'?"),
