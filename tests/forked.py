@@ -24,7 +24,7 @@ from importlib import import_module
 from pathlib import Path
 
 from swarmtui.datadir.layout import Layout
-from swarmtui.host.forking import early
+from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.program import command
 
 LAZY = (
@@ -107,7 +107,7 @@ def forks(**variables: str) -> Forks:
     """The server whose interpreter has begun with these further variables. It ends with this process."""
     ours, theirs = socket.socketpair()
     with theirs:
-        argv = command(__name__, *early.TITLE_ROOM)
+        argv = command(__name__, *TITLE_ROOM)
         return Forks(ours, subprocess.Popen(argv, stdin=theirs, stdout=subprocess.DEVNULL, env=os.environ | variables))
 
 
@@ -156,7 +156,6 @@ def _become_program(channel: int, requests: int, out: int, err: int) -> None:
         os.setsid()
         os.close(requests)
     elif FORKS_HOSTS:
-        early.begin = lambda: None
         start._spawn = Forks(socket.socket(fileno=requests)).spawn_host
     code = 0
     try:

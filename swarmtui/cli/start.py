@@ -34,11 +34,7 @@ def main() -> int:
         if status is not None:
             os._exit(status)  # there is nothing to tidy up
     gc.disable()  # until all is imported
-    is_up = words[:1] == ["up"] and not {"-h", "--help"}.intersection(words)
-    if is_up:
-        from swarmtui.host.forking import early
-
-        early.begin()
+    if words[:1] == ["up"]:
         gc.set_threshold(UP_COLLECTS_AFTER)
     if asks_what_fits(words):
         from swarmtui.interpreter.completion import answer

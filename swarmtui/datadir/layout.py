@@ -9,7 +9,6 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.datadir.host_lock import LOG_NAME
 from swarmtui.objects.manifest import NodeEntry, raft_directory
 
 CLUSTER_FILE_NAME = "cluster.toml"  # beside the directory, unless another one was named
@@ -46,7 +45,7 @@ class Layout:
 
     @property
     def host_log(self) -> Path:
-        return self.directory / LOG_NAME
+        return self.directory / "host.log"
 
     @property
     def processes(self) -> Path:

@@ -17,10 +17,9 @@ import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from swarmtui.datadir.host_lock import LOCK_NAME, LOCKED_STATUS, LOG_NAME
-from swarmtui.host.forking.early import AWAITED, TITLE_ROOM, awaited_directory
+from swarmtui.datadir.host_lock import LOCK_NAME, LOCKED_STATUS
 from swarmtui.host.forking.fork_server import NODE_PROGRAM, WARM, prepare, start_fork_server
-from swarmtui.host.forking.forks import set_title
+from swarmtui.host.forking.forks import TITLE_ROOM, set_title
 from swarmtui.platforms import IS_LINUX
 from swarmtui.program import command as program_command
 from swarmtui.util.descriptors import raise_limit
@@ -50,13 +49,6 @@ def main(
         return 2
     _forget_signals()
     forks = bool(program) and IS_LINUX
-    prepared = None
-    if words == [AWAITED]:
-        prepared = prepare(program, warm) if forks else None
-        words = [awaited_directory()]
-        if not words[0]:
-            return 0
-        _write_to_log(Path(words[0]))
     directory = Path(words[0]).resolve()
     if len(words) < len(arguments):
         set_title(f"{sys.executable} -m swarmtui.host {directory}")
@@ -67,22 +59,12 @@ def main(
         return 1
     if not _locked(lock):
         return LOCKED_STATUS
-    fork_server = start_fork_server(prepared or prepare(program, warm)) if forks else None
+    fork_server = start_fork_server(prepare(program, warm)) if forks else None
     raise_limit()  # after it: nodes begin with what the user gave, and raise that themselves
 
     from swarmtui.host.process import serve_directory
 
     return serve_directory(directory, command, fork_server)
-
-
-def _write_to_log(directory: Path) -> None:
-    """The standard streams, as `start` hands them to a host whose directory it knows."""
-    null = os.open(os.devnull, os.O_RDONLY)
-    log = os.open(directory / LOG_NAME, os.O_WRONLY | os.O_APPEND | os.O_CREAT, PRIVATE_FILE)
-    for standard, descriptor in enumerate((null, log, log)):
-        os.dup2(descriptor, standard)
-    os.close(null)
-    os.close(log)
 
 
 def _forget_signals() -> None:

@@ -17,7 +17,7 @@ from swarmtui.agent.task.sweep import find_marked
 from swarmtui.commands.machine.start_host import ensure_host
 from swarmtui.datadir.host_info import HostInfo, running_host
 from swarmtui.datadir.layout import Layout
-from swarmtui.host.forking.early import TITLE_ROOM
+from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.objects.manifest import Manifest
 from swarmtui.program import command as program_command
 from swarmtui.project.cluster_file import ClusterFile, bare_cluster_file

@@ -14,7 +14,7 @@ from swarmtui.datadir.files import PRIVATE_FILE, last_line
 from swarmtui.datadir.host_info import HostInfo, is_held, is_same, read_info, running_host, served_directory
 from swarmtui.datadir.host_lock import LOCKED_STATUS
 from swarmtui.datadir.layout import Layout, locate
-from swarmtui.host.forking import early
+from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.program import command as program_command
 
 START_LIMIT_S = 20.0
@@ -28,7 +28,7 @@ class HostFailed(Exception):
 
 
 def host_command(directory: Path) -> Sequence[str]:
-    return program_command("swarmtui.host", str(directory), *early.TITLE_ROOM)
+    return program_command("swarmtui.host", str(directory), *TITLE_ROOM)
 
 
 async def ensure_host(
@@ -44,7 +44,6 @@ async def ensure_host(
         while True:
             info = running_host(directory)
             if info is not None:
-                early.dismiss()
                 return info
             if started is None:
                 started = _spawn(layout, command)
@@ -105,8 +104,6 @@ def _spawn(layout: Layout, command: Callable[[Path], Sequence[str]]) -> subproce
     except OSError as error:
         raise HostFailed(f"{layout.directory} is not writable: {error.strerror}") from None
     try:
-        if command is host_command and (begun := early.take(layout.directory)) is not None:
-            return begun
         # It goes on for long, and must not stand in a directory that may have to be removed.
         return subprocess.Popen(
             command(layout.directory), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/", start_new_session=True

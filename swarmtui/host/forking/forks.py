@@ -9,6 +9,11 @@ import signal
 import sys
 from pathlib import Path
 
+from swarmtui.platforms import IS_LINUX
+
+TITLE_ROOM = (" " * 4096,) if IS_LINUX else ()
+"""The last argument of a host. It makes room for the titles of its forks, which overwrite its command line."""
+
 ENDING_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 
 
