@@ -6,6 +6,7 @@ import sys
 import textwrap
 from collections.abc import Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
 from tests.container_engine import OwnEngine
 from tests.sequences.checks import Checker
@@ -14,7 +15,8 @@ from tests.sequences.driver import Driver, Finding, driving
 from tests.sequences.generator import Step, generate
 from tests.sequences.projects import Variant
 
-THIS_CHECKOUT = (sys.executable, "-m", "swarmtui")
+ROOT = Path(__file__).parents[2]
+THIS_CHECKOUT = ("env", f"PYTHONPATH={ROOT}", sys.executable, "-m", "swarmtui")
 PREAMBLE = """\
 set -m; exec </dev/null; checkout=$PWD; cd "$(mktemp -d)"
 mkdir shared; touch shared/journal; cp "$checkout/tests/sequences/program.sh" shared"""
