@@ -153,6 +153,11 @@ class Agent:
             return TaskSurroundings(refused=f"{self._name(runner.task)} is not running")
         return TaskSurroundings(found.environment, found.directory, found.socket, found.is_terminal, found.reads)
 
+    @property
+    def is_behind(self) -> bool:
+        """True until the leader knows the state of every task of this node."""
+        return not (self._leader_session.open and self._reports.settled)
+
     def output(
         self, task_id: str, tail: int = 1000, follow: bool = False, since: float = 0.0
     ) -> AsyncIterator[OutputLines]:

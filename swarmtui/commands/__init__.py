@@ -11,6 +11,7 @@ parameters, help, risk) and a function `run(context, arguments)`. That function 
     query/           resolves targets, determines health and builds listings
     logs/            reads and merges task output
     waiting/         waits for services, jobs and the cluster
+    progress/        the progress lines of `up` and `down`
     up/              the steps of `up`
     deploy/          applies a project or stack to the cluster
     docker_swarm/    runs commands on a real Docker swarm (`--docker`)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
+PULLING = "pulling"  # the first word of a task's message during a pull
+
 
 class PullProgress:
     """Feed each of the engine's objects to `add`; `text` is where it stands."""
@@ -25,4 +27,4 @@ class PullProgress:
     @property
     def text(self) -> str:
         came, total = (sum(sizes) for sizes in zip(*self._layers.values(), strict=True)) if self._layers else (0, 0)
-        return f"pulling {self._image}" + (f": {came / 1e6:.0f} of {total / 1e6:.0f} MB" if total else "")
+        return f"{PULLING} {self._image}" + (f": {came / 1e6:.0f} of {total / 1e6:.0f} MB" if total else "")

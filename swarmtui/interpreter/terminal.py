@@ -1,6 +1,6 @@
 """Writes command results to standard output, and notes and progress to standard error.
 
-Progress redraws itself on a terminal, and elsewhere says one line when its figures change. A table is cut to the width of
+A table is cut to the width of
 a terminal, never in a pipe. What a stream's encoding cannot say is replaced, never an error. Of what programs print only
 colours reach a terminal (`screen_text`); into a pipe or a file it goes as it is.
 """
@@ -27,24 +27,17 @@ from swarmtui.commands.framework.output import (
     Listing,
     Note,
     Progress,
-    SlotMark,
+    ProjectProgress,
 )
-from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, fill, listing_lines, table_lines, to_json
+from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, fill, listing_lines, to_json
+from swarmtui.interpreter.progress import LiveProgress, PlainProgress
 from swarmtui.interpreter.streams import replace_unsayable
 from swarmtui.util.screen_text import for_terminal, one_line
 
 PROGRAM = "swarmtui"
 INSPECT_INDENT = 4  # docker's
-SLOTS_SHOWN_MAX = 20  # a line each, as docker: beyond, only the sum
 
-_UP_AND_CLEAR = "\x1b[{count}F\x1b[J"
 _FRESH_SCREEN = "\x1b[H\x1b[J"
-_COLOURS: Mapping[SlotMark, str] = {
-    SlotMark.RUNNING: "\x1b[32m",
-    SlotMark.FAILED: "\x1b[31m",
-    SlotMark.MOVING: "\x1b[33m",
-    SlotMark.WAITING: "",
-}
 _RESET = "\x1b[0m"
 _SHADES = ("36", "33", "32", "35", "34", "96", "93", "92", "95", "94")  # red says that something is wrong
 
@@ -70,8 +63,12 @@ class Terminal:
     redraws: bool = False  # and one that obeys cursor movements
     colours: bool = False  # of progress
     shades: bool = False  # of answers
-    _drawn: int = attrs.field(init=False, default=0)  # lines of progress on the screen
-    _said: str = attrs.field(init=False, default="")
+    _live: LiveProgress = attrs.field(init=False)
+    _plain: PlainProgress = attrs.field(init=False)
+
+    def __attrs_post_init__(self) -> None:
+        self._live = LiveProgress(self.error, colours=self.colours, ascii_only=self.form.ascii_only, columns=self.width)
+        self._plain = PlainProgress(self.error)
 
     def show(self, item: Item) -> None:
         try:
@@ -82,10 +79,13 @@ class Terminal:
             raise OutputLost.of(error) from error
 
     def _show(self, item: Item) -> None:
-        if isinstance(item, Progress):
-            self._progress(item)
+        if isinstance(item, Progress | ProjectProgress):
+            if self.redraws:
+                self._live.show(item)
+            elif self.form.style is not Style.JSON:
+                self._plain.show(item)
             return
-        self._erase()
+        self._live.erase()
         match item:
             case Listing():
                 if self.form.style is Style.TEMPLATE:
@@ -107,16 +107,18 @@ class Terminal:
             case Failure():
                 self._say(f"{PROGRAM}: {one_line(item.text)}")
         self.out.flush()
+        if not isinstance(item, Document):  # below a flood of task output, the next update draws it
+            self._live.redraw()
 
     def fail(self, text: str) -> None:
         """The one line that says what happened and what next; of several errors each has its own, indented below the first."""
-        self._erase()
+        self._live.close()
         if text:
             lines = [one_line(line) for line in text.split("\n") if line.strip()]
             self._say(f"{PROGRAM}: " + "\n  ".join(lines))
 
     def close(self) -> None:
-        self._erase()
+        self._live.close()
 
     def _document(self, item: Document) -> None:
         for_people = self.form.style in (Style.TABLE, Style.PLAIN)
@@ -184,51 +186,6 @@ class Terminal:
             return {key: self._fit(one) for key, one in value.items()}
         return [self._fit(one) for one in value] if isinstance(value, (list, tuple)) else value
 
-    # ------------------------------------------------------------------------------------------------------- progress
-
-    def _progress(self, progress: Progress) -> None:
-        if self.form.style is Style.JSON and not self.redraws:
-            return
-        if self.redraws:
-            self._redraw(progress)
-            return
-        text = progress.text or next((f"{slot.name}: {slot.text}" for slot in progress.slots if slot.trouble), "")
-        said = f"{progress.title}: {progress.running} of {progress.wanted} {progress.word}" + _after(text)
-        if said != self._said:
-            self._said = said
-            self._say(one_line(said))
-
-    def _redraw(self, progress: Progress) -> None:
-        lines = [
-            f"overall progress: {progress.running} out of {progress.wanted} {progress.unit}{_after(one_line(progress.text))}"
-        ]
-        if len(progress.slots) <= SLOTS_SHOWN_MAX:
-            rows = [(f"{slot.name}:", one_line(slot.text)) for slot in progress.slots]
-            painted = [self._painted(slot.mark) for slot in progress.slots]
-            lines += [
-                f"{before}{line}{after}"
-                for line, (before, after) in zip(table_lines(rows, (), None), painted, strict=True)
-            ]
-        width = (self.width or 80) - 1
-        drawn = "".join(f"{_fit(line, width)}\n" for line in lines)
-        if self._drawn and drawn == self._said and not progress.done:
-            return
-        self._erase()
-        self._said = drawn
-        self.error.write(drawn)
-        self.error.flush()
-        self._drawn = 0 if progress.done else len(lines)
-
-    def _painted(self, mark: SlotMark) -> tuple[str, str]:
-        colour = _COLOURS[mark] if self.colours else ""
-        return (colour, _RESET) if colour else ("", "")
-
-    def _erase(self) -> None:
-        if self._drawn:
-            self.error.write(_UP_AND_CLEAR.format(count=self._drawn))
-            self.error.flush()
-            self._drawn = 0
-
 
 def _put(stream: IO[str], data: bytes) -> None:
     """Bytes as they are, where the stream takes them."""
@@ -239,18 +196,6 @@ def _put(stream: IO[str], data: bytes) -> None:
         stream.flush()
         buffer.write(data)
         buffer.flush()
-
-
-def _after(text: str) -> str:
-    return f" ({text})" if text else ""
-
-
-def _fit(line: str, width: int) -> str:
-    """A line that wraps could not be erased: cut it. Its colours count for nothing and are kept at both ends."""
-    if line.startswith("\x1b["):
-        start = line.index("m") + 1
-        return f"{line[:start]}{line[start : -len(_RESET)][:width]}{_RESET}"
-    return line[:width]
 
 
 def shell_terminal(form: Format, *, quiet: bool, environment: Mapping[str, str]) -> Terminal:

@@ -81,6 +81,7 @@ class NodeReport:
     store_index: int = 0  # of a worker too: the index of what it was assigned
     learners: tuple[tuple[str, str], ...] = ()  # (id, name): they receive the log and do not vote
     pace: float = 1.0  # of slow motion, which stretches the time limits in calls as well
+    is_behind: bool = False  # its agent has no session, or task states that the leader has not acknowledged
 
 
 @attrs.define

@@ -102,7 +102,7 @@ class FakeMachine:
     def is_running(self, directory: Path) -> bool:
         return self.cluster is not None and self.cluster.running
 
-    async def ensure_host(self, directory: Path) -> None:
+    async def ensure_host(self, directory: Path, timeout_s: float = 0.0) -> None:
         assert self.cluster is not None
         self.cluster.running = True
 

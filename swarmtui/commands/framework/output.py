@@ -121,7 +121,26 @@ class Progress:
     word: str = "ready"  # as what
 
 
-Item = Listing | Document | Inspection | Line | Note | Failure | Progress
+@attrs.frozen
+class ProgressLine:
+    """How far a service or the cluster is. The mark RUNNING means that it has reached its goal."""
+
+    name: str
+    mark: SlotMark
+    state: str  # `starting`, `healthy`: a pipe gets a line whenever this changes
+    detail: str = ""
+
+
+@attrs.frozen
+class ProjectProgress:
+    """Where `up` or `down` stands. Each replaces the one before it; `done` is the last."""
+
+    title: str
+    lines: tuple[ProgressLine, ...]
+    done: bool = False
+
+
+Item = Listing | Document | Inspection | Line | Note | Failure | Progress | ProjectProgress
 
 
 class Output(Protocol):

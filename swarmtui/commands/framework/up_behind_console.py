@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 import attrs
 
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.output import Progress, Recorder
+from swarmtui.commands.framework.output import ProjectProgress, Recorder
 
 PATIENCE_S = 5.0  # for all to be well: what is not well by then is seen best in the console
 
@@ -40,7 +40,7 @@ class RestOfUp:
     async def finish(self, context: Context, arguments: Arguments) -> None:
         """The console is closed. Who left it at once gets the whole cluster all the same."""
         for item in self.said.items:
-            if not isinstance(item, Progress):
+            if not isinstance(item, ProjectProgress):
                 context.out.show(item)
         if self.error is not None:
             raise self.error

@@ -121,11 +121,11 @@ class ThisMachine:
 
         return running_host(directory) is not None
 
-    async def ensure_host(self, directory: Path) -> None:
-        from swarmtui.commands.machine.start_host import HostFailed, ensure_host
+    async def ensure_host(self, directory: Path, timeout_s: float = 0.0) -> None:
+        from swarmtui.commands.machine.start_host import START_LIMIT_S, HostFailed, ensure_host
 
         try:
-            await ensure_host(directory)
+            await ensure_host(directory, limit_s=max(timeout_s, START_LIMIT_S))
         except HostFailed as error:
             raise CommandFailed(str(error)) from None
 

@@ -5,12 +5,14 @@ To add an option, declare it in `verbs.up` and add a field with the same name he
 
 from __future__ import annotations
 
+import math
+
 import attrs
 
 from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.errors import WrongUsage
 
-WAIT_TIMEOUT_S = 30.0
+WAIT_TIMEOUT_S = 30.0  # without --wait-timeout
 FOREGROUND_OPTIONS = ("exit_code_from", "abort_on_container_exit", "abort_on_container_failure", "foreground")
 
 
@@ -42,7 +44,7 @@ class UpOptions:
     remove_orphans: bool = False
     scale: tuple[tuple[str, int], ...] = ()
     reset: tuple[str, ...] = ()
-    wait_timeout: float = WAIT_TIMEOUT_S
+    wait_timeout: float | None = None
 
     # What to do afterwards
     detach: bool = False
@@ -74,6 +76,21 @@ class UpOptions:
     @property
     def in_foreground(self) -> bool:
         return any(getattr(self, name) for name in FOREGROUND_OPTIONS)
+
+    @property
+    def awaits_exit(self) -> bool:
+        """Whether the exit code of `up` is that of a task."""
+        return bool(self.exit_code_from) or self.abort_on_container_exit or self.abort_on_container_failure
+
+    @property
+    def timeout_s(self) -> float:
+        """How long to wait without progress. As in Compose, 0 means no limit."""
+        return WAIT_TIMEOUT_S if self.wait_timeout is None else self.wait_timeout or math.inf
+
+    @property
+    def allows_slow_starts(self) -> bool:
+        """Whether health checks and one-shot services extend the timeout. They never extend one that the user typed."""
+        return self.wait_timeout is None or self.for_run
 
     @property
     def project_words(self) -> tuple[str, ...]:

@@ -13,26 +13,28 @@ from swarmtui.commands.deploy.apply_file import apply_file, differing_nodes, dif
 from swarmtui.commands.deploy.orphans import remove_orphans
 from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.output import Failure, Line, Note
+from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import only_way, way_back
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.free_ports import apply_with_free_port
 from swarmtui.commands.up.recreate import mark_for_recreation, recreate
-from swarmtui.commands.waiting.cluster import OFF, HealthWait, once_it_answers, status_now, summary, why_off
+from swarmtui.commands.waiting.cluster import OFF, HealthWait, is_away, once_it_answers, status_now, summary, why_off
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.stop_start import release_held, start_if_all_stopped, start_lost, start_or_say
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.specs import with_tasks_anew
-from swarmtui.objects.states import NodeState, TaskState
+from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.loader import is_yaml
 from swarmtui.wire.codec import prepare
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 
 FIRST_POLL_S = 0.01  # a single manager leads as soon as it listens
-REGISTRATION_LIMIT_S = 3.0
+REGISTRATION_LIMIT_S = 20.0
 
 
 async def apply_and_wait(
@@ -44,7 +46,8 @@ async def apply_and_wait(
     """Apply the project once there is a leader, wait until it is healthy, and return the number of failures.
 
     Raises CommandFailed after --wait-timeout without progress. `patience_s` limits the wait for health without failing."""
-    plan, limit_s = deployment.plan, deployment.options.wait_timeout
+    plan, limit_s = deployment.plan, deployment.options.timeout_s
+    progress = UpProgress(context.out, deployment.manifest.name)
     missing: list[str] = ["no answer from any node"]
     applied, refused = False, 0
     with trio.move_on_after(limit_s) as waiting:
@@ -54,13 +57,15 @@ async def apply_and_wait(
 
         await once_it_answers(context, missing, partial(_start_all, context))
         prepare(NodeReport, Records, Propose, Proposed)  # while the nodes start
-        await once_it_answers(context, missing, partial(_wait_for_leader, context, missing))
-        if not deployment.was_running and len(deployment.manifest.nodes) > 1:
-            await once_it_answers(context, missing, partial(_wait_for_registrations, context))
+        await once_it_answers(context, missing, partial(_wait_for_leader, context, missing, progress))
+        if not deployment.was_running:
+            moved(trio.current_time())
+            await once_it_answers(context, missing, partial(_wait_for_registrations, context, missing, progress))
+            moved(trio.current_time())
         file = plan.file_to_apply
         counted = file.services if file is not None else None
         # Created before the file is applied, because a service can fail while others are still being written.
-        health = HealthWait(context, missing, plan.env_file, counted, moved)
+        health = HealthWait(context, missing, plan.env_file, deployment.options, progress, counted, moved)
         if file is not None:
             refused = await _apply(context, deployment, file, missing)
         await release_held(context)
@@ -72,10 +77,12 @@ async def apply_and_wait(
             while outcome.troubles and (lost := await start_lost(context, untried)):
                 untried -= lost
                 outcome = await health.wait()
+            progress.finish()
             for text in outcome.failures:
                 context.out.show(Failure(text))
-            context.out.show(Line(await summary(context, outcome)))
+            context.out.show(Line(await summary(context, outcome, refused)))
             return refused + len(outcome.failures)
+    progress.finish()
     if applied and patience_s < math.inf:
         context.out.show(Note(f"not healthy yet: {'; '.join(missing)}"))
         return refused
@@ -130,7 +137,7 @@ async def _start_all(context: Context) -> None:
                 continue  # it is refused from now on, and named with what helps
 
 
-async def _wait_for_leader(context: Context, missing: list[str]) -> None:
+async def _wait_for_leader(context: Context, missing: list[str], progress: UpProgress) -> None:
     async for _ in Poller(FIRST_POLL_S):
         status = await status_now(context)
         if status is not None and status.leader is not None and status.quorum.held:
@@ -140,15 +147,27 @@ async def _wait_for_leader(context: Context, missing: list[str]) -> None:
             leader = "no leader" if quorum.known else "leader unknown"
             missing[:] = [f"{leader}, {quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"]
             await _give_up_on_lost(context, status, needed=quorum.needed)
+        progress.waits_for_cluster("waiting for a leader")
 
 
-async def _wait_for_registrations(context: Context) -> None:
-    """Give the nodes a moment to register with the leader: the scheduler spreads tasks only over those that have."""
+async def _wait_for_registrations(context: Context, missing: list[str], progress: UpProgress) -> None:
+    """Wait until the nodes have registered and told the leader what became of their tasks.
+
+    Until then the store describes the previous run: tasks that were killed seem to run, and a new task can be assigned to a node
+    that is about to be marked down. The scheduler also spreads tasks only over nodes that have registered."""
+    awaited = [node.name for node in context.cluster.manifest.nodes]
     with trio.move_on_after(REGISTRATION_LIMIT_S):
         async for _ in Poller(FIRST_POLL_S):
-            nodes = (await fetch(context, "node")).nodes
-            if nodes and all(node.status.state is not NodeState.UNKNOWN for node in nodes):
-                return
+            reports = await together(*(partial(context.cluster.report, name) for name in awaited))
+            awaited = [name for name, one in zip(awaited, reports, strict=True) if one is None or one.is_behind]
+            if awaited:
+                host = await context.cluster.host.report()
+                awaited = [node.name for node in host.nodes if node.name in awaited and not is_away(node, host)]
+            if not awaited:
+                break
+            missing[:] = [f"{name} has not registered" for name in awaited]
+            progress.waits_for_cluster(f"waiting for {', '.join(awaited)}")
+        await fetch(context, "node", consistent=True)  # later reads are at least as new
 
 
 async def _give_up_on_lost(context: Context, status: ClusterStatus, needed: int) -> None:

@@ -47,8 +47,10 @@ async def _up_in_foreground(context: Context, deployment: Deployment) -> None:
     from swarmtui.commands.up.apply import apply_and_wait
     from swarmtui.commands.up.foreground import stay
 
-    start, apply = partial(_start, deployment=deployment), partial(apply_and_wait, deployment=deployment)
-    await stay(context, deployment, start, apply)
+    async def apply(context: Context, on_applied: Callable[[], None]) -> int:
+        return await apply_and_wait(context, deployment, on_applied=on_applied)
+
+    await stay(context, deployment, partial(_start, deployment=deployment), apply)
 
 
 async def _up_with_console(context: Context, deployment: Deployment) -> None:
@@ -84,7 +86,7 @@ async def _up_detached(context: Context, deployment: Deployment) -> None:
 
 async def _start(context: Context, deployment: Deployment) -> None:
     """Start the host, or upgrade it if it runs an older version."""
-    plan = deployment.plan
+    plan, timeout_s = deployment.plan, deployment.options.timeout_s
     was_running = context.machine.is_running(plan.directory)
     if not os.access(plan.directory, os.W_OK):
         said = f"{plan.directory} is not writable: {permit(plan.directory)}"
@@ -92,10 +94,10 @@ async def _start(context: Context, deployment: Deployment) -> None:
             raise CommandFailed(said)
         context.out.show(Note(f"{said}; otherwise its managers will eventually fail"))
     context.interrupted = STILL_RUNNING if was_running else MAY_START
-    await together(partial(context.machine.ensure_host, plan.directory), _import_the_rest)
+    await together(partial(context.machine.ensure_host, plan.directory, timeout_s), _import_the_rest)
     context.interrupted = STILL_RUNNING
     if was_running:
-        await take_over(context, plan, deployment.manifest.name)
+        await take_over(context, plan, deployment.manifest.name, timeout_s)
     if why_not := context.machine.register(plan.directory):
         context.out.show(Note(why_not))
 

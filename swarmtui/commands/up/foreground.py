@@ -14,6 +14,7 @@ from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, exit_code_of
 from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output
 from swarmtui.commands.logs.task_output import show_logs
+from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment
@@ -23,6 +24,8 @@ from swarmtui.util.exception_groups import leading_error
 AGAIN_S = 1.0  # before output that could not be followed is followed again
 
 Step = Callable[[Context], Awaitable[object]]
+BringUp = Callable[[Context, Callable[[], None]], Awaitable[object]]
+"""Applies the project, says so by the call, and waits for health."""
 
 
 class _WhileSeen:
@@ -55,15 +58,16 @@ class _TillItStops:
             self._out.show(item)
 
 
-async def stay(context: Context, deployment: Deployment, start: Step, bring_up: Step) -> None:
+async def stay(context: Context, deployment: Deployment, start: Step, bring_up: BringUp) -> None:
     """Start the cluster, show all output, and shut down on a signal or when the service of --exit-code-from exits.
 
-    Raises SomeFailed with that service's exit code unless it is 0."""
+    Raises SomeFailed with that service's exit code unless it is 0. A run that is cut short never counts as a success."""
     directory, name = deployment.plan.directory, deployment.manifest.name
-    over, code = trio.Event(), 0
+    options, over, applied = deployment.options, trio.Event(), trio.Event()
+    code = 1 if options.awaits_exit else 0
     seen = attrs.evolve(context, out=_WhileSeen(context.out, over.set))
     watched = attrs.evolve(seen, out=_TillItStops(seen.out, over))
-    endings = Endings(context.wall(), deployment.options)
+    endings = Endings(context.wall(), options)
 
     async def show_all() -> None:
         await _unless(over, start, watched)
@@ -72,10 +76,23 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
         async with context.machine.connect(directory) as cluster, trio.open_nursery() as nursery:
             inner = attrs.evolve(watched, found=cluster)
             nursery.start_soon(watch_endings, inner)
-            endings.cannot_start = not await _unless(over, partial(_goes_well, bring_up), inner)
-            while True:
-                await _goes_well(partial(_follow_output, deployment.options), inner)
-                await trio.sleep(AGAIN_S)
+            nursery.start_soon(follow_output, inner)
+            went_well = await _unless(over, partial(_goes_well, lambda one: bring_up(one, applied.set)), inner)
+            endings.cannot_start = not went_well
+            applied.set()
+
+    async def follow_output(inner: Context) -> None:
+        await applied.wait()  # not only once all is healthy: a slow start is when the output matters most
+        while True:
+            await _goes_well(partial(_follow_output, options), inner)
+            await trio.sleep(AGAIN_S)
+
+    async def watch_signals(signals: AsyncIterator[int]) -> None:
+        nonlocal code
+        async for number in signals:
+            if options.awaits_exit and not over.is_set():
+                code = SIGNALED + number
+            over.set()
 
     async def watch_endings(inner: Context) -> None:
         nonlocal code
@@ -90,9 +107,9 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
             nursery.start_soon(show_all)
             with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as interruptions:
                 async with trio.open_nursery() as signals:
-                    signals.start_soon(_at_the_first, interruptions, over)
+                    signals.start_soon(watch_signals, interruptions)
                     if not outlives_terminal:
-                        signals.start_soon(_at_the_first, hangups, over)
+                        signals.start_soon(watch_signals, hangups)
                     await over.wait()
                     signals.cancel_scope.cancel()
             await context.machine.ensure_host(directory)  # it may have been starting just now, and would be left behind
@@ -102,11 +119,6 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
             nursery.cancel_scope.cancel()
     if code:
         raise SomeFailed(code)
-
-
-async def _at_the_first(signals: AsyncIterator[int], over: trio.Event) -> None:
-    async for _ in signals:
-        over.set()
 
 
 async def _unless(over: trio.Event, step: Step, context: Context) -> object:

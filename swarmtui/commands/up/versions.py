@@ -14,7 +14,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.version import __version__, rank
 
 
-async def take_over(context: Context, plan: UpPlan, name: str) -> None:
+async def take_over(context: Context, plan: UpPlan, name: str, timeout_s: float) -> None:
     """The running cluster is of this version when this returns, unless a person said no. Raises CommandFailed if it is of a
     newer one."""
     async with context.machine.connect(plan.directory) as cluster:
@@ -31,4 +31,4 @@ async def take_over(context: Context, plan: UpPlan, name: str) -> None:
         return
     context.out.show(Line(f"{runs}, and this is {__version__}: restarting it with its data"))
     await shut_down(context, plan.directory, name)
-    await context.machine.ensure_host(plan.directory)
+    await context.machine.ensure_host(plan.directory, timeout_s)

@@ -109,9 +109,9 @@ COMMANDS: tuple[Command, ...] = (
             NO_COLOR,
             option(
                 "--wait-timeout",
-                "Fail after this long without progress",
+                f"Fail after this long without progress (default: {WAIT_TIMEOUT_S:g}s, plus the time that "
+                "health checks and one-shot dependencies need)",
                 metavar="DURATION",
-                default=f"{WAIT_TIMEOUT_S:g}s",
                 reader=parse_seconds,
             ),
         ),

@@ -3,6 +3,7 @@
     every node ready  ->  every task running, every published port listening  ->  all of it stable  ->  healthy
     a service fails and is not restarted, crashes again and again, or its port is taken  ->  at once, with the reason
 
+A service that others need to complete, such as a migration, is waited for until it has.
 Stable is what has run for STEADY_S: a program that ends as soon as it is started runs at some moments as well. Only the
 services of the cluster file count; what is wrong with others is said.
 """
@@ -21,8 +22,10 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.errors import TryLater, exit_code_of
-from swarmtui.commands.framework.output import Note, Progress, SlotMark, SlotProgress
+from swarmtui.commands.framework.output import Note, ProgressLine, SlotMark
 from swarmtui.commands.machine.silent_tasks import silent_tasks
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
 from swarmtui.commands.query.convergence import Convergence, convergence_of
 from swarmtui.commands.query.port_notes import ports_in_trouble, ports_not_yet
 from swarmtui.commands.query.service_health import (
@@ -35,6 +38,7 @@ from swarmtui.commands.query.service_health import (
     worst_first,
 )
 from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.waiting.dependencies import is_any_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_by_env
 from swarmtui.commands.waiting.jobs import next_run_words
 from swarmtui.commands.waiting.polling import POLL_S, Poller
@@ -82,23 +86,30 @@ class _Standing:
     own: Sequence[Task]
     convergence: Convergence
     waits: str  # for what
+    must_complete: bool = False  # others need it to, and it has not
 
     @property
     def is_behind(self) -> bool:
+        if self.must_complete and not (self.convergence.is_over and not self.convergence.running):
+            return not self.convergence.stuck
         return not self.convergence.is_settled and self.convergence.running < self.convergence.wanted
 
     def __str__(self) -> str:
         why = self.waits or why_behind(self.service, self.own, self.convergence)
         one = self.convergence
+        if self.must_complete and one.running:
+            return f"{one.service} has not completed yet"
         if one.updating:
             serving = f"{one.service}: {one.running} of {one.wanted} tasks updated, {one.serving} serving"
             return f"{serving}: {why}" if why else serving
         return f"{one.service} has {one.running} of {one.wanted} tasks running{f': {why}' if why else ''}"
 
 
-def _standing_of(service: Service, own: Sequence[Task], tables: Tables, known: Known) -> _Standing:
+def _standing_of(
+    service: Service, own: Sequence[Task], tables: Tables, known: Known, one_shots: Collection[str]
+) -> _Standing:
     waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
-    return _Standing(service, own, convergence_of(service, own, tables.nodes), waits)
+    return _Standing(service, own, convergence_of(service, own, tables.nodes), waits, service.name in one_shots)
 
 
 @attrs.define
@@ -109,16 +120,22 @@ class HealthWait:
     _context: Context
     _missing: list[str]
     _env_file: Path
+    _options: UpOptions
+    _progress: UpProgress
     _services: Collection[str] | None = None
     _moved: Callable[[float], None] = lambda since: None
-    _poller: Poller = attrs.field(factory=Poller, init=False)
+    _poller: Poller = attrs.field(init=False)
     _began: float = attrs.field(init=False, default=attrs.Factory(lambda self: self._context.wall(), takes_self=True))
     _well_since: float | None = None
     _silent_since: float | None = attrs.field(default=None, init=False)
+    _silent_ports: Mapping[str, int] = attrs.field(factory=dict, init=False)  # that are waited for, by service
     _taken_since: dict[str, float] = attrs.field(factory=dict, init=False)
     _ports: Sequence[tuple[str, int]] = attrs.field(default=(), init=False)  # that services publish, by name
     _ends: _Ends = attrs.field(factory=dict, init=False)
     _ends_before: _Ends | None = attrs.field(default=None, init=False)  # of before all this
+
+    def __attrs_post_init__(self) -> None:
+        self._poller = Poller(allows_slow_starts=self._options.allows_slow_starts)
 
     async def wait(self) -> Outcome:
         while True:
@@ -141,6 +158,7 @@ class HealthWait:
         status = await status_now(context)
         if status is None or status.leader is None or not status.quorum.held:
             self._missing[:], self._well_since = ["no leader"], None
+            self._progress.waits_for_cluster("no leader")
             return None
         report = await context.cluster.host.report()
         tables = await fetch(context, "service", "task", "node")
@@ -150,14 +168,22 @@ class HealthWait:
         by_service = tables.tasks_by_service()
         now, unready = context.wall(), {node.name for node in status.nodes if not _is_ready(node)}
         known = known_from(tables.services, tables.tasks, tables.nodes, now)
-        every = [_standing_of(service, by_service[service.id], tables, known) for service in tables.services]
+        one_shots = unfinished_one_shots(filter(self._is_awaited, tables.services), known)
+        every = [_standing_of(one, by_service[one.id], tables, known, one_shots) for one in tables.services]
         standings = [one for one in every if self._is_awaited(one.service)]
-        self._poller.observe([task for one in standings for task in one.own], status.leader, frozenset(unready))
+        self._poller.observe(
+            [task for one in standings for task in one.own],
+            status.leader,
+            frozenset(unready),
+            one_shot_runs=is_any_running(one_shots, known),
+        )
         self._moved(self._poller.progress_at)
         away = {node.name: _why_away(node, report, now) for node in report.nodes if node.name in unready}
         gone = tuple(filter(None, away.values()))
         troubles = self._troubles(standings, tables, report)
+        nodes = nodes_line(len(status.nodes) - len(unready), len(gone), len(status.nodes))
         if hopeless := tuple(filter(self._is_hopeless, troubles)):
+            self._show(nodes, standings, hopeless)
             return Outcome(gone, hopeless)
         waiting = self._waiting(status, report, standings, [name for name in unready if not away.get(name)])
         mended = [one for one in troubles if one.kind in (Kind.CRASHING, Kind.NOT_STARTING)]
@@ -173,9 +199,8 @@ class HealthWait:
         if stable and (waiting := await self._silent(standings)):
             stable = False
         self._missing[:] = [*waiting, *gone] if waiting else [] if stable else ["tasks are not stable yet"]
-        self._show(
-            report.name, status, "; ".join(waiting) or ("" if stable else "Waiting for tasks to be stable"), stable
-        )
+        lasting = tuple(one for one in troubles if one not in mended)
+        self._show(nodes, standings, lasting if stable else ())
         if not stable:
             return None
         for text in outdated_by_env(self._env_file, tables.services, by_service, withheld(context.cluster.directory)):
@@ -186,7 +211,7 @@ class HealthWait:
         self._say_beside([one for one in every if not self._is_awaited(one.service)], report)
         for one in crashed:
             context.out.show(Note(f"{one.service} crashed recently but is running now"))
-        return Outcome(gone, tuple(one for one in troubles if one not in mended))
+        return Outcome(gone, lasting)
 
     def _is_awaited(self, service: Service) -> bool:
         """How last night's run went is no failure of today's `up`."""
@@ -248,7 +273,9 @@ class HealthWait:
         for: a program need not use its port."""
         silent = await silent_tasks([(one.service, one.own) for one in standings], self._context.machine.accepts)
         self._silent_since = self._silent_since or trio.current_time()
-        if trio.current_time() - self._silent_since < LISTEN_PATIENCE_S:
+        is_patient = trio.current_time() - self._silent_since < LISTEN_PATIENCE_S
+        self._silent_ports = {one.task.service_name: one.port for one in silent if is_patient}
+        if is_patient:
             return [f"{one.task.name} is not listening on port {one.port} yet" for one in silent]
         for one in {
             one.task.service_id: one for one in reversed(silent)
@@ -271,14 +298,20 @@ class HealthWait:
         ages = [wall - status.timestamp for status in runs]
         return now - self._well_since >= STEADY_S or all(age >= STEADY_S for age in ages)
 
-    def _show(self, name: str, status: ClusterStatus, text: str, done: bool) -> None:
-        slots = tuple(
-            SlotProgress(node.name, SlotMark.RUNNING if _is_ready(node) else SlotMark.MOVING, node.status)
-            for node in status.nodes
-        )
-        ready = sum(slot.mark is SlotMark.RUNNING for slot in slots)
-        self._context.out.show(
-            Progress(name, slots, ready, len(slots), done=done, text=text, unit="nodes", word="nodes ready")
+    def _show(self, nodes: ProgressLine, standings: Sequence[_Standing], troubles: Sequence[Trouble]) -> None:
+        lines = {one.service.name: self._line(one) for one in standings if not one.service.stopped}
+        lines |= {one.service: trouble_line(one) for one in reversed(troubles)}  # the worst one stays
+        self._progress.update(nodes, lines.values())
+
+    def _line(self, one: _Standing) -> ProgressLine:
+        name, quiet = one.service.name, self._options.quiet_pull
+        if name in self._silent_ports:
+            return ProgressLine(
+                name, SlotMark.MOVING, "waiting", f"for it to listen on port {self._silent_ports[name]}"
+            )
+        why = one.waits or why_behind(one.service, one.own, one.convergence)
+        return service_line(
+            one.service, one.own, one.convergence, why, must_complete=one.must_complete, quiet_pull=quiet
         )
 
     def _say_beside(self, others: Sequence[_Standing], report: HostReport) -> None:
@@ -327,6 +360,11 @@ def why_off(node: NodePower, report: HostReport) -> str:
     return ""
 
 
+def is_away(node: NodePower, report: HostReport) -> bool:
+    """It is off, or a fault may keep it from the leader."""
+    return bool(why_off(node, report) or _lasting_faults(node, report, "partition", "cut"))
+
+
 def _why_away(node: NodePower, report: HostReport, now: float) -> str:
     """As `why_off`, for a node that is not ready while others are: it may be cut off from them."""
     cuts = _lasting_faults(node, report, "partition", "cut")
@@ -354,11 +392,16 @@ def _why_not_ready(node: NodeStatus, power: NodePower | None) -> str:
     return f"not ready ({node.status})"
 
 
-async def summary(context: Context, outcome: Outcome) -> str:
-    """`shop is up: …`, which is said only of a cluster whose services are."""
+async def summary(context: Context, outcome: Outcome, refused: int) -> str:
+    """`shop is up: …`, which is said only if `up` succeeds. `refused` parts of the project were not applied."""
     status = await context.cluster.status()
     ready = sum(_is_ready(node) for node in status.nodes)
     running = counted(status.tasks.get("running", 0), "task")
     names = ", ".join(sorted({trouble.service for trouble in outcome.troubles}))
-    stands = f"{status.name} is running, but there are problems with {names}" if names else f"{status.name} is up"
+    if names:
+        stands = f"{status.name} is running, but there are problems with {names}"
+    elif refused:
+        stands = f"{status.name} is running, but some changes were not applied"
+    else:
+        stands = f"{status.name} is running, but not on all nodes" if outcome.lost_nodes else f"{status.name} is up"
     return f"{stands}: leader {status.leader}, {ready} of {len(status.nodes)} nodes ready, {running} running"

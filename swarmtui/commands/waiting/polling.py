@@ -9,7 +9,7 @@ from collections.abc import Hashable, Iterable
 
 import trio
 
-from swarmtui.objects.health import check_of, pace_of
+from swarmtui.objects.health import Pace, check_of, is_unhealthy, pace_of
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
@@ -17,14 +17,17 @@ POLL_S = 0.1
 BACKOFF = 1.2
 STUCK_S = 5.0  # limit for tasks that no node can run
 STILL_S = 60.0  # limit for a wait without any progress
+IMAGE_CHECK_S = 900.0  # allowed for an image's own health check, whose settings only the task's node knows
 
 
 class Poller:
     """An endless `async for` loop that pauses between iterations and tracks when tasks last made progress.
 
-    The first iteration runs at once. The pause grows from `first_pause_s` to POLL_S."""
+    The first iteration runs at once. The pause grows from `first_pause_s` to POLL_S. With `allows_slow_starts`, time
+    that the project itself asks for counts as progress."""
 
-    def __init__(self, first_pause_s: float = POLL_S) -> None:
+    def __init__(self, first_pause_s: float = POLL_S, *, allows_slow_starts: bool = True) -> None:
+        self._allows_slow_starts = allows_slow_starts
         self.progress_at = trio.current_time()
         self._pause_s = first_pause_s
         self._has_polled = False
@@ -46,13 +49,15 @@ class Poller:
     def has_stalled(self, limit_s: float) -> bool:
         return trio.current_time() - self.progress_at >= limit_s
 
-    def observe(self, tasks: Iterable[Task], *others: Hashable) -> None:
-        """Record a poll's result. Any change counts as progress, and so does a health check's start period."""
+    def observe(self, tasks: Iterable[Task], *others: Hashable, one_shot_runs: bool = False) -> None:
+        """Record a poll's result. Any change counts as progress. So does a slow start: a task whose health check still has
+        time left, or a running service that others need to complete."""
         now, tasks = trio.current_time(), list(tasks)
         seen = frozenset([*others, *((task.id, task.status.state, _progress(task)) for task in tasks)])
         starting = [task for task in tasks if task.status.state is TaskState.STARTING]
         self._starting_since = {task.id: self._starting_since.get(task.id, now) for task in starting}
-        if seen != self._seen or any(now - self._starting_since[task.id] < _start_period_s(task) for task in starting):
+        is_slow = one_shot_runs or any(now - self._starting_since[task.id] < _allowed_s(task) for task in starting)
+        if seen != self._seen or (is_slow and self._allows_slow_starts):
             self._seen, self.progress_at = seen, now
 
 
@@ -61,6 +66,19 @@ def _progress(task: Task) -> str:
     return task.status.message if task.status.state is TaskState.PREPARING else ""
 
 
-def _start_period_s(task: Task) -> float:
-    check = check_of(task.spec.container_spec)
-    return pace_of(check).start_period_s if check is not None else 0.0
+def _allowed_s(task: Task) -> float:
+    """How long a task may take to become healthy."""
+    container = task.spec.container_spec
+    if is_unhealthy(task) or task.desired_state is not TaskState.RUNNING:
+        return 0.0
+    if (check := check_of(container)) is not None:
+        return _verdict_s(pace_of(check))
+    own = container.healthcheck
+    if not task.spec.is_container or (own is not None and own.test):  # it has no check
+        return 0.0
+    return IMAGE_CHECK_S if own is None else max(IMAGE_CHECK_S, _verdict_s(pace_of(own)))
+
+
+def _verdict_s(pace: Pace) -> float:
+    """The latest time at which `agent.health` finds a starting task unhealthy."""
+    return pace.start_period_s + pace.retries * pace.interval_s + pace.start_interval_s + pace.timeout_s

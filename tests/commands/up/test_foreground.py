@@ -167,6 +167,32 @@ async def test_the_last_words_of_tasks_are_shown_while_they_are_stopped(order, p
     assert sorted(last_words) == ["db.1@n1    | saved", "tests.1@n1    | saved"]
 
 
+@pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
+async def test_a_cancelled_test_run_is_no_success(order, project, autojump_clock, number, code):
+    async def cancel() -> None:
+        await trio.sleep(5)
+        signal.raise_signal(number)
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(cancel)
+        assert await code_of(order, "up --exit-code-from tests") == code
+    assert not project.cluster.running
+
+
+async def test_output_is_shown_before_the_project_is_healthy(order, project, tmp_path, monkeypatch, autojump_clock):
+    async def stream(self, node, call):
+        yield OutputLines(call.task_id, (OutputLine(NOW, "stdout", "loading"),), caught_up=True)
+        await trio.sleep_forever()
+
+    monkeypatch.setattr(FakeCluster, "stream", stream)
+    (tmp_path / "cluster.toml").write_text(f"[cluster]\nmanagers = 1\nworkers = 1\n{FILE}")
+    project.after_connect = lambda cluster: cluster.states.update(n2="unknown")
+    with trio.move_on_after(10):
+        await order("up --foreground")
+    assert "db.1@n1    | loading" in said(order)
+    assert not any("is up" in text for text in said(order))
+
+
 async def test_the_service_must_be_one_of_the_project_and_up_must_stay(order, project):
     with pytest.raises(WrongUsage, match="no such service: test; did you mean tests"):
         await order("up --exit-code-from test")

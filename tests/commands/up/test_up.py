@@ -16,7 +16,7 @@ from swarmtui.client.errors import NoHost, NotReached
 from swarmtui.commands.deploy.plan import name_of, plan_up
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
-from swarmtui.commands.framework.output import Failure, Line, Note, Progress, Recorder
+from swarmtui.commands.framework.output import Failure, Line, Note, ProjectProgress, Recorder
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.operations import Advance, Create, Update
@@ -65,7 +65,7 @@ async def test_up_creates_applies_waits_and_returns(order, empty, tmp_path, auto
         "created web",
         "dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running",
     ]
-    assert [item for item in out.items if isinstance(item, Progress)][-1].done
+    assert [item for item in out.items if isinstance(item, ProjectProgress)][-1].done
 
 
 async def test_up_starts_what_was_stopped_if_it_is_named(order, empty, tmp_path, autojump_clock):
@@ -427,7 +427,10 @@ async def test_a_node_that_was_broken_on_purpose_is_named_and_not_waited_for(
     with pytest.raises(SomeFailed):
         await order("up -d")
     assert trio.current_time() - began < 5
-    assert texts(order.out) == [said, "dev is up: leader n1, 3 of 4 nodes ready, 2 tasks running"]
+    assert texts(order.out) == [
+        said,
+        "dev is running, but not on all nodes: leader n1, 3 of 4 nodes ready, 2 tasks running",
+    ]
     host.faults = (attrs.evolve(host.faults[0], until=99.0),)
     with pytest.raises(CommandFailed, match="not healthy after 30 s"):  # it would end by itself
         await order("up -d")
@@ -453,7 +456,7 @@ async def test_a_refused_manager_is_named_and_the_others_come_up(order, empty, t
         await order("up -d")
     assert texts(order.out) == [
         "n3: its directory is gone: it must be removed and join anew",
-        "dev is up: leader n1, 3 of 4 nodes ready, 2 tasks running",
+        "dev is running, but not on all nodes: leader n1, 3 of 4 nodes ready, 2 tasks running",
     ]
 
 
@@ -646,7 +649,7 @@ async def test_a_node_that_ends_by_itself_again_is_named_with_its_reason_and_not
     assert trio.current_time() - began < 2
     gone, summary = texts(order.out)
     assert gone == "n4: ended with status 1: port 7104 is taken; try again with: swarmtui start n4"
-    assert summary.startswith("dev is up: leader n1, 3 of 4 nodes ready")
+    assert summary.startswith("dev is running, but not on all nodes: leader n1, 3 of 4 nodes ready")
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
@@ -735,22 +738,19 @@ async def test_an_environment_that_was_activated_since_restarts_what_it_changes(
 
 
 async def test_services_are_created_once_every_node_has_registered(order, empty, tmp_path, autojump_clock, monkeypatch):
-    """A node that registers a moment after the election would get no task."""
+    """A node that registers a moment after the election would get no task, and its killed tasks would seem to run."""
     write(tmp_path)
     registers_at = trio.current_time() + 0.5
-    records, transact, written_at = FakeCluster.records, FakeCluster.transact, []
+    report, transact, written_at = FakeCluster.report, FakeCluster.transact, []
 
-    async def with_a_late_node(self, *tables, **options):
-        answer = await records(self, *tables, **options)
-        if tables != ("node",) or trio.current_time() >= registers_at:
-            return answer
-        return attrs.evolve(answer, records=(attrs.evolve(answer.records[0], status=NodeStatus()), *answer.records[1:]))
+    async def with_a_late_node(self, node):
+        return attrs.evolve(await report(self, node), is_behind=node == "n4" and trio.current_time() < registers_at)
 
     async def timed(self, transaction):
         written_at.append(trio.current_time())
         return await transact(self, transaction)
 
-    monkeypatch.setattr(FakeCluster, "records", with_a_late_node)
+    monkeypatch.setattr(FakeCluster, "report", with_a_late_node)
     monkeypatch.setattr(FakeCluster, "transact", timed)
     await order("up -d")
     assert registers_at <= written_at[0] < registers_at + 0.5

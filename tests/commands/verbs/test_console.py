@@ -90,7 +90,7 @@ async def test_who_leaves_the_console_at_once_gets_the_services_all_the_same(mac
 
 
 async def test_a_host_that_fails_behind_the_console_fails_up(machine, tmp_path, monkeypatch):
-    async def fails(self, directory):
+    async def fails(self, directory, timeout_s):
         raise CommandFailed("cannot start the host")
 
     monkeypatch.setattr(type(machine), "ensure_host", fails)

@@ -1,0 +1,1 @@
+"""Works out the progress lines of `up` (`starting`) and `down` (`stopping`). `interpreter.progress` draws them."""

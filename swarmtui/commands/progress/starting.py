@@ -1,0 +1,82 @@
+"""The progress of `up`: one line for the cluster, and one for each service."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+import attrs
+
+from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress, SlotMark
+from swarmtui.commands.query.convergence import Convergence
+from swarmtui.commands.query.service_health import Trouble
+from swarmtui.engine.image_pull import PULLING
+from swarmtui.objects.health import check_of
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.states import TaskState
+
+
+class UpProgress:
+    """Keeps the latest lines, and shows them all whenever one is set."""
+
+    def __init__(self, out: Output, cluster_name: str) -> None:
+        self._out = out
+        self._cluster = ProgressLine(f"cluster {cluster_name}", SlotMark.MOVING, "starting")
+        self._services: tuple[ProgressLine, ...] = ()
+
+    def waits_for_cluster(self, why: str) -> None:
+        self._cluster = attrs.evolve(self._cluster, mark=SlotMark.MOVING, state="starting", detail=why)
+        self._show()
+
+    def update(self, nodes: ProgressLine, services: Iterable[ProgressLine]) -> None:
+        self._cluster = attrs.evolve(nodes, name=self._cluster.name)
+        self._services = tuple(sorted(services, key=lambda line: line.name))
+        self._show()
+
+    def finish(self) -> None:
+        self._show(done=True)
+
+    def _show(self, done: bool = False) -> None:
+        self._out.show(ProjectProgress("up", (self._cluster, *self._services), done))
+
+
+def nodes_line(ready: int, lost: int, total: int) -> ProgressLine:
+    """`lost` nodes will not become ready by themselves."""
+    detail = f"{ready} of {total} nodes ready"
+    if ready + lost < total:
+        return ProgressLine("", SlotMark.MOVING, "starting", detail)
+    if lost:
+        return ProgressLine("", SlotMark.FAILED, "degraded", detail)
+    return ProgressLine("", SlotMark.RUNNING, "ready", detail if total > 1 else "")
+
+
+def trouble_line(trouble: Trouble) -> ProgressLine:
+    state = trouble.kind.value
+    return ProgressLine(trouble.service, SlotMark.FAILED, state, trouble.reason.removeprefix(f"{state}: "))
+
+
+def service_line(
+    service: Service, own: Sequence[Task], standing: Convergence, waits: str, *, must_complete: bool, quiet_pull: bool
+) -> ProgressLine:
+    """For a service without trouble. `waits` says what its tasks wait for, and `must_complete` that others wait for its exit."""
+    name, count = service.name, f"{standing.running} of {standing.wanted} tasks" if standing.wanted > 1 else ""
+    if standing.is_over and not standing.running:
+        return ProgressLine(name, SlotMark.RUNNING, "completed")
+    if not standing.wanted:
+        return ProgressLine(name, SlotMark.RUNNING, "no tasks")
+    if standing.running and standing.is_settled:
+        if must_complete:
+            return ProgressLine(name, SlotMark.MOVING, "running", "waiting for it to complete")
+        is_checked = check_of(service.spec.task_template.container_spec) is not None
+        return ProgressLine(name, SlotMark.RUNNING, "healthy" if is_checked else "running", count)
+    wanted = [task for task in own if task.desired_state <= TaskState.RUNNING]
+    if not quiet_pull and (pull := next(filter(_is_pulling, wanted), None)):
+        return ProgressLine(name, SlotMark.MOVING, PULLING, pull.status.message.removeprefix(PULLING).strip())
+    waits = "" if waits.startswith(PULLING) else waits
+    if waits and all(task.desired_state is TaskState.READY for task in wanted):
+        return ProgressLine(name, SlotMark.WAITING, "waiting", waits.removeprefix("waits "))
+    state = "updating" if standing.outdated else "starting"
+    return ProgressLine(name, SlotMark.MOVING, state, "; ".join(filter(None, (count, waits))))
+
+
+def _is_pulling(task: Task) -> bool:
+    return task.status.state is TaskState.PREPARING and task.status.message.startswith(PULLING)

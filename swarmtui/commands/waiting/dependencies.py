@@ -1,0 +1,95 @@
+"""Finds what a waiting command has to wait for because of `depends_on`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Progress
+from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.service_health import Kind, trouble_of
+from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.waiting.polling import STILL_S, Poller
+from swarmtui.objects.crashing import ENDS_MIN
+from swarmtui.objects.dependencies import Condition, Known, known_from, unmet, wait_s
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.states import TaskState
+
+_FATAL = (Kind.PAUSED, Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED)
+
+
+async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, quiet: bool) -> None:
+    """Waits for those of these services that others among them need to complete. Raises CommandFailed if one does not."""
+    poller = Poller()
+    async for _ in poller:
+        tables = await fetch(context, "service", "task", "node")
+        known = known_from(tables.services, tables.tasks, tables.nodes, context.wall())
+        services = [one for one in tables.services if one.id in service_ids]
+        names = unfinished_one_shots(services, known) & {one.name for one in services}
+        if not names:
+            return
+        one_shots, first = [one for one in services if one.name in names], min(names)
+        _fail_for(one_shots, tables, known)
+        if not quiet:
+            context.out.show(Progress(first, (), 0, 1, text=f"waiting for {first} to complete", word="completed"))
+        runs = not tables.stale and is_any_running(names, known)
+        poller.observe(_first_attempts(one_shots, known), one_shot_runs=runs)
+        if poller.has_stalled(STILL_S):
+            raise CommandFailed(f"{first} has not completed; see: swarmtui service ps {first}")
+
+
+def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, known: Known) -> None:
+    """Records a poll of a service. While it waits for others, their progress is its own, and their failure raises CommandFailed."""
+    needed = _unmet_dependencies(service, known)
+    _fail_for(needed, tables, known)
+    one_shots = unfinished_one_shots([service, *needed], known) if needed and not tables.stale else set()
+    tasks = [*known.tasks(service.id), *_first_attempts(needed, known)]
+    poller.observe(tasks, tables.stale, service.spec_version, one_shot_runs=is_any_running(one_shots, known))
+
+
+def unfinished_one_shots(dependents: Iterable[Service], known: Known) -> set[str]:
+    """The names of the services that must complete for these dependents, and have not. A dependent that is already running
+    counts too: Compose's `up` waits for a migration that runs again."""
+    return {
+        dependency.service
+        for service in dependents
+        if not service.wants_none
+        for dependency in service.spec.depends_on
+        if dependency.condition is Condition.COMPLETED and wait_s(dependency, known) > 0
+    }
+
+
+def is_any_running(names: Iterable[str], known: Known) -> bool:
+    services = filter(None, map(known.service, names))
+    return any(
+        task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING
+        for service in services
+        for task in known.tasks(service.id)
+    )
+
+
+def _unmet_dependencies(service: Service, known: Known) -> list[Service]:
+    """The services that it waits for, and those that they wait for in turn. None, unless one of its tasks is held back."""
+    if not any(task.desired_state is TaskState.READY for task in known.tasks(service.id)):
+        return []
+    found = [service]
+    for dependent in found:  # which grows
+        for dependency in unmet(dependent.spec.depends_on, known):
+            if (other := known.service(dependency.service)) is not None and other not in found:
+                found.append(other)
+    return found[1:]
+
+
+def _fail_for(services: Iterable[Service], tables: Tables, known: Known) -> None:
+    for service in services:
+        own = list(known.tasks(service.id))
+        trouble = trouble_of(service, own, convergence_of(service, own, tables.nodes), known.wall)
+        if trouble is not None and trouble.kind in _FATAL:
+            raise CommandFailed(str(trouble))
+
+
+def _first_attempts(services: Iterable[Service], known: Known) -> list[Task]:
+    """The live tasks of these services, except those of a restart loop, whose changes are no progress."""
+    tasks = (task for service in services for task in known.tasks(service.id))
+    return [task for task in tasks if not task.status.state.is_terminal and task.restarts < ENDS_MIN]

@@ -1,0 +1,187 @@
+"""Draws progress on standard error.
+
+A terminal gets a block of lines at the bottom, which is redrawn in place. The block is cut to the terminal's current size, because
+a line that has wrapped or scrolled away cannot be erased. A pipe gets one line for each change.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+import unicodedata
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from itertools import accumulate
+from typing import IO
+
+from swarmtui.commands.framework.output import Progress, ProgressLine, ProjectProgress, SlotMark
+from swarmtui.interpreter.formats import table_lines
+from swarmtui.util.screen_text import one_line
+
+SLOTS_SHOWN_MAX = 20  # a line each, as docker: beyond, only the sum
+DEFAULT_COLUMNS, DEFAULT_ROWS = 80, 24  # if the terminal does not say
+SPINNER_STEP_S = 0.1
+
+_UP_AND_CLEAR = "\x1b[{count}F\x1b[J"
+_RESET = "\x1b[0m"
+_COLOURS: Mapping[SlotMark, str] = {
+    SlotMark.RUNNING: "\x1b[32m",
+    SlotMark.FAILED: "\x1b[31m",
+    SlotMark.MOVING: "\x1b[33m",
+}
+_SPINNER, _ASCII_SPINNER = "⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏", "|/-\\"
+_SIGNS: Mapping[SlotMark, str] = {SlotMark.RUNNING: "✔", SlotMark.FAILED: "✘"}
+_ASCII_SIGNS: Mapping[SlotMark, str] = {SlotMark.RUNNING: "+", SlotMark.FAILED: "x"}
+_BY_URGENCY = (SlotMark.FAILED, SlotMark.MOVING, SlotMark.WAITING, SlotMark.RUNNING)
+
+_Row = tuple[str, SlotMark | None]  # a text, and the mark that gives it its colour
+
+
+class PlainProgress:
+    """For a pipe, a file or a terminal that cannot move its cursor."""
+
+    def __init__(self, stream: IO[str]) -> None:
+        self._stream = stream
+        self._said = ""
+        self._states: dict[str, str] = {}
+
+    def show(self, progress: Progress | ProjectProgress) -> None:
+        if isinstance(progress, ProjectProgress):
+            for line in progress.lines:
+                if self._states.get(line.name) != line.state:
+                    self._states[line.name] = line.state
+                    detail = "" if line.mark is SlotMark.FAILED else line.detail  # the error follows in full
+                    self._say(f"{line.name}: {line.state}{_after(detail)}")
+            return
+        text = progress.text or next((f"{slot.name}: {slot.text}" for slot in progress.slots if slot.trouble), "")
+        said = f"{progress.title}: {progress.running} of {progress.wanted} {progress.word}{_after(text)}"
+        if said != self._said:
+            self._said = said
+            self._say(said)
+
+    def _say(self, text: str) -> None:
+        self._stream.write(one_line(text) + "\n")
+        self._stream.flush()
+
+
+class LiveProgress:
+    """For a terminal. Call `erase` before writing anything else to it."""
+
+    def __init__(
+        self,
+        stream: IO[str],
+        *,
+        colours: bool,
+        ascii_only: bool,
+        columns: int | None = None,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._stream, self._colours, self._clock = stream, colours, clock
+        self._default_size = os.terminal_size((columns or DEFAULT_COLUMNS, DEFAULT_ROWS))
+        self._spinner, self._signs = (_ASCII_SPINNER, _ASCII_SIGNS) if ascii_only else (_SPINNER, _SIGNS)
+        self._drawn: list[_Row] = []
+        self._project: ProjectProgress | None = None  # unless it is done
+        self._began = 0.0
+        self._took_s: dict[str, float] = {}  # of the lines that have finished
+
+    def show(self, progress: Progress | ProjectProgress) -> None:
+        size = self._size()
+        if isinstance(progress, ProjectProgress):
+            self._time(progress)
+            rows = self._project_rows(progress, size.lines)
+            self._project = None if progress.done else progress
+        else:
+            rows = _slot_rows(progress, size.lines)
+        rows = [(_cut(text, size.columns - 1), mark) for text, mark in rows]
+        if rows != self._drawn:
+            self._write(self._eraser() + "".join(map(self._painted, rows)))  # one write, or it would flicker
+        self._drawn = [] if progress.done else rows
+
+    def erase(self) -> None:
+        if self._drawn:
+            self._write(self._eraser())
+            self._drawn = []
+
+    def redraw(self) -> None:
+        """Draws a project's lines again, below what was written since `erase`."""
+        if self._project is not None:
+            self.show(self._project)
+
+    def close(self) -> None:
+        """A project's lines stay on the screen: after an error they show how far it came."""
+        if self._project is not None:
+            self.show(ProjectProgress(self._project.title, self._project.lines, done=True))
+        self.erase()
+
+    def _time(self, progress: ProjectProgress) -> None:
+        if self._project is None or self._project.title != progress.title:
+            self._began, self._took_s = self._clock(), {}
+        elapsed_s = self._clock() - self._began
+        finished = (line.name for line in progress.lines if line.mark in _SIGNS)
+        self._took_s = {name: self._took_s.get(name, elapsed_s) for name in finished}
+
+    def _project_rows(self, progress: ProjectProgress, height: int) -> list[_Row]:
+        lines, elapsed_s = progress.lines, self._clock() - self._began
+        room = len(lines) if progress.done else height - 2  # the heading and the cursor take a row each
+        shown = lines if len(lines) <= room else _most_urgent(lines, max(0, room - 1))
+        spinner = "-" if progress.done else self._spinner[int(elapsed_s / SPINNER_STEP_S) % len(self._spinner)]
+        name_width = max((len(line.name) for line in lines), default=0)
+        state_width = max((len(line.state) for line in lines), default=0)
+        rows: list[_Row] = [
+            (f"[+] {progress.title} {sum(line.mark is SlotMark.RUNNING for line in lines)}/{len(lines)}", None)
+        ]
+        for line in shown:
+            sign, took_s = self._signs.get(line.mark, spinner), self._took_s.get(line.name, elapsed_s)
+            text = f"{line.name:<{name_width}}  {line.state:<{state_width}} {took_s:5.1f}s  {line.detail}"
+            rows.append((f" {sign} {one_line(text).rstrip()}", line.mark))
+        if len(shown) < len(lines) and room > 0:
+            rows.append((f"   ... {len(lines) - len(shown)} more", None))
+        return rows
+
+    def _painted(self, row: _Row) -> str:
+        text, mark = row
+        colour = _COLOURS.get(mark, "") if self._colours and mark is not None else ""
+        return f"{colour}{text}{_RESET}\n" if colour else f"{text}\n"
+
+    def _eraser(self) -> str:
+        """If the terminal has become narrower, it has wrapped the lines that no longer fit."""
+        columns = self._size().columns
+        count = sum(max(1, -(-sum(map(_cells, text)) // columns)) for text, _ in self._drawn)
+        return _UP_AND_CLEAR.format(count=count) if count else ""
+
+    def _size(self) -> os.terminal_size:
+        with suppress(OSError, ValueError):
+            if all(size := os.get_terminal_size(self._stream.fileno())):
+                return size
+        return self._default_size
+
+    def _write(self, text: str) -> None:
+        self._stream.write(text)
+        self._stream.flush()
+
+
+def _slot_rows(progress: Progress, height: int) -> list[_Row]:
+    total = f"overall progress: {progress.running} out of {progress.wanted} {progress.unit}"
+    rows: list[_Row] = [(total + _after(one_line(progress.text)), None)]
+    if len(progress.slots) <= min(SLOTS_SHOWN_MAX, height - 2):
+        texts = table_lines([(f"{slot.name}:", one_line(slot.text)) for slot in progress.slots], (), None)
+        rows += zip(texts, (slot.mark for slot in progress.slots), strict=True)
+    return rows
+
+
+def _most_urgent(lines: Sequence[ProgressLine], count: int) -> list[ProgressLine]:
+    """In their original order."""
+    chosen = set(sorted(lines, key=lambda line: _BY_URGENCY.index(line.mark))[:count])
+    return [line for line in lines if line in chosen]
+
+
+def _after(text: str) -> str:
+    return f" ({text})" if text else ""
+
+
+def _cut(text: str, columns: int) -> str:
+    return text[: sum(used <= columns for used in accumulate(map(_cells, text)))]
+
+
+def _cells(character: str) -> int:
+    return 2 if unicodedata.east_asian_width(character) in "WF" else 1

@@ -1,0 +1,226 @@
+"""How long `up`, `start` and `stack deploy` wait for slow services, and what they exit with."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+
+import attrs
+import pytest
+import trio
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Failure, Line, ProjectProgress
+from swarmtui.objects.dependencies import known_from, unmet
+from swarmtui.objects.health import UNHEALTHY
+from swarmtui.objects.operations import Advance, Create, Remove
+from swarmtui.objects.records import Node, Service, Task, TaskStatus
+from swarmtui.objects.states import TaskState
+from tests.commands.fake_answers import NOW
+
+DATABASE = """
+[services.db]
+command = "db"
+healthcheck = { test = "check", interval = "5s", retries = 30 }
+"""
+MIGRATION = """
+[services.migrate]
+command = "migrate"
+restart = "no"
+"""
+AFTER_DATABASE = 'depends_on = { db = { condition = "service_healthy" } }\n'
+AFTER_MIGRATION = 'depends_on = { migrate = { condition = "service_completed_successfully" } }\n'
+APP = '[services.app]\ncommand = "app"\n'
+
+
+@attrs.frozen
+class Plan:
+    """What a service's task does after its dependencies are met."""
+
+    healthy_after_s: float = 0.0
+    exits_after_s: float = math.inf
+    exit_code: int = 0
+    unhealthy_after_s: float = math.inf
+
+    def status(self, age_s: float) -> TaskStatus:
+        if age_s >= self.exits_after_s:
+            state = TaskState.FAILED if self.exit_code else TaskState.COMPLETE
+            error = f"task: non-zero exit ({self.exit_code})" if self.exit_code else ""
+            return TaskStatus(state, NOW + 1, error=error, exit_code=self.exit_code)
+        if age_s >= self.unhealthy_after_s:
+            return TaskStatus(TaskState.STARTING, NOW + 1, error=f"{UNHEALTHY}no answer")
+        return TaskStatus(TaskState.RUNNING if age_s >= self.healthy_after_s else TaskState.STARTING, NOW - 5)
+
+
+class Tasks:
+    """Plays the managers and the agent: one task per service, which follows its plan."""
+
+    def __init__(self, machine) -> None:
+        self.plans: Mapping[str, Plan] = {}
+        self._machine = machine
+        self._started_at: dict[str, float] = {}
+        machine.after_connect = lambda cluster: setattr(cluster, "play", lambda _: self._step())
+
+    async def run(self) -> None:
+        while True:
+            await trio.sleep(0.5)
+            if self._machine.cluster is not None:
+                self._step()
+
+    def _step(self) -> None:
+        cluster = self._machine.cluster
+        for service in cluster.store.all(Service):
+            for task in cluster.store.tasks(service_id=service.id):
+                if service.stopped or task.spec != service.spec.task_template:
+                    cluster.write(Remove("task", task.id))
+            if not service.stopped:
+                self._advance(cluster, service)
+
+    def _advance(self, cluster, service: Service) -> None:
+        store = cluster.store
+        if not store.tasks(service_id=service.id):
+            new = Task(
+                id=f"task{store.index}".ljust(25, "x"),
+                service_id=service.id,
+                service_name=service.name,
+                slot=1,
+                node_id=cluster.manifest.nodes[0].id,
+                spec=service.spec.task_template,
+                desired_state=TaskState.READY,
+                status=TaskStatus(TaskState.READY),
+            )
+            cluster.write(Create(new))
+        (task,) = store.tasks(service_id=service.id)
+        known = known_from(store.all(Service), store.all(Task), store.all(Node), NOW)
+        if task.id in self._started_at or not unmet(service.spec.depends_on, known):
+            age_s = trio.current_time() - self._started_at.setdefault(task.id, trio.current_time())
+            status = self.plans.get(service.name, Plan()).status(age_s)
+            if status != task.status and not task.status.state.is_terminal:
+                cluster.write(
+                    Advance(task.id, status, TaskState.SHUTDOWN if status.state.is_terminal else TaskState.RUNNING)
+                )
+
+
+@pytest.fixture
+async def tasks(machine, nursery) -> Tasks:
+    machine.cluster = None
+    played = Tasks(machine)
+    nursery.start_soon(played.run)
+    return played
+
+
+async def timed(order, line: str) -> tuple[int, float, str]:
+    """The exit code, the duration and the text."""
+    began, code, error = trio.current_time(), 0, ""
+    with trio.fail_after(200):
+        try:
+            await order(line)
+        except CommandFailed as failed:
+            code, error = failed.exit_code, str(failed)
+    texts = [item.text for item in order.out.items if isinstance(item, Line | Failure)]
+    return code, trio.current_time() - began, "\n".join([*texts, error])
+
+
+def states(order, name: str) -> list[str]:
+    shown = (item for item in order.out.items if isinstance(item, ProjectProgress))
+    return list(dict.fromkeys(line.state for item in shown for line in item.lines if line.name == name))
+
+
+async def test_up_waits_as_long_as_a_health_check_allows(order, tasks, autojump_clock, tmp_path):
+    (tmp_path / "cluster.toml").write_text(DATABASE + APP + AFTER_DATABASE)
+    tasks.plans = {"db": Plan(healthy_after_s=70)}
+    code, took_s, _ = await timed(order, "up -d")
+    assert code == 0
+    assert 70 <= took_s < 75
+    assert states(order, "db") == ["starting", "healthy"]
+    assert states(order, "app") == ["waiting", "running"]
+
+
+async def test_up_waits_for_the_health_check_of_an_image(order, tasks, autojump_clock, tmp_path):
+    (tmp_path / "compose.yaml").write_text("services: {db: {image: postgres}}")
+    tasks.plans = {"db": Plan(healthy_after_s=45)}
+    code, _, text = await timed(order, "up -d")
+    assert code == 0, text
+
+
+async def test_up_fails_when_the_health_check_gives_up(order, tasks, autojump_clock, tmp_path):
+    (tmp_path / "cluster.toml").write_text(DATABASE + APP + AFTER_DATABASE)
+    tasks.plans = {"db": Plan(healthy_after_s=math.inf, unhealthy_after_s=40)}
+    code, took_s, text = await timed(order, "up -d")
+    assert (code, "db is unhealthy: no answer" in text) == (1, True)
+    assert 40 <= took_s < 45
+    assert states(order, "db") == ["starting", "unhealthy"]
+
+
+async def test_up_gives_up_on_a_task_that_gets_no_verdict(order, tasks, autojump_clock, tmp_path):
+    (tmp_path / "cluster.toml").write_text(DATABASE.replace("retries = 30", 'retries = 2, timeout = "1s"'))
+    tasks.plans = {"db": Plan(healthy_after_s=math.inf)}
+    code, took_s, text = await timed(order, "up -d")
+    assert (code, "not healthy after 30 s" in text) == (1, True)
+    assert took_s < 45
+
+
+@pytest.mark.parametrize(
+    "file", [DATABASE.replace("retries = 30", 'start_period = "10m"'), MIGRATION + APP + AFTER_MIGRATION]
+)
+async def test_a_typed_timeout_is_not_extended(order, tasks, autojump_clock, tmp_path, file):
+    (tmp_path / "cluster.toml").write_text(file)
+    tasks.plans = {"db": Plan(healthy_after_s=math.inf)}
+    code, took_s, text = await timed(order, "up -d --wait-timeout 6s")
+    assert (code, "not healthy after 6 s" in text) == (1, True)
+    assert took_s < 8
+
+
+async def test_a_timeout_of_zero_is_no_limit(order, tasks, autojump_clock, tmp_path):
+    (tmp_path / "cluster.toml").write_text(DATABASE)
+    tasks.plans = {"db": Plan(healthy_after_s=40)}
+    assert (await timed(order, "up -d --wait-timeout 0"))[0] == 0
+
+
+async def test_the_host_gets_the_timeout_to_start(order, tasks, autojump_clock, machine, tmp_path, monkeypatch):
+    (tmp_path / "cluster.toml").write_text(APP)
+    ensure_host, timeouts = machine.ensure_host, []
+
+    async def noting(directory, timeout_s=0.0):
+        timeouts.append(timeout_s)
+        await ensure_host(directory)
+
+    monkeypatch.setattr(machine, "ensure_host", noting)
+    await order("up -d --wait-timeout 2m")
+    assert timeouts == [120]
+
+
+async def test_up_waits_for_a_chain_of_slow_dependencies(order, tasks, autojump_clock, tmp_path):
+    (tmp_path / "cluster.toml").write_text(DATABASE + MIGRATION + AFTER_DATABASE + APP + AFTER_MIGRATION)
+    tasks.plans = {"db": Plan(healthy_after_s=35), "migrate": Plan(exits_after_s=35)}
+    code, took_s, _ = await timed(order, "up -d")
+    assert (code, took_s >= 70) == (0, True)
+    assert states(order, "migrate") == ["waiting", "running", "completed"]
+
+
+@pytest.mark.parametrize("command", ["up -d"])
+@pytest.mark.parametrize("exit_code", [0, 2])
+async def test_a_migration_that_runs_again_is_waited_for(order, tasks, autojump_clock, tmp_path, command, exit_code):
+    (tmp_path / "cluster.toml").write_text(MIGRATION + APP + AFTER_MIGRATION)
+    tasks.plans = {"migrate": Plan(exits_after_s=1)}
+    await order("up -d")
+    tasks.plans = {"migrate": Plan(exits_after_s=65, exit_code=exit_code)}
+    code, took_s, text = await timed(order, command)
+    assert (code, took_s >= 65) == (1 if exit_code else 0, True)
+    assert ("non-zero exit (2)" in text) == bool(exit_code)
+    assert not (exit_code and "is up" in text)
+
+
+async def test_a_one_shot_that_nothing_depends_on_is_not_waited_for(order, tasks, autojump_clock, tmp_path):
+    (tmp_path / "cluster.toml").write_text(MIGRATION + APP)
+    code, took_s, _ = await timed(order, "up -d")
+    assert (code, took_s < 5) == (0, True)
+
+
+async def test_up_does_not_say_is_up_when_a_change_was_refused(order, tasks, autojump_clock, tmp_path):
+    (tmp_path / "cluster.toml").write_text(APP)
+    await order("up -d")
+    (tmp_path / "cluster.toml").write_text(APP + 'deploy = { mode = "global" }\n')
+    code, _, text = await timed(order, "up -d")
+    assert code == 1
+    assert "is running, but some changes were not applied" in text
