@@ -8,6 +8,7 @@ parameters, help, risk) and a function `run(context, arguments)`. That function 
     verbs/           the commands, one module per command or group: start here
     framework/       `Command`, `Context`, errors and output
     options/         options that several commands share
+    selection/       decides which project, files and cluster a command means
     query/           resolves targets, determines health and builds listings
     logs/            reads and merges task output
     waiting/         waits for services, jobs and the cluster

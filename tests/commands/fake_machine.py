@@ -68,7 +68,7 @@ class FakeMachine:
 
     def create(self, cluster_file: ClusterFile, base: Path, files: Sequence[Path], backup: Any = None) -> Manifest:
         directory = base / ".swarmtui"
-        directory.mkdir()
+        directory.mkdir(mode=0o700)
         (directory / "cluster.json").touch()
         self.created.append(cluster_file)
         workers = len(cluster_file.nodes) - len(cluster_file.managers)

@@ -11,7 +11,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.client.discovery import CopiedCluster
+from swarmtui.client.discovery import CopiedCluster, UntrustedCluster
 from swarmtui.client.errors import NoHost, NotReached
 from swarmtui.commands.deploy.plan import name_of, plan_up
 from swarmtui.commands.framework.command import Context, Place
@@ -612,7 +612,8 @@ async def test_a_bare_cluster_here_is_resumed(order, empty, tmp_path, autojump_c
     out = await order("up -d")
     assert texts(out) == [f"{empty.cluster.manifest.name} is up: leader n1, 1 of 1 nodes ready, 0 tasks running"]
     (tmp_path / ".swarmtui").chmod(0o777)  # others may write there: it is not believed
-    assert "built-in default" in texts(await order("up -d"))[0]
+    with pytest.raises(UntrustedCluster, match="is writable by other users"):
+        await order("up -d")
 
 
 async def test_connections_that_wait_at_a_port_are_said(order, empty, tmp_path, autojump_clock):
