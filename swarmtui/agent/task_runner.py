@@ -137,6 +137,7 @@ class TaskRunner:
         if self._workload is not None:
             for note in self._workload.notes:
                 self._remark(self.task, note)
+            self.status = attrs.evolve(self.status, image_id=self._workload.image_id)
             self._enter(TaskState.READY, port=self._workload.port, ports=self._workload.ports)
             await self._until(lambda: self._desired >= TaskState.RUNNING)
         if self._workload is None or self._unwanted():
@@ -340,5 +341,5 @@ class TaskRunner:
         ports = self.status.ports if ports is None else ports
         message, error = self._masked(message), self._masked(error)
         entered = TaskStatus(state, time.time(), message or MESSAGES[state], error, pid=pid, port=port, ports=ports)
-        self.status = attrs.evolve(entered, passed_monitor=self.status.passed_monitor)
+        self.status = attrs.evolve(entered, passed_monitor=self.status.passed_monitor, image_id=self.status.image_id)
         self._report(self.task, self.status)

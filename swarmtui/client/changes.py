@@ -52,7 +52,16 @@ async def roll_back(cluster: ClusterCalls, found: Service) -> Service:
 
 async def resume(cluster: ClusterCalls, found: Service) -> None:
     """Lets an update that has paused go on, as it is now."""
-    await change_service(cluster, found, resumed)
+    if resumed(found) is not found:
+        now = await cluster.records(found.TABLE, consistency=Consistency.LINEARIZABLE)
+        await change_service(cluster, found, lambda service: resumed(service, now.index))
+
+
+def spec_update(found: Record, record: Record) -> Update:
+    """Writes the spec alone, so that what the leader writes meanwhile is no conflict, unless the update's status changes with it."""
+    if isinstance(found, Service) and found.update_status != record.update_status:
+        return Update(record, version=found.version)
+    return Update(record, spec_version=found.spec_version)
 
 
 async def change_spec(
@@ -67,7 +76,7 @@ async def change_spec(
             return found
         record = wanted(found, spec)
         try:
-            await cluster.transact(Transaction((Update(record, spec_version=found.spec_version),)))
+            await cluster.transact(Transaction((spec_update(found, record),)))
             return record
         except Conflict as error:
             conflict = error

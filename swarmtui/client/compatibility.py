@@ -30,6 +30,9 @@ RECHECK_S = 1.0  # how long a cluster that was found up to date is assumed to st
 OPTIONAL = frozenset(
     {
         "Service.file_spec",  # bookkeeping that the user did not ask for
+        "Service.image_id",
+        "Service.previous_image_id",
+        "Service.restarted",
         "Service.update_status",
         "TaskOutput.since",  # the client filters the answer too
         "WatchRecords.after",  # the client compares snapshots instead

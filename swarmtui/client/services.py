@@ -7,14 +7,14 @@ from collections.abc import Callable, Mapping, Sequence
 import attrs
 
 from swarmtui.client.arguments import as_names
-from swarmtui.client.changes import change_service, change_spec, resume, roll_back
+from swarmtui.client.changes import change_service, change_spec, resume, roll_back, spec_update
 from swarmtui.client.errors import Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.secrets import binder
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_label import with_image_label
-from swarmtui.objects.operations import Create, Remove, Transaction, Update
-from swarmtui.objects.records import Service, Task, started, stopped
+from swarmtui.objects.operations import Create, Remove, Transaction
+from swarmtui.objects.records import Service, Task
 from swarmtui.objects.secret_references import references_of
 from swarmtui.objects.specs import (
     ContainerSpec,
@@ -24,7 +24,7 @@ from swarmtui.objects.specs import (
     ServiceSpec,
     TaskSpec,
 )
-from swarmtui.objects.updates import respecified
+from swarmtui.objects.updates import respecified, started, stopped
 from swarmtui.parsing.command_text import read_program
 
 
@@ -97,7 +97,7 @@ class Services:
             await change_spec(self._state, found, changed, respecified)
             return
         wanted = respecified(found, changed(found.spec))
-        await self._state.transact(Transaction((Update(wanted, spec_version=found.spec_version),)))
+        await self._state.transact(Transaction((spec_update(found, wanted),)))
 
     async def scale(self, service: str, replicas: int) -> None:
         """Set the number of replicas. Raises Refused for a global service."""

@@ -10,7 +10,8 @@ from pathlib import Path
 import attrs
 
 from swarmtui.objects.operations import Transaction, Update
-from swarmtui.objects.records import Service, stopped
+from swarmtui.objects.records import Service
+from swarmtui.objects.updates import stopped
 
 FILE_NAME = "left-out"  # in the cluster's directory: a name a line
 

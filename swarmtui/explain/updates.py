@@ -14,14 +14,18 @@ from swarmtui.objects.specs import ServiceSpec
 def bad_update(service: Service, own: Sequence[Task], is_short: bool) -> list[str]:
     """Returns paragraphs about the last update if it is paused or its tasks fail, else none. `is_short`: tasks are missing."""
     before, status = service.previous_spec, service.update_status
-    if before is None or service.stopped or service.is_job or (status is not None and status.state.is_rollback):
+    if before is None or service.stopped or service.is_job or service.restarted:
+        return []
+    if status is not None and status.state.is_rollback:
         return []
     is_paused = status is not None and status.state.is_paused
     has_new_tasks = before.task_template != service.spec.task_template
     if not is_paused and not (is_short and has_new_tasks and any(end.failed for end in ends_of(service, own))):
         return []
     changes = [_change(key, before, service.spec) for key in differences(before, service.spec)]
-    if not changes:  # the tasks were only restarted
+    if not changes and service.previous_image_id not in ("", service.image_id):
+        changes = ["image (a newer one of the same name)"]
+    if not changes:
         return []
     return [
         f"The last update changed: {', '.join(changes)}.",

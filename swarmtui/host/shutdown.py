@@ -23,8 +23,8 @@ from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction, Update
-from swarmtui.objects.records import started
 from swarmtui.objects.synced_files import SYNCED_NAME
+from swarmtui.objects.updates import started
 
 NOTE_LIMIT_S = 1.0  # to commit "shutting down" before going on without
 CLEAR_RETRY_S = 0.2

@@ -22,6 +22,7 @@ from swarmtui.manager.membership import MembershipRequest, MembersView, Refusal
 from swarmtui.manager.nodes import Orphaner
 from swarmtui.manager.orchestrator.enforcer import Enforcer
 from swarmtui.manager.orchestrator.global_ import GlobalOrchestrator
+from swarmtui.manager.orchestrator.image_pinner import ImagePinner
 from swarmtui.manager.orchestrator.jobs import JobOrchestrator
 from swarmtui.manager.orchestrator.reaper import Reaper
 from swarmtui.manager.orchestrator.released_tasks import Releaser
@@ -69,6 +70,7 @@ class Manager:
             Scheduler(store, new_id),
             Enforcer(store, new_id),
             Reaper(store, new_id),
+            ImagePinner(store, new_id),
             Orphaner(store, new_id),
             self._leases,
             *((self.roles,) if self.roles is not None else ()),

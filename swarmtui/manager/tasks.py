@@ -13,6 +13,7 @@ from swarmtui.objects.jobs import status_of
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
+from swarmtui.objects.secret_references import without_values
 from swarmtui.objects.specs import Placement
 from swarmtui.objects.states import TaskState
 from swarmtui.store import Store
@@ -85,7 +86,9 @@ def preferred_node(store: Store, task: Task) -> str:
     if task.node_hint or not keeps_container(task):
         return task.node_hint
     last = max((one for one in slot_tasks(store, slot_key(task)) if one.node_id), key=creation_order, default=None)
-    return last.node_id if last is not None and last.spec.container_spec == task.spec.container_spec else ""
+    if last is None or without_values(last.spec.container_spec) != without_values(task.spec.container_spec):
+        return ""
+    return last.node_id
 
 
 def new_task(
@@ -110,6 +113,7 @@ def new_task(
         port_hint=last_port,
         failures=failures,
         restarts=restarts,
+        image_id=service.image_id,
         job_iteration=status_of(service).iteration,
         status=allocated(wall),
         desired_state=desired,

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from swarmtui.node.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.records import Config, Node, Record, Secret, Service, Task
-from swarmtui.objects.specs import replicas_of
+from swarmtui.objects.specs import replicas_of, with_tasks_anew
 from swarmtui.objects.states import TaskState
 from swarmtui.store import Change, Resync, Store
 
@@ -81,10 +81,16 @@ def _service(_store: Store, before: Record | None, after: Record | None) -> str:
     if _replicas(before) != _replicas(after):
         return f"service {after.name} scaled {_replicas(before)} → {_replicas(after)}"
     if before.spec != after.spec:
-        return f"service {after.name} updated"
+        return f"service {after.name} {'restarted' if _is_restart(before, after) else 'updated'}"
     if before.update_status != after.update_status and after.update_status is not None:
         return f"service {after.name} {after.update_status.state}: {after.update_status.message}".rstrip(": ")
     return ""
+
+
+def _is_restart(before: Service, after: Service) -> bool:
+    if after.restarted:
+        return after.spec.task_template != before.spec.task_template
+    return after.spec == with_tasks_anew(before.spec) and after.image_id == before.image_id
 
 
 def task_name(store: Store, task: Task) -> str:

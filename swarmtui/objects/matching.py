@@ -34,7 +34,7 @@ def is_clean(task: Task, service: Service, node: Node | None = None) -> bool:
 
 def revived(service: Service, own: Sequence[Task]) -> Service:
     """The service with a new task in each slot that has ended for good; the others run on. An update that has paused and has no old
-    task left to protect is over."""
+    task left to protect is tried again."""
     if all(is_clean(task, service) for task in own if task.desired_state <= TaskState.RUNNING):
         service = resumed(service)
     return attrs.evolve(service, revived=max([service.revived, *(task.version for task in own)]))

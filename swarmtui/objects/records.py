@@ -23,7 +23,6 @@ from swarmtui.objects.specs import (
     ServiceSpec,
     TaskSpec,
     replicas_of,
-    with_tasks_anew,
 )
 from swarmtui.objects.states import NodeRole, NodeState, TaskState, UpdateState
 
@@ -107,7 +106,7 @@ class Node(_Object):
 @attrs.frozen
 class UpdateStatus:
     """How far a rolling update has come. `tasks` is the digest of the tasks that it makes (`objects.updates`), `since` the version
-    of the service when it began, and `slots` how many it found outdated then, as a share of which its failures count. `placed`:
+    of the service when it began, and `slots` how many it found outdated then (0: not counted yet), as a share of which its failures count. `placed`:
     how many slots had a node then."""
 
     state: UpdateState
@@ -176,6 +175,9 @@ class Service(_Object):
     revived: int = 0
     # Restored or copied, and waiting for `up` to apply the file: its ports are still those of the original, which may be running.
     held: bool = False
+    restarted: bool = False  # its tasks were last replaced by an order that keeps their version (`objects.updates`)
+    image_id: str = ""  # the image that `spec` ran (`objects.image_pins`)
+    previous_image_id: str = ""  # the same for `previous_spec`
 
     @property
     def name(self) -> str:
@@ -200,20 +202,6 @@ class Service(_Object):
         return self.stopped or replicas_of(self.mode) == 0
 
 
-def stopped(service: Service) -> Service:
-    """The service as an order to stop leaves it."""
-    return attrs.evolve(service, update_status=None, stopped=True, left_out=False)
-
-
-def started(service: Service) -> Service:
-    """The service as an order to start leaves it: each slot has a new task, whatever became of the last one. A schedule
-    that was stopped only goes on."""
-    service = attrs.evolve(service, held=False)
-    if service.stopped and service.schedule:
-        return attrs.evolve(service, stopped=False, left_out=False)
-    return attrs.evolve(service, spec=with_tasks_anew(service.spec), update_status=None, stopped=False, left_out=False)
-
-
 @attrs.frozen
 class TaskStatus:
     """What was last observed of a task. Written by managers below ASSIGNED, by the node's agent up to the end."""
@@ -228,6 +216,7 @@ class TaskStatus:
     healthy_s: float = 0.0  # for how long it had been healthy when it ended
     ports: tuple[PortConfig, ...] = ()  # of a container: the port of this machine that leads to each of its own
     passed_monitor: bool = False  # it has been healthy for `Task.monitor_s`, whatever happened later
+    image_id: str = ""  # of a container: the image that it is created from
 
 
 NOT_STARTED = "could not be started"  # the message of a task that failed before its program ran
@@ -255,6 +244,7 @@ class Task(_Object):
     restarts: int = 0  # so many ended by themselves in the slot since the service was started or changed
     by_update: bool = False  # it replaces an outdated task, or such a replacement that was lost with its node
     monitor_s: float = 0.0  # created during an update: how long it must stay healthy; 0: not monitored
+    image_id: str = ""  # the image to use if the engine still has it (`objects.image_pins`)
     job_iteration: int = 0  # the run of its job that it belongs to; 0 where the service is no job
     status: TaskStatus = TaskStatus()
     desired_state: TaskState = TaskState.RUNNING

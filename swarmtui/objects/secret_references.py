@@ -80,6 +80,12 @@ def unbound(spec: ServiceSpec) -> ServiceSpec:
     return with_references(spec, lambda _, reference: attrs.evolve(reference, id=""))
 
 
+def without_values(spec: ContainerSpec) -> ContainerSpec:
+    """The same for specs that differ only in the content of their files, which a restarted container can be given anew."""
+    secrets, configs = (tuple(attrs.evolve(one, id="") for one in files) for files in (spec.secrets, spec.configs))
+    return attrs.evolve(spec, secrets=secrets, configs=configs)
+
+
 def newest(values: Iterable[V]) -> dict[tuple[str, str], V]:
     """The last generation of each, by kind and name in lower case."""
     return {(one.TABLE, one.name.lower()): one for one in sorted(values, key=lambda one: one.generation)}

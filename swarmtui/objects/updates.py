@@ -1,13 +1,32 @@
-"""Computes how a service record changes when it is updated, resumed or rolled back."""
+"""The state machine of a service's update: what each order does to the service's record in each phase.
+
+    order     settled       pending       updating      paused        rolling_back  rollback_paused
+    update    pending       pending       pending       pending       pending       pending
+    resume    settled       pending       updating      updating      rolling_back  rolling_back
+    rollback  rolling_back  rolling_back  rolling_back  rolling_back  rolling_back  rolling_back
+    force     updating      updating      updating      updating      rolling_back  rolling_back
+    restart   settled       updating      updating      updating      rolling_back  rolling_back
+    start     settled       updating      updating      updating      rolling_back  rolling_back
+    stop      settled       updating      updating      paused        rolling_back  rollback_paused
+    scale     settled       pending       updating      paused        rolling_back  rollback_paused
+
+Only `update` and `rollback` change the version. No order ends an update: the leader does, by its verdict
+(`manager.orchestrator.update_and_rollback`), and it gives none while the service is stopped or scaled to 0.
+
+`force` is a restart that is monitored and reported like an update, as in Docker. It has no other version to go back to, so
+it pauses when it fails.
+"""
 
 from __future__ import annotations
 
+import enum
 import hashlib
 import json
 
 import attrs
 
 from swarmtui.objects.fixed_ports import why_stop_first
+from swarmtui.objects.image_pins import names_same_image
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.spec_merging import merged
 from swarmtui.objects.specs import ServiceSpec, UpdateConfig, fields_for_digest, with_tasks_anew
@@ -15,8 +34,32 @@ from swarmtui.objects.states import UpdateOrder, UpdateState
 
 DIGEST_LENGTH = 12
 
+IN_PROGRESS = "update in progress"
 BY_HAND = "rollback requested"
 """The message of a rollback that no failure has begun."""
+
+
+class Phase(enum.Enum):
+    SETTLED = enum.auto()  # there was no update, or the last one has completed
+    PENDING = enum.auto()  # the spec has a new version, and the leader has yet to begin the update
+    UPDATING = enum.auto()
+    PAUSED = enum.auto()
+    ROLLING_BACK = enum.auto()
+    ROLLBACK_PAUSED = enum.auto()
+
+
+_PHASES = {
+    UpdateState.UPDATING: Phase.UPDATING,
+    UpdateState.PAUSED: Phase.PAUSED,
+    UpdateState.ROLLBACK_STARTED: Phase.ROLLING_BACK,
+    UpdateState.ROLLBACK_PAUSED: Phase.ROLLBACK_PAUSED,
+}
+
+
+def phase_of(service: Service) -> Phase:
+    if (status := current_update(service)) is not None:
+        return _PHASES[status.state]
+    return Phase.PENDING if has_open_update(service) or awaits_update(service) else Phase.SETTLED
 
 
 def tasks_digest(spec: ServiceSpec) -> str:
@@ -48,59 +91,157 @@ def has_open_update(service: Service) -> bool:
     return status is not None and (status.state.is_under_way or status.state.is_paused)
 
 
-def respecified(service: Service, spec: ServiceSpec) -> Service:
-    """The service with another spec, as it is to be written. What a rollback goes back to is the spec before, but never that of
-    an update which did not come to its end: then it is the one before that, with the count of now. An order to restart changes
-    nothing that one could go back from."""
-    previous: ServiceSpec | None = service.spec
-    if with_tasks_anew(service.spec) == spec:
-        previous = service.previous_spec
-    elif service.previous_spec is not None and _is_unfinished(service):
-        previous = attrs.evolve(service.previous_spec, mode=spec.mode)
-    return attrs.evolve(service, spec=spec, previous_spec=previous)
-
-
-def _is_unfinished(service: Service) -> bool:
-    status = service.update_status
-    return (status is not None and status.state in (UpdateState.UPDATING, UpdateState.PAUSED)) or awaits_update(service)
-
-
 def awaits_update(service: Service) -> bool:
     """Its tasks were changed, and the leader has yet to begin the update."""
     status, before = service.update_status, service.previous_spec
-    if before is None or service.version != service.spec_version or service.wants_none or service.is_job:
+    if before is None or service.version != service.spec_version or service.restarted or service.is_job:
         return False
     if status is not None and status.tasks == tasks_digest(service.spec):
         return False
-    # Other constraints, and a start after a stop, may need no update at all.
     old, new = before.task_template, service.spec.task_template
-    return old.force_update == new.force_update and attrs.evolve(old, placement=new.placement) != new
+    if old.force_update != new.force_update:  # 0.6.0 stored a start like this, without `restarted`
+        return False
+    # Other constraints may need no update at all.
+    return attrs.evolve(old, placement=new.placement) != new or before.endpoint_spec != service.spec.endpoint_spec
 
 
-def resumed(service: Service) -> Service:
-    """The service with an update that goes on if it had paused: with whatever is outdated, and as if nothing had failed."""
+def is_only_restarted(service: Service) -> bool:
+    """True if outdated tasks are replaced for a restart, which has no status and no verdict."""
+    return service.restarted and not has_open_update(service)
+
+
+# ---------------------------------------------------------------------------------------------------------------- orders
+
+
+def respecified(service: Service, spec: ServiceSpec) -> Service:
+    """`update` and `scale`. A spec that only asks for new tasks is a restart."""
+    if tasks_digest(spec) == tasks_digest(with_tasks_anew(service.spec)):
+        service = restarted(service)
+        if spec == service.spec:
+            return service
+    changed = attrs.evolve(
+        _with_rollback_target(service, spec),
+        spec=spec,
+        restarted=service.restarted and tasks_digest(spec) == tasks_digest(service.spec),
+        image_id=service.image_id if names_same_image(service.spec, spec) else "",
+    )
+    is_forced = spec.task_template.force_update != service.spec.task_template.force_update
+    return _with_update(changed) if is_forced else changed
+
+
+def with_newer_image(service: Service, image_id: str, spec: ServiceSpec) -> Service:
+    """`update` to `spec` and the image that its name now stands for. A scheduled job gets that image at its next run."""
+    if tasks_digest(spec) == tasks_digest(service.spec) and not service.schedule:
+        spec = with_tasks_anew(spec)
+    return _with_update(
+        attrs.evolve(_with_rollback_target(service, spec), spec=spec, restarted=False, image_id=image_id)
+    )
+
+
+def resumed(service: Service, since: int = 0) -> Service:
+    """`resume`: a paused update or rollback goes on as if nothing had failed. `since` tells a leader of 0.6.0 up to which version
+    failures are forgiven; later ones do not need it."""
     status = service.update_status
-    return attrs.evolve(service, update_status=None) if status is not None and status.state.is_paused else service
+    if status is None or not status.state.is_paused:
+        return service
+    again = _with_rollback(service, BY_HAND) if phase_of(service) is Phase.ROLLBACK_PAUSED else _with_update(service)
+    assert again.update_status is not None
+    return attrs.evolve(again, update_status=attrs.evolve(again.update_status, since=max(since, service.version)))
 
 
 def rolled_back(service: Service, wall: float, why: str = "") -> Service:
-    """The service on its way back to the spec before. By hand (no `why`) the two change places, so that twice is forward
-    again; after a failure (`why`) there is no way back to what failed. Raises ValueError if there is no spec before."""
+    """`rollback`. By hand (no `why`) the two specs change places, so that a second rollback undoes the first. After a failure
+    there is no way back to what failed. Raises ValueError if there is no previous spec."""
     before = service.previous_spec
     if before is None:
         raise ValueError(f"service {service.name} has no previous spec to roll back to")
+    keeps_tasks = tasks_digest(before) == tasks_digest(service.spec)
+    back = attrs.evolve(
+        service,
+        spec=before,
+        image_id=service.image_id if keeps_tasks else service.previous_image_id,
+        previous_spec=None if why else service.spec,
+        previous_image_id="" if why else service.image_id,
+        restarted=False,
+    )
     if service.is_job:  # nothing rolls, and the count of orders to run it never goes back
         template = attrs.evolve(before.task_template, force_update=service.spec.task_template.force_update)
-        return attrs.evolve(service, spec=attrs.evolve(before, task_template=template), previous_spec=service.spec)
-    status = UpdateStatus(
-        UpdateState.ROLLBACK_STARTED,
-        started_at=wall,
-        message=why or BY_HAND,
-        tasks=tasks_digest(before),
-        since=service.version,
-    )
+        return attrs.evolve(back, spec=attrs.evolve(before, task_template=template))
+    if back.wants_none and phase_of(service) is Phase.SETTLED and keeps_tasks:
+        return back  # it undoes a scale, and leaves nothing to judge
     if why and service.file_spec is not None:
         # What the file asked for did not come about. The next `up` is to try it again, not take its absence for a person's wish.
-        applied = merged(service.spec, service.file_spec, before)[0]
-        service = attrs.evolve(service, file_spec=applied)
-    return attrs.evolve(service, spec=before, previous_spec=None if why else service.spec, update_status=status)
+        back = attrs.evolve(back, file_spec=merged(service.spec, service.file_spec, before)[0])
+    return _with_rollback(back, why or BY_HAND, wall)
+
+
+def forced(service: Service, spec: ServiceSpec) -> Service:
+    """`force`, with whatever else `spec` changes. The new tasks get the image that the name stands for now."""
+    changed = attrs.evolve(respecified(service, spec), image_id="")
+    return _with_update(changed) if is_only_restarted(changed) and not changed.wants_none else resumed(changed)
+
+
+def restarted(service: Service, spec: ServiceSpec | None = None) -> Service:
+    """`restart`: every task is replaced by one of the same version. `spec` is the service's own with newer secrets and configs."""
+    phase = phase_of(service)
+    is_update = phase is not Phase.SETTLED and not service.restarted
+    spec, previous = with_tasks_anew(spec or service.spec), service.previous_spec
+    if previous is not None and tasks_digest(previous) == tasks_digest(service.spec):
+        previous = attrs.evolve(previous, task_template=spec.task_template)  # undoing a scale then replaces no task
+    service = resumed(recorded(service))
+    status = service.update_status
+    if status is not None and phase is not Phase.SETTLED:
+        status = attrs.evolve(status, tasks=tasks_digest(spec), slots=0)
+    return attrs.evolve(service, spec=spec, previous_spec=previous, update_status=status, restarted=not is_update)
+
+
+def started(service: Service) -> Service:
+    """`start`: each slot gets a new task, whatever became of the last one. A stopped schedule only goes on."""
+    if not (service.stopped and service.schedule):
+        service = restarted(service)
+    return attrs.evolve(service, stopped=False, left_out=False, held=False)
+
+
+def stopped(service: Service) -> Service:
+    """`stop`."""
+    return attrs.evolve(recorded(service), stopped=True, left_out=False)
+
+
+def recorded(service: Service) -> Service:
+    """The service with a status for its pending update. Without one, the next write of the record would hide that update."""
+    return _with_update(service) if phase_of(service) is Phase.PENDING else service
+
+
+def _with_rollback_target(service: Service, spec: ServiceSpec) -> Service:
+    """A rollback goes back to the spec before `spec`, but never to one whose update did not complete."""
+    is_unproven = not service.restarted and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.PAUSED)
+    if service.previous_spec is not None and is_unproven:
+        return attrs.evolve(service, previous_spec=attrs.evolve(service.previous_spec, mode=spec.mode))
+    return attrs.evolve(service, previous_spec=service.spec, previous_image_id=service.image_id)
+
+
+def _with_update(service: Service) -> Service:
+    """Opens an update, whose slots the leader has yet to count. One that supersedes an update under way continues it."""
+    if service.is_job:
+        return service
+    status = UpdateStatus(
+        UpdateState.UPDATING,
+        service.updated_at,
+        message=IN_PROGRESS,
+        tasks=tasks_digest(service.spec),
+        since=service.version,
+    )
+    if (before := service.update_status) is not None and before.state.is_under_way:
+        status = attrs.evolve(status, since=before.since, placed=before.placed)
+    return attrs.evolve(service, update_status=status)
+
+
+def _with_rollback(service: Service, message: str, wall: float = 0.0) -> Service:
+    status = UpdateStatus(
+        UpdateState.ROLLBACK_STARTED,
+        wall or service.updated_at,
+        message=message,
+        tasks=tasks_digest(service.spec),
+        since=service.version,
+    )
+    return attrs.evolve(service, update_status=status)

@@ -7,10 +7,10 @@ from collections import Counter
 import attrs
 
 from swarmtui.objects.jobs import NEVER_RUN, is_run_ordered, status_of
-from swarmtui.objects.records import JobStatus, Service, Task, started, stopped
+from swarmtui.objects.records import JobStatus, Service, Task
 from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode, ServiceMode, with_tasks_anew
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import respecified, rolled_back
+from swarmtui.objects.updates import respecified, rolled_back, started, stopped
 from swarmtui.raft.errors import require
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.store import Store

@@ -25,7 +25,7 @@ from swarmtui.objects.specs import (
     with_tasks_anew,
 )
 from swarmtui.objects.states import Availability, DependencyCondition, FailureAction, NodeRole, NodeState, UpdateOrder
-from swarmtui.objects.updates import respecified, resumed, rolled_back
+from swarmtui.objects.updates import forced, respecified, resumed, rolled_back
 from swarmtui.sim.agents import SimulatedAgent
 from swarmtui.sim.jobs import JOB_MODES, Jobs
 from swarmtui.sim.machine import StoreMachine
@@ -99,6 +99,9 @@ class Operator:
                 self.overlapping.add(service.id)
             spec = attrs.evolve(with_tasks_anew(service.spec), update_config=config)
             self.cluster.counts["updates"] += 1
+            if self.rng.random() < 0.7:
+                return Update(forced(service, spec), version=service.version)
+            return Update(respecified(service, spec), version=service.version)
         return Update(respecified(service, spec), spec_version=service.spec_version)
 
     def _birth(self) -> tuple[Operation, ...]:
@@ -155,6 +158,7 @@ class Operator:
         """Paused updates go on, except in an update run; there and in a varied run every node is to take tasks again."""
         services = [(service, self.jobs.mended(resumed(service))) for service in store.all(Service) if not self.updates]
         updates = [Update(after, version=service.version) for service, after in services if after != service]
+        updates += self.updates.mending(store) if self.updates else ()
         if (settings := cluster_of(store)).shutting_down:
             updates.append(Update(attrs.evolve(settings, shutting_down=False), version=settings.version))
         for node in store.all(Node) if self.is_varied or self.updates else ():

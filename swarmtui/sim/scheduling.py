@@ -17,7 +17,7 @@ from swarmtui.manager.reconciler import cluster_of
 from swarmtui.manager.tasks import SlotKey, slot_key
 from swarmtui.objects.dispatch import DispatchMessage
 from swarmtui.objects.matching import is_clean
-from swarmtui.objects.records import Cluster, Node, Service, Task
+from swarmtui.objects.records import Cluster, Node, Service, Task, UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.raft.effects import Role
@@ -50,6 +50,7 @@ class Scheduling:
         self.roles = Roles(self.state, self.agents, power)
         self.jobs = Jobs(self.state)
         self.operator = Operator(self.state, self.agents, self.jobs, power)
+        self._completed_at: dict[str, float] = {}
         self.verdicts = UpdateVerdicts(self.state) if cluster.parameters.updates else None
         self.transitions = Transitions()
         self._placed: set[str] = set()  # tasks that were seen with a node
@@ -119,13 +120,18 @@ class Scheduling:
                 )
         for service in store.all(Service):
             status = service.update_status
-            if service.version == store.index > service.spec_version and status is not None and status.completed_at:
+            if service.version == store.index and status is not None and self._is_news(service.id, status):
                 self.cluster.counts["updates over"] += 1
                 old = _outdated(store, service, status.since)
                 require(not old, "an update is over when no old task is meant to run", service=service.name, old=old)
         for slot, count in slots.items():
             most = 2 if self.verdicts or slot[0] in self.operator.overlapping else 1
             require(count <= most, "one task that is meant to run in a slot", slot=slot, count=count)
+
+    def _is_news(self, service_id: str, status: UpdateStatus) -> bool:
+        """True if this is the first look at a completed update. Its status stays through later writes."""
+        before, self._completed_at[service_id] = self._completed_at.get(service_id), status.completed_at
+        return bool(status.completed_at) and status.completed_at != before
 
     def heal(self) -> None:
         """The operator wants nothing more, and programs do not fail any more."""

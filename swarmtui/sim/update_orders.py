@@ -1,4 +1,5 @@
-"""The operator of an update run: deploys good and bad versions under every restart policy, and interrupts the updates."""
+"""The operator of an update run: deploys good and bad versions under every restart policy, and interrupts the updates
+with every other order."""
 
 from __future__ import annotations
 
@@ -18,11 +19,20 @@ from swarmtui.objects.specs import (
     RestartPolicy,
     ServiceMode,
     ServiceSpec,
-    TaskSpec,
     UpdateConfig,
+    with_tasks_anew,
 )
 from swarmtui.objects.states import Availability, FailureAction, RestartCondition, UpdateOrder
-from swarmtui.objects.updates import awaits_update, respecified, rolled_back
+from swarmtui.objects.updates import (
+    awaits_update,
+    forced,
+    respecified,
+    restarted,
+    resumed,
+    rolled_back,
+    started,
+    stopped,
+)
 from swarmtui.sim.agents import SimulatedAgent
 from swarmtui.sim.power_trouble import PowerTrouble
 from swarmtui.sim.programs import Program
@@ -32,6 +42,7 @@ from swarmtui.store import Store
 MONITOR_S = 1.5
 REPLICAS_MAX = 3
 DOWN_TAKES_S = 0.2
+FORCED_LABEL = "forced"  # the count of the last forced update, by which the checks tell it from a restart
 MODES: tuple[ServiceMode, ...] = (GlobalMode(), ReplicatedMode(1), ReplicatedMode(REPLICAS_MAX))
 POLICIES = (
     RestartPolicy(RestartCondition.ANY),
@@ -68,9 +79,28 @@ class UpdateOrders:
             return (Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version),)
         service = self.rng.choice(store.all(Service))
         is_under_way = service.update_status is not None and service.update_status.state.is_under_way
-        if not store.tasks(service_id=service.id) or ((is_under_way or awaits_update(service)) and chance < 0.93):
+        if not store.tasks(service_id=service.id) and not service.wants_none:
             return ()
-        return (Update(self._changed(service), version=service.version),)
+        if service.wants_none and chance < 0.75:
+            return (Update(self._running(service), version=service.version),)
+        if (is_under_way or awaits_update(service)) and chance < 0.8:
+            return ()
+        order = self._changed if self.rng.random() < 0.55 else self._same_version
+        return (Update(order(service), version=service.version),)
+
+    def mending(self, store: Store) -> tuple[Update, ...]:
+        """A verdict takes tasks, so the healed cluster runs every service."""
+        return tuple(Update(self._running(one), version=one.version) for one in store.all(Service) if one.wants_none)
+
+    def _running(self, service: Service) -> Service:
+        if service.stopped:
+            return started(service)
+        return respecified(service, attrs.evolve(service.spec, mode=self._replicas()))
+
+    def _same_version(self, service: Service) -> Service:
+        order = self.rng.choice([restarted, restarted, started, stopped, resumed, _forced, _scaled_to_zero])
+        self.cluster.counts[f"orders {order.__name__.lstrip('_')}"] += 1
+        return order(service)
 
     def _down(self) -> None:
         self.cluster.counts["downs"] += 1
@@ -100,7 +130,9 @@ class UpdateOrders:
         container = ContainerSpec("x:1", (program.value, self.scheduling.new_id()), healthcheck=health)
         return attrs.evolve(
             spec,
-            task_template=TaskSpec(container, restart_policy=self.rng.choice(POLICIES)),
+            task_template=attrs.evolve(
+                spec.task_template, container_spec=container, restart_policy=self.rng.choice(POLICIES)
+            ),
             update_config=self._config(self.rng.choice([FailureAction.PAUSE, FailureAction.ROLLBACK])),
             rollback_config=self._config(FailureAction.PAUSE),
         )
@@ -108,3 +140,14 @@ class UpdateOrders:
     def _config(self, action: FailureAction) -> UpdateConfig:
         parallelism, order = self.rng.randint(0, 2), self.rng.choice(list(UpdateOrder))
         return UpdateConfig(parallelism, failure_action=action, monitor_ns=int(MONITOR_S * SECOND_NS), order=order)
+
+
+def _forced(service: Service) -> Service:
+    spec = with_tasks_anew(service.spec)
+    return forced(service, attrs.evolve(spec, labels={FORCED_LABEL: str(spec.task_template.force_update)}))
+
+
+def _scaled_to_zero(service: Service) -> Service:
+    if not isinstance(service.mode, ReplicatedMode):
+        return stopped(service)
+    return respecified(service, attrs.evolve(service.spec, mode=ReplicatedMode(0)))

@@ -3,6 +3,7 @@ what agents reported or the updater noted.
 
 - Completed: every slot has run the new version healthily for the monitor period.
 - Paused or rolled back: the version is bad, or its restart policy replaces no lost task.
+- A restart or a start opens no update, and no version that has completed is rolled back by itself.
 - In the healed cluster every update has a verdict, and a service that still asks for a bad version is paused.
 """
 
@@ -11,24 +12,26 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.manager.tasks import SlotKey, slot_key
-from swarmtui.objects.records import Node, Service
+from swarmtui.objects.records import Node, Service, UpdateStatus
 from swarmtui.objects.specs import GlobalMode, TaskSpec
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState, UpdateState
 from swarmtui.objects.updates import BY_HAND
 from swarmtui.raft.errors import require
 from swarmtui.sim.programs import Program, program_of
 from swarmtui.sim.scheduling_state import SchedulingState
-from swarmtui.sim.update_orders import MONITOR_S
+from swarmtui.sim.update_orders import FORCED_LABEL, MONITOR_S
 from swarmtui.store import Store
 
 
 @attrs.frozen
 class Deployment:
-    """A version that was ordered at `index`. The slots in `untouched` still had it then, as before a rollback."""
+    """A version that was ordered at `index`. The slots in `untouched` still had it then, as before a rollback.
+    `has_completed` stays true when the version is restarted."""
 
     spec: TaskSpec
     index: int
     untouched: frozenset[SlotKey]
+    has_completed: bool
 
 
 class UpdateVerdicts:
@@ -40,20 +43,37 @@ class UpdateVerdicts:
     def applied(self, store: Store) -> None:
         for service in store.all(Service):
             status, deployment = service.update_status, self._deployments.get(service.id)
-            is_ordered = deployment is None or deployment.spec != service.spec.task_template
-            if deployment is not None and status is not None and status.state is not self._states.get(service.id):
-                self._states[service.id] = status.state
+            if deployment is None:
+                self._deployments[service.id] = _deployment(store, service, has_completed=True)
+                continue
+            is_news = status is not None and status.state is not self._states.get(service.id)
+            is_by_hand = is_news and status is not None and status.message == BY_HAND
+            if is_news and status is not None:
                 self.scheduling.cluster.counts[f"updates {status.state}"] += 1
-                if status.completed_at:
-                    self._check_completed(store, service, deployment)
-                elif status.message == BY_HAND:
-                    is_ordered = True
-                elif status.state is not UpdateState.UPDATING:
-                    may_be_lost = deployment.spec.restart_policy.condition is RestartCondition.NONE
-                    is_bad = program_of(deployment.spec) is not Program.GOOD
-                    require(is_bad or may_be_lost, "an interruption fails no good update", status=status)
-            if is_ordered:
-                self._deployments[service.id] = _deployment(store, service)
+                deployment = self._check(store, service, status, deployment)
+                self._states[service.id] = status.state
+            if is_by_hand or deployment.spec != service.spec.task_template:
+                has_completed = deployment.has_completed and _keeps_version(service, deployment) and not is_by_hand
+                deployment = _deployment(store, service, has_completed=has_completed)
+            self._deployments[service.id] = deployment
+
+    def _check(self, store: Store, service: Service, status: UpdateStatus, deployment: Deployment) -> Deployment:
+        """Checks a new state of the update."""
+        if status.completed_at:
+            self._check_completed(store, service, deployment)
+            return attrs.evolve(deployment, has_completed=True)
+        if status.state is UpdateState.UPDATING:
+            is_forced = service.spec.labels.get(FORCED_LABEL) == str(service.spec.task_template.force_update)
+            was_settled = deployment.has_completed and _keeps_version(service, deployment)
+            is_resumed = self._states.get(service.id) is UpdateState.PAUSED
+            require(is_forced or is_resumed or not was_settled, "a restart is no update", status=status)
+        elif status.message != BY_HAND:
+            may_be_lost = deployment.spec.restart_policy.condition is RestartCondition.NONE
+            is_bad = program_of(deployment.spec) is not Program.GOOD
+            require(is_bad or may_be_lost, "an interruption fails no good update", status=status)
+            stays = _keeps_version(service, deployment)
+            require(stays or not deployment.has_completed, "a version that has completed stays", status=status)
+        return deployment
 
     def _check_completed(self, store: Store, service: Service, deployment: Deployment) -> None:
         proven = deployment.untouched | {
@@ -75,6 +95,8 @@ class UpdateVerdicts:
         """What the healed cluster still owes; "" if nothing."""
         for service in store.all(Service):
             status = service.update_status
+            if service.wants_none:
+                return f"{service.name}: a start"
             if status is not None and status.state.is_under_way:
                 return f"{service.name}: a verdict"
             is_paused = status is not None and status.state.is_paused
@@ -83,12 +105,18 @@ class UpdateVerdicts:
         return ""
 
 
-def _deployment(store: Store, service: Service) -> Deployment:
+def _keeps_version(service: Service, deployment: Deployment) -> bool:
+    return service.spec.task_template.container_spec == deployment.spec.container_spec
+
+
+def _deployment(store: Store, service: Service, *, has_completed: bool) -> Deployment:
     tasks = sorted(store.tasks(service_id=service.id), key=lambda task: task.spec_version)
     newest = {slot_key(task): task for task in tasks}
     current = [*newest.values(), *(task for task in tasks if task.desired_state <= TaskState.RUNNING)]
     spec = service.spec.task_template
-    return Deployment(spec, store.index, frozenset(slot_key(task) for task in current if task.spec == spec))
+    return Deployment(
+        spec, store.index, frozenset(slot_key(task) for task in current if task.spec == spec), has_completed
+    )
 
 
 def _slots_with_a_node(store: Store, service: Service, since: int) -> set[SlotKey]:

@@ -181,7 +181,14 @@ def _update(ledger: Ledger, operation: Update) -> None:
 def _spec_only(stored: Any, record: Any) -> Any:
     """The stored object with the spec of `record`: what the system wrote meanwhile stays."""
     if isinstance(record, Service):
-        return attrs.evolve(stored, spec=record.spec, previous_spec=record.previous_spec)
+        return attrs.evolve(
+            stored,
+            spec=record.spec,
+            previous_spec=record.previous_spec,
+            restarted=record.restarted,
+            image_id=record.image_id,
+            previous_image_id=record.previous_image_id,
+        )
     if hasattr(record, "spec"):
         return attrs.evolve(stored, spec=record.spec)
     return record  # all of it is spec

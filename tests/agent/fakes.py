@@ -45,7 +45,7 @@ class FakeWorkload:
         self.task, self.port, self.notes = task, 20_000, executor.notes
         self.ports: tuple[PortConfig, ...] = ()
         self.check = check_of(task.spec.container_spec)
-        self.container = ("", "")
+        self.container, self.image_id = ("", ""), ""
         self.acts: list[str] = []
         self.released = False
         self._executor = executor

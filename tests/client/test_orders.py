@@ -14,9 +14,10 @@ from swarmtui.client import Conflict, NoHost, NotReached, Refused
 from swarmtui.client.changes import change_service
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Create, Transaction
-from swarmtui.objects.records import Task, started
+from swarmtui.objects.records import Task
 from swarmtui.objects.specs import GlobalMode, ServiceSpec
 from swarmtui.objects.states import Availability
+from swarmtui.objects.updates import started
 from swarmtui.wire.host_calls import CutLinks, Heal, PowerNode, SetLink, ShutDown, Undo
 from tests.client.conftest import be_host, connected
 

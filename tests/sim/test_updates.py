@@ -44,6 +44,7 @@ def test_verdicts_of_every_kind_are_true(seeds):
     counts = run(seeds)
     assert counts["leaderships"] > len(seeds)
     assert counts["downs"]
+    assert all(counts[f"orders {order}"] for order in ("restarted", "started", "stopped", "forced", "scaled_to_zero"))
     assert all(counts[f"updates {state}"] for state in UpdateState if state is not UpdateState.ROLLBACK_PAUSED)
 
 

@@ -27,6 +27,7 @@ from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import MountType, PublishMode
 
 LOOPBACK = "127.0.0.1"
+IMAGE_NAME_LABEL = "swarmtui.image-name"
 
 
 @attrs.frozen
@@ -113,6 +114,13 @@ def _default_name(task: Task, around: Surroundings) -> dict[str, str]:
     if around.manifest.uses_compose_names and follows_compose(task.spec):
         return {NAME_LABEL: compose_container_name(task.service_name, task.slot, around.manifest)}
     return {}
+
+
+def set_image(config: dict[str, Any], reference: str) -> None:
+    """A container that is created from an ID keeps the image's name in a label, for `docker inspect`."""
+    if reference != config["Image"]:
+        config["Labels"][IMAGE_NAME_LABEL] = config["Image"]
+        config["Image"] = reference
 
 
 def _tmpfs_options(mount: Mount) -> str:

@@ -14,7 +14,7 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.containers.create import Made, add_secrets, make_config
+from swarmtui.agent.containers.create import Made, add_secrets, make_config, set_image
 from swarmtui.agent.containers.lifecycle import ContainerWorkload, patiently
 from swarmtui.agent.containers.reuse import StoppedContainers
 from swarmtui.agent.containers.volumes import add_slot_volumes
@@ -54,12 +54,14 @@ class ContainerExecutor:
             output = await run_in_thread(directory.make_with_output)
         except OSError as error:
             raise TaskRejected(f"cannot create the task's directory: {error.strerror or error}") from None
-        have = functools.partial(have_images, engine, task.spec.container_spec, self._around.environment, tell)
-        image = await patiently(engine, tell, have)
+        reference, image_id, image = await patiently(
+            engine, tell, functools.partial(self._image_of, engine, task, tell)
+        )
         taken: list[int] = []
         try:
             ports = self._choose_ports(task, taken)
             config = make_config(task, self._around, self._run, ports, image)
+            set_image(config, reference)
             add_secrets(config, task, directory.path, image)
             slot_volumes = add_slot_volumes(config, task, self._around, image)
         except BaseException:
@@ -72,13 +74,23 @@ class ContainerExecutor:
             directory.path,
             ports,
             laid_over(check, _check_of_image(image)),
-            str(image.get("Id", "")),
+            image_id,
             slot_volumes,
             output,
         )
         return ContainerWorkload(
             made, engine, self._launcher, self._around, tell, functools.partial(self._release, taken), self._stopped
         )
+
+    async def _image_of(self, engine: Engine, task: Task, tell: Tell) -> tuple[str, str, dict[str, Any]]:
+        """Returns the name or ID to create the container from, the image's ID and its description. The name is used unless it has
+        moved away from the task's pinned image and the engine still has that one. Raises TaskRejected, EngineAway."""
+        spec = task.spec.container_spec
+        if task.image_id and await _id_of(engine, spec.image) != task.image_id and await _id_of(engine, task.image_id):
+            spec = attrs.evolve(spec, image=task.image_id)
+        image = await have_images(engine, spec, self._around.environment, tell)
+        # The containerd store gives each platform's variant an ID of its own, by which it finds no image.
+        return spec.image, await _id_of(engine, spec.image) if spec.platform else str(image.get("Id", "")), image
 
     def _expand_check(self, task: Task) -> HealthConfig | None:
         """Returns the service's health check with its templates expanded. `Task.Port` gives 0, which stands for the first port."""
@@ -126,6 +138,14 @@ async def have_images(
         if mount.type is MountType.IMAGE:
             await _have_image(engine, ContainerSpec(mount.source, pull_policy=spec.pull_policy), environment, tell)
     return await _have_image(engine, spec, environment, tell)
+
+
+async def _id_of(engine: Engine, name: str) -> str:
+    """Empty if the engine has no such image."""
+    try:
+        return str((await engine.image(name) or {}).get("Id", ""))
+    except EngineRefused:
+        return ""
 
 
 async def _have_image(

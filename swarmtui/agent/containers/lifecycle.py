@@ -133,6 +133,10 @@ class ContainerWorkload:
         return self._engine.address, self._id
 
     @property
+    def image_id(self) -> str:
+        return self._made.image_id
+
+    @property
     def notes(self) -> tuple[str, ...]:
         return ()
 

@@ -23,6 +23,7 @@ from swarmtui.engine.recreate import recreate_token
 from swarmtui.engine.responses import Json
 from swarmtui.objects.compose_containers import keeps_container
 from swarmtui.objects.records import Task
+from swarmtui.objects.secret_references import without_values
 
 LINKS_NAME = "containers"  # in the node's directory
 _SHARED_NAMESPACES = ("NetworkMode", "PidMode", "IpcMode")
@@ -102,7 +103,14 @@ class StoppedContainers:
         task = made.task
         templated = [made.config.get(key) for key in ("Env", "Entrypoint", "Cmd", "WorkingDir")]
         token = recreate_token(self._around.state_directory, task.service_name)
-        return task.spec.container_spec, task.spec.resources, task.ports, made.image_id, templated, token
+        return (
+            without_values(task.spec.container_spec),
+            task.spec.resources,
+            task.ports,
+            made.image_id,
+            templated,
+            token,
+        )
 
 
 def _slot_key(task: Task) -> str:

@@ -143,6 +143,10 @@ class ProcessWorkload:
         return "", ""
 
     @property
+    def image_id(self) -> str:
+        return ""
+
+    @property
     def notes(self) -> tuple[str, ...]:
         return self._program.notes
 

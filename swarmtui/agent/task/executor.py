@@ -103,6 +103,11 @@ class Workload(Protocol):
     def notes(self) -> tuple[str, ...]: ...
 
     @property
+    def image_id(self) -> str:
+        """The image of its container; "" if it is a process."""
+        ...
+
+    @property
     def container(self) -> tuple[str, str]:
         """The address of its engine and its id there; both "" if it is a process."""
         ...

@@ -22,6 +22,7 @@ from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.image_pins import with_current_image
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.matching import revived
 from swarmtui.objects.operations import Create, Transaction, Update
@@ -73,6 +74,8 @@ class Change:
             service = revived(service, self.reviving)
         if not self.keeps_spec:
             service = respecified(service, self.wanted)
+        if self.wanted.task_template != before.spec.task_template:
+            service = with_current_image(service)
         if _unlabelled(self.wanted) != attrs.evolve(_unlabelled(before.spec), mode=self.wanted.mode):
             service = resumed(service)
         return Update(attrs.evolve(service, spec=self.wanted), version=before.version)

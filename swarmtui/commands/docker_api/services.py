@@ -27,7 +27,7 @@ from swarmtui.objects.operations import Remove, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import Runtime
-from swarmtui.objects.updates import has_open_update, respecified, resumed
+from swarmtui.objects.updates import forced, has_open_update, respecified, resumed
 
 
 async def list_all(context: Context, request: Request) -> Response:
@@ -123,6 +123,8 @@ def _with_spec(service: Service, spec: ServiceSpec) -> Service:
     """As with swarmtui's own commands, anything but scaling resumes a paused update."""
     if spec == service.spec:
         return resumed(service)
+    if spec.task_template.force_update != service.spec.task_template.force_update:
+        return forced(service, spec)
     changed = respecified(service, spec)
     if not has_open_update(service):  # the docker command would take the earlier update's end for that of this one
         return attrs.evolve(changed, update_status=None)

@@ -23,12 +23,12 @@ from swarmtui.commands.machine.docker_command import ask_docker, docker_of, imag
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.image_pins import BUILT_LABEL
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.build_flags import BUILDX_EXTRAS
 
-IMAGE_LABEL = "swarmtui.image"  # the image's id
 BUILDKIT_VARIABLE = "DOCKER_BUILDKIT"
 # With the containerd image store, an image's id covers its provenance record, which differs for every build.
 STABLE_IMAGE_ID = {"BUILDX_NO_DEFAULT_ATTESTATIONS": "1"}
@@ -162,6 +162,6 @@ async def _has_buildkit(shell: Mapping[str, str]) -> bool:
 
 def _with_label(spec: ServiceSpec, image: str) -> ServiceSpec:
     container = spec.task_template.container_spec
-    labels = {**container.labels, IMAGE_LABEL: image}
+    labels = {**container.labels, BUILT_LABEL: image}
     template = attrs.evolve(spec.task_template, container_spec=attrs.evolve(container, labels=labels))
     return attrs.evolve(spec, task_template=template)

@@ -19,6 +19,7 @@ from swarmtui.objects.matching import is_clean, is_revived
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
+from swarmtui.objects.updates import is_only_restarted
 
 
 @attrs.frozen
@@ -40,6 +41,7 @@ class Convergence:
     updating: bool = False
     queued: int = 0  # slots of a job that is at work, whose turn is to come
     kept: int = 0  # unplaceable slots whose old task runs on
+    is_restart: bool = False  # the outdated slots wait for a restart, which a failed slot holds up
 
     @property
     def serving(self) -> int:
@@ -53,7 +55,8 @@ class Convergence:
     @property
     def is_over(self) -> bool:
         """Nothing more will come: what does not run has ended, and the restart policy wants no other."""
-        return self.ended > 0 and not self.surplus and self.running + self.ended >= self.wanted
+        held = self.outdated if self.is_restart and self.failures else 0
+        return self.ended > 0 and not self.surplus and self.running + self.ended + held >= self.wanted
 
     @property
     def is_settled(self) -> bool:
@@ -124,6 +127,7 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
         outdated,
         outdated > 0 or (service.update_status is not None and service.update_status.state.is_under_way),
         kept=kept,
+        is_restart=is_only_restarted(service),
     )
 
 
@@ -216,7 +220,8 @@ def _slot_progress(name: str, service: Service, tasks: Sequence[Task], nodes: Ma
 
 def ways_on(service: Service, own: Sequence[Task], standing: Convergence) -> str:
     """What to do with an update that has paused."""
-    back = f"roll back with: swarmtui service rollback {service.name}, or " if service.previous_spec is not None else ""
+    has_new_version = service.previous_spec is not None and not service.restarted
+    back = f"roll back with: swarmtui service rollback {service.name}, or " if has_new_version else ""
     if standing.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
         # Resuming would leave the failed tasks as they are if no outdated task is left.
         return f"{where_to_look(service, own)}; {back}try again with: swarmtui service update --force {service.name}"

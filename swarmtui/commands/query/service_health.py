@@ -78,11 +78,9 @@ def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now
     name = service.name
     if service.stopped:
         return None
-    if (update := current_update(service)) is not None and update.state.is_paused:
-        was_only_restarted = service.previous_spec is None and service.spec.task_template.force_update > 0
-        why = " (start and restart count as updates)" if was_only_restarted and not update.state.is_rollback else ""
-        if _ENDS_WITH_TASK_ID.search(update.message) and (cause := why_behind(service, own, standing)):
-            why = f": {cause}{why}"
+    if (update := current_update(service)) is not None and update.state.is_paused and not service.wants_none:
+        cause = why_behind(service, own, standing) if _ENDS_WITH_TASK_ID.search(update.message) else ""
+        why = f": {cause}" if cause else ""
         return Trouble(name, Kind.PAUSED, f"{name}: {update.message}{why}", ways_on(service, own, standing))
     loop = crash_loop_of(service, own, now) if standing.wanted else None
     if loop is not None and loop.failed:

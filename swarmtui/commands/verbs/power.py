@@ -11,7 +11,6 @@ from functools import partial
 import attrs
 import trio
 
-from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -46,10 +45,10 @@ from swarmtui.commands.query.targets import (
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services
+from swarmtui.commands.waiting.restart import Restarts
 from swarmtui.commands.waiting.stop_start import start_ended, start_service, stop_service
 from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import with_tasks_anew
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.task_calls import SignalTask
 
@@ -72,6 +71,7 @@ async def _switch(context: Context, arguments: Arguments, action: str) -> None:
     words = arguments.texts("targets")
     known = {node.name: node.id for node in context.cluster.manifest.nodes}
     view = await _view_if_any(context) if words and all(word in known for word in words) else await _view(context)
+    restarts = Restarts(context)
 
     async def act(word: str) -> None:
         target = NodeTarget(known[word], word) if view is None else resolve(word, view)
@@ -81,12 +81,17 @@ async def _switch(context: Context, arguments: Arguments, action: str) -> None:
             await _begin(context, target.name, action)
         elif isinstance(target, NodeTarget):
             await context.cluster.host.power(target.name, action, for_s=arguments.get("for_s"))
+        elif isinstance(target, ServiceTarget) and action == "restart" and not target.service.stopped:
+            await restarts.order(target.service)
         else:
             _refuse_limit(arguments, target)
             await with_stop_timeout(context, timeout_s, partial(_signal, context, view, target, action), target.id)
         context.out.show(Line(target.name))
 
-    await (for_each(context, words, act) if words else for_all_services(context, action, act))
+    if words:
+        await for_each(context, words, act, before_raising=restarts.wait)
+    else:
+        await for_all_services(context, action, act, before_raising=restarts.wait)
 
 
 async def _view(context: Context) -> View:
@@ -137,9 +142,6 @@ async def _signal(context: Context, view: View | None, target: TaskTarget | Serv
     if view is None:  # unreachable by construction: only nodes are found without a view
         raise CommandFailed(f"no such node: {target.name}")
     if isinstance(target, ServiceTarget):
-        if action == "restart" and not target.service.stopped:
-            await change_spec(context, target.service.id, with_tasks_anew)
-            return
         if action == "stop":
             await stop_service(context, target.service)
             return

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 
 from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import (
@@ -43,13 +43,16 @@ from swarmtui.commands.query.service_health import find_troubles
 from swarmtui.commands.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
 from swarmtui.commands.query.targets import Kind, find_service
 from swarmtui.commands.query.views import Tables, fetch, show_tables
-from swarmtui.commands.waiting.services import wait_for_services
+from swarmtui.commands.waiting.services import wait_for_orders, wait_for_services
 from swarmtui.engine.recreate import request_recreate
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.image_pins import names_same_image
 from swarmtui.objects.notations import parse_replicas
 from swarmtui.objects.operations import Create, Remove, Transaction
 from swarmtui.objects.records import Cluster, Service
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.updates import forced, respecified, with_newer_image
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.service import Surroundings
@@ -134,18 +137,39 @@ async def run_update(context: Context, arguments: Arguments) -> None:
         return
     word = arguments.text("service")
     bind = await binding(context, arguments)
-    if arguments.flag("force"):
-        await _request_new_containers(context, word)
-    service = await change_spec(context, word, lambda spec: bind(updated_spec(spec, arguments, _surroundings(context))))
+
+    def change(spec: ServiceSpec) -> ServiceSpec:
+        return bind(updated_spec(spec, arguments, _surroundings(context)))
+
+    if arguments.flag("force") or arguments.get("image"):
+        service = await _update_with_image(context, word, change)
+    else:
+        service = await change_spec(context, word, change)
     await resume(context.cluster, service)
     context.out.show(Line(word))
     await _wait_for_update(context, arguments, service)
 
 
-async def _request_new_containers(context: Context, word: str) -> None:
-    service = find_service(word, (await fetch(context, "service")).services)
-    if follows_compose(service.spec.task_template):
-        request_recreate(context.cluster.directory, service.name)
+async def _update_with_image(context: Context, word: str, change: Callable[[ServiceSpec], ServiceSpec]) -> Service:
+    """For --force and --image, which ask for the image that the name stands for now."""
+    from swarmtui.client.changes import change_service
+    from swarmtui.commands.images.newer_images import newer_images
+
+    found = find_service(word, (await fetch(context, "service", consistent=True)).services)
+    newer = (await newer_images(context, [found])).get(found.id)
+    is_forced = change(found.spec).task_template.force_update != found.spec.task_template.force_update
+    if is_forced and follows_compose(found.spec.task_template):
+        request_recreate(context.cluster.directory, found.name)
+
+    def updated(service: Service) -> Service:
+        spec = change(service.spec)
+        if newer and names_same_image(service.spec, spec):
+            return with_newer_image(service, newer, spec)
+        if is_forced:
+            return forced(service, spec)
+        return service if spec == service.spec else respecified(service, spec)
+
+    return await change_service(context.cluster, found, updated)
 
 
 async def run_rollback(context: Context, arguments: Arguments) -> None:
@@ -163,24 +187,24 @@ async def run_rollback(context: Context, arguments: Arguments) -> None:
 
 async def _wait_for_update(context: Context, arguments: Arguments, service: Service) -> None:
     if not arguments.flag("detach"):
-        await wait_for_services(context, [service.id], quiet=arguments.flag("quiet"), until_updated=True)
+        await wait_for_orders(context, [service], quiet=arguments.flag("quiet"))
 
 
 async def run_scale(context: Context, arguments: Arguments) -> None:
     replicas_of: Mapping[str, int] = dict(arguments.values["services"])
-    scaled: list[str] = []
+    scaled: list[Service] = []
 
     async def scale(word: str) -> None:
         service = await change_spec(context, word, lambda spec: scaled_spec(spec, replicas_of[word]))
         context.out.show(Line(f"{word} scaled to {replicas_of[word]}"))
-        scaled.append(service.id)
+        scaled.append(service)
 
     await for_each(context, list(replicas_of), scale, before_raising=lambda: _wait_unless(context, arguments, scaled))
 
 
-async def _wait_unless(context: Context, arguments: Arguments, service_ids: list[str]) -> None:
+async def _wait_unless(context: Context, arguments: Arguments, services: list[Service]) -> None:
     if not arguments.flag("detach"):
-        await wait_for_services(context, service_ids)
+        await wait_for_orders(context, services)
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:

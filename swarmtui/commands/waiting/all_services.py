@@ -10,11 +10,16 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import SomeFailed, exit_code_of
 from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.views import fetch
-from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.objects.dependencies import in_order, names_of
 
 
-async def for_all_services(context: Context, action: str, act: Callable[[str], Awaitable[None]]) -> None:
+async def for_all_services(
+    context: Context,
+    action: str,
+    act: Callable[[str], Awaitable[None]],
+    *,
+    before_raising: Callable[[], Awaitable[None]] | None = None,
+) -> None:
     """Calls `act` with each service's ID. Services that `up` left out stay stopped, and no scheduled job runs early."""
     services = {
         one.name: one
@@ -37,7 +42,7 @@ async def for_all_services(context: Context, action: str, act: Callable[[str], A
         async with trio.open_nursery() as nursery:
             for name in group:
                 nursery.start_soon(attempt, name)
+    if before_raising is not None:
+        await before_raising()
     if exit_codes:
         raise SomeFailed(max(exit_codes))
-    if action == "restart" and (restarted := [one.id for one in services.values() if not one.stopped]):
-        await wait_for_services(context, restarted)

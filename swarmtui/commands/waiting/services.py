@@ -7,6 +7,7 @@ that a program that ends at once is seen and a person does not wait for nothing.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 
 import trio
@@ -22,9 +23,10 @@ from swarmtui.commands.waiting.polling import STILL_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, ends_of, where_to_look
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.health import check_of
+from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import ReplicatedMode
-from swarmtui.objects.updates import BY_HAND, current_update
+from swarmtui.objects.updates import BY_HAND, config_of, current_update, is_only_restarted
 
 STEADY_S = 1.0
 EMPTY_GLOBAL_S = 2.0  # a global service without any task for this long fits no node
@@ -41,6 +43,12 @@ async def wait_for_services(
         await wait_for_service(context, service_id, UpdateVerdict(), quiet=quiet, until_updated=until_updated)
 
 
+async def wait_for_orders(context: Context, written: Sequence[Service], *, quiet: bool = False) -> None:
+    """As `wait_for_services`, for records that this command has written, and until their updates are over."""
+    for service in written:
+        await wait_for_service(context, service.id, UpdateVerdict(service.version), quiet=quiet, until_updated=True)
+
+
 async def wait_for_service(
     context: Context,
     service_id: str,
@@ -50,12 +58,9 @@ async def wait_for_service(
     until_updated: bool,
     still_s: float = STILL_S,
 ) -> None:
-    steady_since: float | None = None
-    began = trio.current_time()
-    ended_before: set[str] | None = None
-    poller, placeable_at = Poller(), began
+    wait = _Wait(verdict, until_updated, still_s)
     only = service_id
-    async for _ in poller:
+    async for _ in wait.poller:
         tables = await fetch(context, "service", "task", "node", service_id=only)
         service = next((service for service in tables.services if service.id == service_id), None)
         if service is None:
@@ -65,82 +70,125 @@ async def wait_for_service(
             return
         only = "" if service.spec.depends_on else service_id
         own = [task for task in tables.tasks if task.service_id == service_id]
-        now = trio.current_time()
         standing = convergence_of(service, own, tables.nodes)
         verdict.look(service, own, standing)
-        ended = {end.task_id for end in ends_of(service, own)}
-        ended_before = ended if ended_before is None else ended_before
-        if not ended <= ended_before and not verdict.is_open:  # what failed before may be mended now
-            _fail_for(service, own, standing, context.wall())
-        has_begun = (
-            service.stopped
-            or standing.wanted > 0
-            or isinstance(service.mode, ReplicatedMode)
-            or now - began > EMPTY_GLOBAL_S
-        )
-        reached = (standing.is_reached or standing.is_over) and has_begun and not tables.stale
-        is_watched = until_updated and verdict.is_open
-        steady_since = (steady_since or now) if reached else None
-        is_checked = check_of(service.spec.task_template.container_spec) is not None  # and known to be well at once
-        steady_s = 0.0 if is_checked or not standing.wanted else STEADY_S
-        done = steady_since is not None and now - steady_since >= steady_s and not is_watched
+        wait.fail_for_tasks(service, own, standing, context.wall())
+        done = wait.is_done(service, standing, tables.stale)
         known = known_from(tables.services, tables.tasks, tables.nodes, context.wall())
         waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
-        progress = _progress(standing, done, reached, tables.stale, waits, service.stopped)
+        progress = _progress(service, standing, done, wait.is_reached, tables.stale, waits)
         if not quiet:
             context.out.show(progress)
-        if done and verdict.rolled_back:
-            raise CommandFailed(f"{service.name}: {verdict.rolled_back}; see: swarmtui service ps {service.name}")
-        if done and standing.failures:
-            raise CommandFailed(f"{service.name}: {standing.what_failed}; see swarmtui service ps {service.name}")
         if done:
+            _fail_for_result(service, standing, verdict)
             await say_ports_in_trouble(context, {port.published_port for port in service.spec.endpoint_spec.ports})
             return
-        poller.observe(own, tables.stale, service.spec_version)
-        if reached and is_watched and not standing.wanted and poller.has_stalled(STUCK_S):
-            raise CommandFailed(f"{service.name}: the update is waiting for an available node; see: swarmtui node ls")
-        placeable_at = placeable_at if standing.stuck and standing.is_settled else now
-        if not reached and (now - placeable_at >= STUCK_S or poller.has_stalled(still_s)):
-            why = "; ".join(standing.stuck) or progress.text or "no progress"
-            count = f"{standing.running} of {standing.wanted} tasks running"
-            if standing.serving > standing.running:
-                count = f"{standing.running} of {standing.wanted} tasks updated, {standing.serving} serving"
-            raise CommandFailed(f"{service.name}: {count}: {why}; see: swarmtui service ps {service.name}")
+        wait.poller.observe(own, tables.stale, service.spec_version)
+        wait.fail_if_stalled(service, standing, progress.text)
 
 
 class UpdateVerdict:
-    """What becomes of a service's update while somebody waits for it."""
+    """What becomes of a service's update while somebody waits for it. `ordered_at` is the version of the record that they
+    changed: a rollback that began later is the result, even if it is over at the first look."""
 
-    def __init__(self) -> None:
+    def __init__(self, ordered_at: float = math.inf) -> None:
         self.is_open = False
         self.rolled_back = ""
+        self._ordered_at = ordered_at
         self._spec_version = 0
 
     def look(self, service: Service, own: Sequence[Task], standing: Convergence) -> None:
         """Raises CommandFailed when it has paused."""
         self._spec_version = self._spec_version or service.spec_version
-        update, status = current_update(service), service.update_status
+        update = None if service.wants_none else current_update(service)  # there is no verdict without tasks
         if update is not None and update.state.is_paused:
             raise CommandFailed(f"{service.name}: {update.message}; {ways_on(service, own, standing)}")
         self.is_open = update is not None
-        of_now = self.is_open or service.spec_version != self._spec_version
-        if of_now and status is not None and status.state.is_rollback and BY_HAND not in status.message:
+        status = service.update_status
+        if status is None or not status.state.is_rollback or BY_HAND in status.message:
+            return
+        if self.is_open or service.spec_version != self._spec_version or status.since > self._ordered_at:
             self.rolled_back = status.message
 
 
-def _fail_for(service: Service, own: Sequence[Task], standing: Convergence, wall: float) -> None:
-    """Raises CommandFailed if no use is in waiting."""
-    loop = crash_loop(ends_of(service, own), wall)
-    if loop is not None and loop.failed:
-        raise CommandFailed(f"{service.name} is {loop.text(wall)}; {where_to_look(service, own)}")
-    if standing.failures:
-        raise CommandFailed(f"{service.name}: {standing.what_failed}; {where_to_look(service, own)}")
+class _Wait:
+    """What a wait for one service remembers between two polls."""
+
+    def __init__(self, verdict: UpdateVerdict, until_updated: bool, still_s: float) -> None:
+        self.poller = Poller()
+        self._verdict, self._until_updated, self._still_s = verdict, until_updated, still_s
+        self._began = self._placeable_at = trio.current_time()
+        self._steady_since: float | None = None
+        self._ended_before: set[str] | None = None
+
+    @property
+    def is_reached(self) -> bool:
+        return self._steady_since is not None
+
+    @property
+    def _awaits_verdict(self) -> bool:
+        return self._until_updated and self._verdict.is_open
+
+    def fail_for_tasks(self, service: Service, own: Sequence[Task], standing: Convergence, wall: float) -> None:
+        """Raises CommandFailed if no use is in waiting. What failed before the wait may be mended now, and does not count."""
+        ends = ends_of(service, own)
+        ended = {end.task_id for end in ends}
+        self._ended_before = ended if self._ended_before is None else self._ended_before
+        if self._verdict.is_open:
+            return
+        if not ended <= self._ended_before:
+            if (loop := crash_loop(ends, wall)) is not None and loop.failed:
+                raise CommandFailed(f"{service.name} is {loop.text(wall)}; {where_to_look(service, own)}")
+            if standing.failures:
+                raise CommandFailed(f"{service.name}: {standing.what_failed}; {where_to_look(service, own)}")
+
+    def is_done(self, service: Service, standing: Convergence, is_stale: bool) -> bool:
+        now = trio.current_time()
+        is_empty_global = not (service.stopped or standing.wanted or isinstance(service.mode, ReplicatedMode))
+        has_begun = not is_empty_global or now - self._began > EMPTY_GLOBAL_S
+        if not (standing.is_reached or standing.is_over) or not has_begun or is_stale:
+            self._steady_since = None
+            return False
+        self._steady_since = self._steady_since or now
+        is_checked = check_of(service.spec.task_template.container_spec) is not None  # and known to be well at once
+        steady_s = 0.0 if is_checked or not standing.wanted else STEADY_S
+        return now - self._steady_since >= steady_s and not self._awaits_verdict
+
+    def fail_if_stalled(self, service: Service, standing: Convergence, text: str) -> None:
+        now, name = trio.current_time(), service.name
+        if self.is_reached and self._awaits_verdict and not standing.wanted and self.poller.has_stalled(STUCK_S):
+            raise CommandFailed(f"{name}: the update is waiting for an available node; see: swarmtui node ls")
+        if not (standing.stuck and standing.is_settled):
+            self._placeable_at = now
+        has_stalled = now - self._placeable_at >= STUCK_S or self.poller.has_stalled(self._still_s + _pause_s(service))
+        if has_stalled and not self.is_reached:
+            why = "; ".join(standing.stuck) or text or "no progress"
+            count = f"{standing.running} of {standing.wanted} tasks running"
+            if standing.serving > standing.running:
+                count = (
+                    f"{standing.running} of {standing.wanted} tasks {_replaced(service)}, {standing.serving} serving"
+                )
+            raise CommandFailed(f"{name}: {count}: {why}; see: swarmtui service ps {name}")
 
 
-def _progress(standing: Convergence, done: bool, reached: bool, stale: bool, waits: str, is_stopped: bool) -> Progress:
+def _pause_s(service: Service) -> float:
+    """How long the service's own settings let nothing happen: a task takes its time to stop, and then the next slot waits."""
+    return (service.spec.task_template.container_spec.stop_grace_period_ns + config_of(service).delay_ns) / SECOND_NS
+
+
+def _replaced(service: Service) -> str:
+    return "restarted" if is_only_restarted(service) else "updated"
+
+
+def _fail_for_result(service: Service, standing: Convergence, verdict: UpdateVerdict) -> None:
+    if why := verdict.rolled_back or standing.what_failed:
+        raise CommandFailed(f"{service.name}: {why}; see: swarmtui service ps {service.name}")
+
+
+def _progress(service: Service, standing: Convergence, done: bool, reached: bool, stale: bool, waits: str) -> Progress:
     if done and standing.ended and not standing.running and not standing.failures:
         return Progress(standing.service, standing.slots, standing.ended, standing.wanted, done, word="completed")
-    if is_stopped:
+    if service.stopped:
         text = f"Service {standing.service} is stopped; start it with: swarmtui start {standing.service}"
     elif done and standing.ended:
         text = f"{standing.ended} of {standing.wanted} tasks exited and will not be restarted"
@@ -156,5 +204,5 @@ def _progress(standing: Convergence, done: bool, reached: bool, stale: bool, wai
         text = f"{standing.surplus} to stop"
     else:
         text = waits
-    word = "updated" if standing.updating else "ready"
+    word = _replaced(service) if standing.updating else "ready"
     return Progress(standing.service, standing.slots, standing.running, standing.wanted, done, text, word=word)

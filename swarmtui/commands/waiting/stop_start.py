@@ -17,12 +17,13 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.commands.waiting.services import wait_for_services
+from swarmtui.commands.waiting.services import wait_for_orders
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.matching import revived
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, started, stopped
+from swarmtui.objects.records import NODE_WAS_RESTARTED, Service
+from swarmtui.objects.updates import started, stopped
 from swarmtui.project.selection import chosen
 
 STOP_MARGIN_S = 5.0  # beyond the grace period of the tasks
@@ -51,9 +52,9 @@ async def start_service(context: Context, service: Service) -> None:
         services = (await fetch(context, "service")).services
         needed = chosen({one.name: one.spec for one in services}, [one.service for one in service.spec.depends_on])
         await start_in_order(context, [one.name for one in services if one.left_out and one.name in needed])
-    await _change(context, service, started)
+    written = await _change(context, service, started)
     if not (service.stopped and service.schedule):  # that one only goes on, and runs at its time
-        await wait_for_services(context, [service.id])
+        await wait_for_orders(context, [written])
 
 
 async def start_ended(context: Context, service: Service) -> bool:
@@ -61,8 +62,7 @@ async def start_ended(context: Context, service: Service) -> bool:
     tables = await fetch(context, "task", "node", service_id=service.id)
     if service.is_job or not convergence_of(service, tables.tasks, tables.nodes).ended:
         return False
-    await _change(context, service, lambda now: revived(now, tables.tasks))
-    await wait_for_services(context, [service.id])
+    await wait_for_orders(context, [await _change(context, service, lambda now: revived(now, tables.tasks))])
     return True
 
 
@@ -133,7 +133,7 @@ async def _runs(context: Context, service_id: str) -> bool:
     return any(not task.status.state.is_terminal and task.node_id not in down for task in tables.tasks if task.node_id)
 
 
-async def _change(context: Context, service: Service, change: Callable[[Service], Service]) -> None:
+async def _change(context: Context, service: Service, change: Callable[[Service], Service]) -> Service:
     from swarmtui.client.changes import change_service
 
-    await change_service(context.cluster, service, change)
+    return await change_service(context.cluster, service, change)

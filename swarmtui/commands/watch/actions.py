@@ -13,18 +13,17 @@ import attrs
 import trio
 
 from swarmtui.commands.deploy.plan import plan_up
-from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.images.build import make_image
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.waiting.restart import restart_service
 from swarmtui.commands.watch.container_sync import places_of, remember, still_there, sync
 from swarmtui.commands.watch.file_changes import follow_changes
 from swarmtui.commands.watch.watched_directories import Enters
 from swarmtui.commands.watch.watched_files import WatchedFiles
-from swarmtui.objects.specs import with_tasks_anew
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule, watch_rules
@@ -138,13 +137,14 @@ async def _restart(
     """What depends on it follows by itself, where it says so. Files that were `copied` need no build, unless some are deleted: nothing
     else takes a file out of a container before it starts."""
     with _going_on(context, name):
+        is_built = False
         if build is not None:
             synced = await remember(context, name, {}) if copied else {}
             kept = still_there(synced)
-            if not copied or kept != synced:
+            if is_built := not copied or kept != synced:
                 await make_image(context, name, build, base)
                 await remember(context, name, kept, alone=True)
-        service = await change_spec(context, name, with_tasks_anew)
+        service = await restart_service(context, name, has_new_image=is_built)
         outcome = f"{name} stays stopped" if service.stopped else f"restarted {name}"
         context.out.show(Line(f"{outcome}: {_named(files, base)} changed"))
 

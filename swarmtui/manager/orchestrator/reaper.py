@@ -16,8 +16,8 @@ from __future__ import annotations
 from typing import ClassVar
 
 from swarmtui.manager.nodes import is_drained
-from swarmtui.manager.orchestrator.update_and_rollback import is_under_way
 from swarmtui.manager.orchestrator.update_outcomes import deciding_task, monitored_tasks
+from swarmtui.manager.orchestrator.update_status import is_under_way
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, slot_key, slot_tasks
 from swarmtui.objects.matching import is_clean

@@ -12,21 +12,20 @@ from collections.abc import Callable, Generator, Iterable
 from itertools import chain, count
 from typing import ClassVar
 
-import attrs
-
 from swarmtui.manager.nodes import is_down, is_drained, is_invalid
 from swarmtui.manager.orchestrator.moves import drain_step, rebalance
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
-from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan, Updater, is_under_way
+from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan, Updater, idle_plan
+from swarmtui.manager.orchestrator.update_status import is_under_way
 from swarmtui.manager.reconciler import PORTION, Deciding, Decision, Moment, Narration, Reconciler, cluster_of
 from swarmtui.manager.sizes import tasks_per_transaction
 from swarmtui.manager.tasks import has_ended, is_runnable, slot_key, slot_tasks, want, want_all
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Require, Update
 from swarmtui.objects.records import Cluster, Node, Service, Task
-from swarmtui.objects.specs import ReplicatedMode, with_tasks_anew
+from swarmtui.objects.specs import GlobalMode, ReplicatedMode
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import has_open_update
+from swarmtui.objects.updates import has_open_update, restarted
 from swarmtui.store import Change, Store
 
 OPERATIONS_PER_TASK = 2
@@ -65,9 +64,12 @@ class Orchestrator(Reconciler):
                     self.look_at_everything(moment)
 
     def _is_updated(self, service_id: str) -> bool:
-        """Or was, until it paused: a new task may still have to take the place of the old one beside it."""
+        """Or restarted, or its update has paused: a new task may still have to take the place of the old one beside it."""
         service = self.store.get(Service, service_id)
-        return service is not None and has_open_update(service)
+        if service is None:
+            return False
+        may_have_late_nodes = isinstance(service.mode, GlobalMode) and service.update_status is not None
+        return has_open_update(service) or service.restarted or may_have_late_nodes
 
     def _may_end_a_move(self, task: Task) -> bool:
         """It is up, or finds no node, and a rebalance or an old task beside it waits for that."""
@@ -91,7 +93,7 @@ class Orchestrator(Reconciler):
     def stop_all(self, service: Service) -> Decision | None:
         """It was stopped by an order: its tasks end and stay, as what it was."""
         runnable = [task for task in self.store.tasks(service_id=service.id) if is_runnable(task)]
-        return self.decision(service, [Step(want(task, TaskState.SHUTDOWN)) for task in runnable], UpdatePlan())
+        return self.decision(service, [Step(want(task, TaskState.SHUTDOWN)) for task in runnable], idle_plan(service))
 
     def decision(self, service: Service, steps: Iterable[Step], plan: UpdatePlan) -> Decision | None:
         """One transaction of as many whole steps as fit, valid only while the service's spec is what it was."""
@@ -119,23 +121,20 @@ class Orchestrator(Reconciler):
             self.look_again_at(service.id, plan.deadline)
         if plan.service is not None and (plan.begins or not more):
             operations.append(Update(plan.service, version=service.version))
-            if plan.begins:
-                operations += self._restart_dependents(service)[: OPERATIONS_MAX - len(operations)]
         elif operations:
             guard = Require(Service.TABLE, service.id, spec_version=service.spec_version)
             operations.insert(0, guard)
         if not operations:
             return None
+        if plan.begins:
+            operations += self._restart_dependents(service)[: OPERATIONS_MAX - len(operations)]
         return Decision((service.id,), tuple(operations), tuple(says), more=more)
 
     def _restart_dependents(self, service: Service) -> list[Operation]:
         """Those that say so are replaced with it, and wait for what comes. One whose tasks are all to be replaced anyway, or
         wait already, is left alone."""
         return [
-            Update(
-                attrs.evolve(other, spec=with_tasks_anew(other.spec), update_status=None),
-                spec_version=other.spec_version,
-            )
+            Update(restarted(other), version=other.version)
             for other in self.store.all(Service)
             if any(one.restart and one.service == service.name for one in other.spec.depends_on)
             and any(

@@ -30,8 +30,9 @@ from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
+from swarmtui.objects.specs import GlobalMode
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import awaits_update, config_of, has_open_update
+from swarmtui.objects.updates import awaits_update, config_of, has_open_update, is_only_restarted, tasks_digest
 from swarmtui.store import Store
 
 MONITOR_MIN_S = 0.1  # with a health check; `monitor = 0` still asks for a task that has become healthy
@@ -196,13 +197,23 @@ class Slots:
             wall=self.moment.wall,
         )
         by_update = bool(slot.tasks) and self._is_replaced_by_update(slot.tasks[-1])
-        if not by_update and not self._is_updating:
+        if self.needs_no_verdict or not (by_update or self._is_updating):
             return task
         return attrs.evolve(task, by_update=by_update, monitor_s=self._monitor_s)
 
     def _is_replaced_by_update(self, task: Task) -> bool:
         was_interrupted = task.by_update and not task.status.passed_monitor and not ended_by_itself(task)
         return not self.is_clean(task) or (was_interrupted and self._is_updating)
+
+    @cached_property
+    def needs_no_verdict(self) -> bool:
+        """Outdated tasks are replaced for a restart, or on a node that was away while this version's update completed."""
+        service, status = self.service, self.service.update_status
+        if is_only_restarted(service):
+            return True
+        if not isinstance(service.mode, GlobalMode) or status is None or has_open_update(service):
+            return False
+        return service.version != service.spec_version and status.tasks == tasks_digest(service.spec)
 
     @cached_property
     def _is_updating(self) -> bool:

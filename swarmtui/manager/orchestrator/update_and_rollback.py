@@ -1,21 +1,16 @@
-"""Rolling updates and rollbacks: replaces outdated tasks slot by slot (swarmkit manager/orchestrator/update).
+"""Rolling updates, rollbacks and restarts: replaces outdated tasks slot by slot (swarmkit manager/orchestrator/update).
 
-The plan is made anew from the store at every look, so a new leader continues where the old one stopped:
+The plan is made anew from the store at every look, so a new leader continues where the old one stopped. `update_slots` says where
+each slot stands, `update_outcomes` whether it has passed, and `update_status` what is written.
 
-    the slot holds                                        so
-    one clean task that is up, nothing else               done
-    a clean task that is up, and others                   the others are shut down; start-first, once the version is healthy
-    a clean task that is not up yet, and none failed      under way: counts against `parallelism`
-    only outdated tasks                                   next in turn: a new task beside them (start-first), or in
-                                                          their place, held until they have stopped (stop-first)
-    only outdated tasks, and a clean one that used up     left alone until the spec changes or the update is resumed
-      its restarts
+    the service                  so
+    is stopped or scaled to 0    its update stays open, because no task can show whether the version works
+    has too many failed slots    its update pauses, or the previous spec comes back and replaces the new tasks in the same way
+    has a paused update          no further slot is taken; the update completes if every slot recovers
+    needs no verdict             as in a restart: slots are taken in turn, with no status; a slot whose new task fails holds up the rest
+    has outdated slots           slots are taken in turn; the update completes when each has an outcome and no old task runs
 
 As many slots as had no node before the update may stay without one and hold up nobody: more replicas may be wanted than fit.
-
-An update completes when every slot has an outcome (`update_outcomes`) and no old task runs beside a new one. When more than
-`max_failure_ratio` of the slots that were outdated at its start have failed, it pauses, or the previous spec comes back, whose tasks
-then replace the new ones in the same way.
 """
 
 from __future__ import annotations
@@ -24,58 +19,49 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from swarmtui.manager.orchestrator.restart import cause_of, may_restart
-from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
-from swarmtui.manager.orchestrator.update_outcomes import Outcome, Outcomes, outcome_of, outcomes_of, why_failed
-from swarmtui.manager.reconciler import Narration
-from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, task_name, want_all
-from swarmtui.objects.health import HEALTHY_AFTER_S, check_of, fails_health_check, is_unhealthy
-from swarmtui.objects.operations import Create, Operation
+from swarmtui.manager.orchestrator.slots import NOTHING, Slot, Slots, Step
+from swarmtui.manager.orchestrator.update_outcomes import Outcome, Outcomes, outcome_of, outcomes_of
+from swarmtui.manager.orchestrator.update_slots import (
+    Stage,
+    fits_nowhere,
+    had_node,
+    has_node,
+    has_old_task,
+    is_failing,
+    is_first_attempt,
+    is_outdated,
+    is_up,
+    new_task_of,
+    replacement,
+    stage_of,
+    surplus_of,
+)
+from swarmtui.manager.orchestrator.update_status import after_failure, begun, completed, is_under_way, since_of
+from swarmtui.manager.tasks import has_ended, want_all
+from swarmtui.objects.health import HEALTHY_AFTER_S, check_of
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.specs import UpdateConfig
-from swarmtui.objects.states import FailureAction, TaskState, UpdateOrder, UpdateState
-from swarmtui.objects.updates import (
-    BY_HAND,
-    awaits_update,
-    config_of,
-    current_update,
-    has_open_update,
-    rolled_back,
-    tasks_digest,
-)
-
-COMPLETED = {
-    UpdateState.UPDATING: (UpdateState.COMPLETED, "update completed"),
-    UpdateState.ROLLBACK_STARTED: (UpdateState.ROLLBACK_COMPLETED, "rollback completed"),
-}
-"""What ends each of those that are under way, in Docker's words."""
-
-PAUSED = {
-    UpdateState.UPDATING: (UpdateState.PAUSED, "update paused"),
-    UpdateState.ROLLBACK_STARTED: (UpdateState.ROLLBACK_PAUSED, "rollback paused"),
-}
-
-
-Finished = Sequence[tuple[Task, float]]
-"""Tasks that an update has made, and when each was up or had ended."""
-
-
-def is_under_way(service: Service) -> bool:
-    """True from the first replacement of an update until its last slot holds what it should."""
-    return service.update_status is not None and service.update_status.state.is_under_way
+from swarmtui.objects.states import FailureAction, TaskState, UpdateOrder
+from swarmtui.objects.updates import config_of, current_update, has_open_update, recorded
 
 
 @attrs.frozen
 class UpdatePlan:
     """What the update does now. `service` is the service as it is to be written, None: as it was. `begins`: with these steps an
-    update begins. `fails`: it has failed, and nothing else is to be done before that is written."""
+    update or a restart begins. `fails`: it has failed, and nothing else is to be done before that is written."""
 
     steps: tuple[Step, ...] = ()
     service: Service | None = None
     deadline: float | None = None
     begins: bool = False
     fails: bool = False
+
+
+def idle_plan(service: Service) -> UpdatePlan:
+    """For a service that is stopped or scaled to 0."""
+    kept = recorded(service)
+    return UpdatePlan(service=None if kept is service else kept)
 
 
 class Updater:
@@ -91,152 +77,172 @@ class Updater:
     def plan(self, slots: Slots, present: Iterable[Slot], restarting: Sequence[Slot]) -> UpdatePlan:
         """`present`: the occupied slots that stay, in the order in which they are to be updated. `restarting`: the other slots
         that stay, in which a task is being created, restarted or moved."""
-        service, present = slots.service, list(present)
-        wanted = (*present, *restarting)
-        status, config = current_update(service), config_of(service)
-        is_judged = has_open_update(service) and config.failure_action is not FailureAction.CONTINUE
-        outcomes = outcomes_of(slots, wanted, _since(service)) if is_judged else Outcomes()
-        if status is not None and (failed := _failure(status, config, outcomes.failed)):
-            return UpdatePlan(service=_after(failed, slots, status, config), fails=True)
-        made = _made(service, wanted)
-        finished = [(task, when) for task in made if (when := self._finished(slots, task)) is not None]
-        is_on_trial = config.order is UpdateOrder.START_FIRST and not _is_proven(slots, finished)
-        steps: list[Step] = []
-        waiting: list[Slot] = []
-        busy, stuck = sum(_is_interrupted(slots, slot) for slot in restarting), 0
-        replaced = [slot for slot in restarting if _is_outdated(slots, slot)]
-        mixed = bool(replaced)  # some slot still holds old and new
-        for slot in present:
-            if _is_settled(slots, slot):
-                continue
-            clean = [task for task in _updatable(slot) if slots.is_clean(task)]
-            outdated = [task for task in _updatable(slot) if not slots.is_clean(task)]
-            is_retried = _is_retried(slots, slot, status)
-            if is_retried or not clean:
-                if is_retried or not _is_exhausted(slots, slot):
-                    waiting.append(slot)
-                continue
-            mixed = mixed or bool(outdated)
-            surplus, settled = _surplus(clean, outdated, config)
-            if is_on_trial and outdated and (healthy_at := self._healthy_at(slots, _best(clean))) > slots.moment.now:
-                steps.append(Step(deadline=healthy_at))
-                settled = False
-            elif surplus:
-                steps.append(Step(want_all(surplus, TaskState.SHUTDOWN)))
-            if not settled and slot.runnable and _is_first_attempt(slots, slot):
-                busy += 1
-                stuck += _fits_nowhere(slot)
+        service = slots.service
+        if service.wants_none:
+            return idle_plan(service)
+        rollout = _Rollout(slots, list(present), restarting, self._finished_at.setdefault(service.id, {}))
+        if slots.needs_no_verdict:
+            if rollout.is_all_new:
+                self.forget(service.id)
+            return rollout.plan_restart()
+        status, outcomes = rollout.status, rollout.outcomes()
         if status is not None and status.state.is_paused:
-            if waiting or mixed or restarting or steps:
-                return UpdatePlan(tuple(steps))
-            has_recovered = all(_has_recovered(slots, slot) for slot in present)
-            return UpdatePlan(service=_completed(slots) if has_recovered else None)
-        placed = _placed_before(service, wanted)
-        spare = max(0, len(wanted) - placed)
-        waiting.sort(key=_has_node)  # else an outdated task would take the room that the next one leaves
-        busy -= min(stuck, spare)
-        # An update that supersedes another may have nothing to replace, and still tasks to judge.
-        concerned = len(waiting) + len(replaced) or len(outcomes.pending) + len(outcomes.failed)
-        begun = _begun(slots, status, concerned, placed) if concerned else None
-        begins = begun is not None and bool(waiting or replaced)
-        if not waiting and not busy and not steps:
-            if mixed or begun is not None or _is_undecided(outcomes.pending, spare, len(wanted)):
-                return UpdatePlan(service=begun, begins=begins)
-            return UpdatePlan(service=_completed(slots))
-        free, deadline = _free_workers(slots, config, busy, finished, waiting)
-        steps += [_replace(slots, slot, config) for slot in waiting[:free]]
-        return UpdatePlan(tuple(steps), begun, deadline, begins=begins)
+            return rollout.plan_pause()
+        if status is not None and (failed := _failure(status, rollout.config, outcomes.failed)):
+            return UpdatePlan(service=after_failure(failed, slots, status, rollout.config), fails=True)
+        return rollout.plan_update(outcomes)
 
-    def _healthy_at(self, slots: Slots, task: Task) -> float:
+
+class _Rollout:
+    """One look at the slots of a service. `finished_at` is the updater's memory of this service."""
+
+    def __init__(
+        self, slots: Slots, present: Sequence[Slot], restarting: Sequence[Slot], finished_at: dict[str, float]
+    ) -> None:
+        self.status, self.config = current_update(slots.service), config_of(slots.service)
+        self._slots, self._present, self._restarting, self._finished_at = slots, present, restarting, finished_at
+        self._wanted = (*present, *restarting)
+        stages = [(slot, stage_of(slots, slot)) for slot in present]
+        # Slots without a node come first; else an outdated task would take the room that the next one leaves.
+        self._next = sorted((slot for slot, stage in stages if stage is Stage.NEXT), key=has_node)
+        self._replaced = [slot for slot in restarting if is_outdated(slots, slot)]
+        taken = [(slot, stage) for slot, stage in stages if stage in (Stage.STARTING, Stage.HANDING_OVER)]
+        self._is_mixed = bool(self._replaced) or any(has_old_task(slots, slot) for slot, _ in taken)
+        self.is_all_new = not self._next and not self._is_mixed
+        self._finished = [(task, self._finish_time(task)) for task in self._made() if _has_finished(task)]
+        self._is_proven = any(self._proves_version(task, when) for task, when in self._finished)
+        self._steps: list[Step] = []
+        self._busy: list[Slot] = []
+        for slot, stage in taken:
+            step = self._hand_over(slot)
+            if step is not NOTHING:
+                self._steps.append(step)
+            if (stage is Stage.STARTING or step.deadline) and slot.runnable and is_first_attempt(slots, slot):
+                self._busy.append(slot)
+
+    # ---- one plan for each row of the table
+
+    def plan_pause(self) -> UpdatePlan:
+        if not self.is_all_new or self._restarting or self._steps:
+            return UpdatePlan(tuple(self._steps))
+        has_recovered = all(_has_recovered(self._slots, slot) for slot in self._present)
+        return UpdatePlan(service=completed(self._slots) if has_recovered else None)
+
+    def plan_restart(self) -> UpdatePlan:
+        if self.is_all_new:
+            return UpdatePlan(tuple(self._steps))
+        slots = self._slots
+        busy = {slot for slot in self._busy if had_node(slots, slot)}
+        if self._is_careful:
+            busy |= {slot for slot in self._wanted if is_failing(slots, slot)}
+        busy |= {slot for slot in self._restarting if any(map(slots.is_clean, slot.runnable))}
+        steps, deadline = self._take_slots(len(busy))
+        is_first = not any(slots.is_clean(task) for slot in self._wanted for task in slot.tasks[-1:])
+        return UpdatePlan(steps, deadline=deadline, begins=is_first)
+
+    def plan_update(self, outcomes: Outcomes) -> UpdatePlan:
+        slots = self._slots
+        placed = _placed_before(slots.service, self._wanted)
+        spare = max(0, len(self._wanted) - placed)
+        busy = len(self._busy) - min(sum(map(fits_nowhere, self._busy)), spare)
+        busy += sum(_is_interrupted(slots, slot) for slot in self._restarting)
+        outdated = len(self._next) + len(self._replaced)
+        # An update that supersedes another may have nothing to replace, and still tasks to judge.
+        concerned = outdated or len(outcomes.pending) + len(outcomes.failed)
+        beginning = begun(slots, self.status, concerned, placed) if concerned else None
+        is_at_work = bool(not self.is_all_new or busy or self._steps or beginning)
+        if not is_at_work and not _is_undecided(outcomes.pending, spare, len(self._wanted)):
+            return UpdatePlan(service=completed(slots))
+        steps, deadline = self._take_slots(busy)
+        return UpdatePlan(steps, beginning, deadline, begins=beginning is not None and outdated > 0)
+
+    def outcomes(self) -> Outcomes:
+        service = self._slots.service
+        is_judged = has_open_update(service) and self.config.failure_action is not FailureAction.CONTINUE
+        return outcomes_of(self._slots, self._wanted, since_of(service)) if is_judged else Outcomes()
+
+    # ---- steps
+
+    def _hand_over(self, slot: Slot) -> Step:
+        slots, new = self._slots, new_task_of(self._slots, slot)
+        assert new is not None
+        is_on_trial = self.config.order is UpdateOrder.START_FIRST and not self._is_proven
+        if is_on_trial and has_old_task(slots, slot) and (healthy_at := self._healthy_at(new)) > slots.moment.now:
+            return Step(deadline=healthy_at)
+        surplus = surplus_of(slots, slot, new, self.config)
+        return Step(want_all(surplus, TaskState.SHUTDOWN)) if surplus else NOTHING
+
+    def _take_slots(self, busy: int) -> tuple[tuple[Step, ...], float | None]:
+        """Returns all steps, with replacements in as many slots as may be taken now, and when more may be."""
+        resting = self._resting_until()
+        free = max(0, self.config.parallelism - busy - len(resting)) if self.config.parallelism else len(self._next)
+        steps = (*self._steps, *(replacement(self._slots, slot, self.config) for slot in self._next[:free]))
+        return steps, min(resting, default=None) if len(self._next) > free else None
+
+    # ---- pace
+
+    @property
+    def _is_careful(self) -> bool:
+        """Failures matter, and the next slots still have tasks that a bad version would take."""
+        is_risky = any(not has_ended(task) for slot in self._next for task in slot.runnable)
+        return is_risky and self.config.failure_action is not FailureAction.CONTINUE
+
+    def _resting_until(self) -> list[float]:
+        """A worker rests for `delay` after its slot, and until the first new task has shown that it is healthy: a version that ends at
+        once would have taken every slot before that is known."""
+        rest_s = self.config.delay_ns / SECOND_NS
+        if self._is_careful and not self._is_proven:
+            rest_s = max(rest_s, HEALTHY_AFTER_S)
+        return [when + rest_s for _, when in self._finished if when + rest_s > self._slots.moment.now]
+
+    def _made(self) -> list[Task]:
+        """The tasks that this update or restart has put in the place of outdated ones."""
+        service, since = self._slots.service, since_of(self._slots.service)
+        tasks = (task for slot in self._wanted for task in slot.tasks)
+        if is_under_way(service):
+            return [task for task in tasks if task.by_update and task.spec_version > since]
+        if self._slots.needs_no_verdict and not self.is_all_new:
+            return [task for task in tasks if self._slots.is_clean(task)]
+        return []
+
+    def _proves_version(self, task: Task, finished_at: float) -> bool:
+        slots = self._slots
+        is_healthy = check_of(task.spec.container_spec) is not None or finished_at + HEALTHY_AFTER_S <= slots.moment.now
+        return is_healthy and is_up(task) and not slots.is_lost(task) and slots.is_clean(task)
+
+    def _healthy_at(self, task: Task) -> float:
         """When a running task without a health check counts as healthy; 0 for any other task."""
         if task.status.state is not TaskState.RUNNING or check_of(task.spec.container_spec):
             return 0.0
-        return (self._finished(slots, task) or 0.0) + HEALTHY_AFTER_S
+        return self._finish_time(task) + HEALTHY_AFTER_S
 
-    def _finished(self, slots: Slots, task: Task) -> float | None:
-        """When it was up or had ended, by this leader's clock; None: neither yet. How long ago that is says the clock of its node,
-        at the first look: whatever clocks do later, a delay goes on."""
-        if task.status.state < TaskState.RUNNING:
-            return None
-        known = self._finished_at.setdefault(slots.service.id, {})
-        if task.id not in known:
-            known[task.id] = slots.moment.now - max(0.0, slots.moment.wall - task.status.timestamp)
-        return known[task.id]
+    def _finish_time(self, task: Task) -> float:
+        """When it was up or had ended, by this leader's clock. How long ago that is says the clock of its node, at the first look:
+        whatever clocks do later, a delay goes on."""
+        moment = self._slots.moment
+        return self._finished_at.setdefault(task.id, moment.now - max(0.0, moment.wall - task.status.timestamp))
 
 
-def _made(service: Service, occupied: Iterable[Slot]) -> list[Task]:
-    """The tasks that this update has put in the place of outdated ones, and one that it came upon and took the place of."""
-    status = service.update_status
-    if status is None or not status.state.is_under_way:
-        return []
-    return [task for slot in occupied for task in slot.tasks if task.by_update and task.spec_version > status.since]
-
-
-def _since(service: Service) -> int:
-    """The version at which the update began, or begins. One that supersedes an update under way continues it."""
-    status = service.update_status
-    return status.since if status is not None and status.state.is_under_way else service.version
+def _has_finished(task: Task) -> bool:
+    return task.status.state >= TaskState.RUNNING
 
 
 def _failure(status: UpdateStatus, config: UpdateConfig, failed: Sequence[Task]) -> Task | None:
     """The task by which the update fails, if it does: the last one that is one too many."""
-    if status.state.is_paused or len(failed) / max(status.slots, 1) <= config.max_failure_ratio:
+    if len(failed) / max(status.slots, 1) <= config.max_failure_ratio:
         return None
     return max(failed, key=lambda task: task.status.timestamp)
 
 
 def _is_undecided(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
     """Up to `spare` slots may stay without a node, but not all: the version would never have run."""
-    return bool(pending) and (len(pending) > min(spare, wanted - 1) or not all(map(_fits_nowhere, pending)))
+    return bool(pending) and (len(pending) > min(spare, wanted - 1) or not all(map(fits_nowhere, pending)))
 
 
 def _has_recovered(slots: Slots, slot: Slot) -> bool:
     """A paused update with nothing left to replace completes when this holds for every slot."""
-    up = [task for task in slot.runnable if _is_up(task) and slots.is_clean(task)]
+    up = [task for task in slot.runnable if is_up(task) and slots.is_clean(task)]
     return any(task.status.passed_monitor or not task.monitor_s for task in up)
-
-
-def _after(failed: Task, slots: Slots, status: UpdateStatus, config: UpdateConfig) -> Service:
-    """The service after its update has failed: paused, or on its way back."""
-    service = slots.service
-    name = task_name(failed, slots.node(failed.node_id))
-    why = f"due to failure or early termination of task {name}: {why_failed(slots, failed)}"
-    if config.failure_action is FailureAction.ROLLBACK and status.state is UpdateState.UPDATING:
-        if service.previous_spec is not None:
-            return rolled_back(service, slots.moment.wall, f"update rolled back {why}")
-        why += "; there is no previous spec to roll back to"
-    state, words = PAUSED[status.state]
-    return attrs.evolve(service, update_status=attrs.evolve(status, state=state, message=f"{words} {why}"))
-
-
-def _free_workers(
-    slots: Slots, config: UpdateConfig, busy: int, finished: Finished, waiting: Sequence[Slot]
-) -> tuple[int, float | None]:
-    """How many more slots may be taken on now, and when more may. A worker rests for `delay` after its slot, and until the first
-    new task has shown that it is healthy: a version that ends at once would have taken every slot before it is known."""
-    if not config.parallelism:
-        return len(waiting), None
-    now, rest_s = slots.moment.now, config.delay_ns / SECOND_NS
-    is_risky = any(not has_ended(task) for slot in waiting for task in slot.runnable)
-    if is_risky and config.failure_action is not FailureAction.CONTINUE and not _is_proven(slots, finished):
-        rest_s = max(rest_s, HEALTHY_AFTER_S)
-    resting = [when + rest_s for _, when in finished if when + rest_s > now]
-    free = max(0, config.parallelism - busy - len(resting))
-    return free, min(resting, default=None) if len(waiting) > free else None
-
-
-def _is_proven(slots: Slots, finished: Finished) -> bool:
-    return any(
-        _is_up(task)
-        and not slots.is_lost(task)
-        and slots.is_clean(task)
-        and (check_of(task.spec.container_spec) is not None or when + HEALTHY_AFTER_S <= slots.moment.now)
-        for task, when in finished
-    )
-
-
-def _is_up(task: Task) -> bool:
-    return is_runnable(task) and task.status.state is TaskState.RUNNING and not is_unhealthy(task)
 
 
 def _is_interrupted(slots: Slots, slot: Slot) -> bool:
@@ -247,123 +253,9 @@ def _is_interrupted(slots: Slots, slot: Slot) -> bool:
     )
 
 
-def _is_outdated(slots: Slots, slot: Slot) -> bool:
-    """An empty slot is outdated if the service was changed while its node was away."""
-    tasks = _updatable(slot) or (slot.tasks[-1:] if slot.tasks and awaits_update(slots.service) else ())
-    return not all(map(slots.is_clean, tasks))
-
-
-def _has_node(slot: Slot) -> bool:
-    return any(task.node_id for task in _updatable(slot))
-
-
-def _fits_nowhere(slot: Slot) -> bool:
-    return not _has_node(slot) and any(task.status.error for task in slot.runnable)
-
-
 def _placed_before(service: Service, occupied: Iterable[Slot]) -> int:
     """How many slots had a node before this update, or before the unfinished one that it follows."""
     status = service.update_status
     if status is not None and status.state.is_under_way and status.placed is not None:
         return status.placed
-    return sum(map(_has_node, occupied))
-
-
-def _updatable(slot: Slot) -> tuple[Task, ...]:
-    return slot.runnable or ((slot.finished,) if slot.finished is not None else ())
-
-
-def _is_settled(slots: Slots, slot: Slot) -> bool:
-    """At a glance, as of nearly all: one task that is up and clean."""
-    if len(slot.runnable) != 1:
-        return False
-    (task,) = slot.runnable
-    return task.status.state is TaskState.RUNNING and slots.is_clean(task)
-
-
-def _best(tasks: Sequence[Task]) -> Task:
-    return max(tasks, key=lambda task: (not has_ended(task), task.status.state, -task.spec_version))
-
-
-def _surplus(clean: list[Task], outdated: list[Task], config: UpdateConfig) -> tuple[list[Task], bool]:
-    """Which tasks of a slot that has a clean one are too many, and whether the clean one is up (or had its chance)."""
-    best = _best(clean)
-    surplus = [task for task in clean if task is not best]
-    is_up = best.status.state >= TaskState.RUNNING
-    if config.order is UpdateOrder.STOP_FIRST or _is_up(best):
-        surplus += outdated
-    return [task for task in surplus if task.desired_state <= TaskState.RUNNING], is_up
-
-
-def _tried(slots: Slots, slot: Slot) -> list[Task]:
-    """The clean tasks of the slot since it held another version; those of long ago, to whose spec a rollback goes back, are not meant."""
-    tried: list[Task] = []
-    for task in reversed(slot.tasks):
-        if not slots.is_clean(task):
-            break
-        tried.append(task)
-    return tried[::-1]
-
-
-def _is_first_attempt(slots: Slots, slot: Slot) -> bool:
-    return not any(ended_by_itself(task) or fails_health_check(task) for task in _tried(slots, slot))
-
-
-def _is_exhausted(slots: Slots, slot: Slot) -> bool:
-    """A clean task was tried in this slot and may not be tried again; the outdated one is kept."""
-    tried = _tried(slots, slot)
-    if not tried:
-        return False
-    cause = cause_of(tried[-1], slots.node(tried[-1].node_id))
-    return cause is not None and not may_restart(tried[-1], cause, slot.tasks, slots.service, slots.cluster)
-
-
-def _is_retried(slots: Slots, slot: Slot, status: UpdateStatus | None) -> bool:
-    """The update was resumed, and the new task that had failed here is not restarted: the slot has yet to run the version."""
-    last = slot.tasks[-1]
-    if status is None or status.state is not UpdateState.UPDATING or last.version > status.since:
-        return False
-    has_failed = bool(last.monitor_s) and outcome_of(last) is not Outcome.PASSED
-    return has_failed and slots.is_clean(last) and not any(map(slots.is_clean, slot.runnable))
-
-
-def _replace(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
-    start_first = config.order is UpdateOrder.START_FIRST
-    task = slots.next_task(slot, at_once=start_first)
-    old = _updatable(slot)
-    serving = _best(old) if start_first else None  # beside it may be a version that never came up
-    operations: tuple[Operation, ...] = (
-        *want_all([one for one in old if one is not serving], TaskState.SHUTDOWN),
-        Create(task),
-    )
-    node = slots.node(old[0].node_id)
-    how = "the new task starts first" if start_first else "the old task stops first"
-    text = f"{task_name(old[0], node)}: updating to the new spec, {how}"
-    data = {"name": task.name, "service": slots.service.id, "replaces": old[0].id}
-    return Step(operations, (Narration("task", text, object=task.id, data=data),))
-
-
-def _begun(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int) -> Service | None:
-    """None: it is under way already. A rollback is ordered before anybody knows of how many slots it is."""
-    service = slots.service
-    if status is not None and status.slots:
-        return None
-    if status is None:
-        state, message = UpdateState.UPDATING, "update in progress"
-        status = UpdateStatus(state, started_at=slots.moment.wall, message=message, since=_since(service))
-    begun = attrs.evolve(status, tasks=tasks_digest(service.spec), slots=outdated, placed=placed)
-    return attrs.evolve(service, update_status=begun)
-
-
-def _completed(slots: Slots) -> Service | None:
-    """None: it was over before. One that other tasks were wanted after is over with them."""
-    service = slots.service
-    status = service.update_status
-    if status is None or not has_open_update(service):
-        return None
-    rolling_back = status.state.is_rollback and current_update(service) is not None
-    state, message = COMPLETED[UpdateState.ROLLBACK_STARTED if rolling_back else UpdateState.UPDATING]
-    if status.state is UpdateState.ROLLBACK_STARTED and status.message != BY_HAND:
-        message += f": {status.message}"
-    over = attrs.evolve(status, state=state, completed_at=slots.moment.wall, message=message)
-    return attrs.evolve(service, update_status=over)
+    return sum(map(has_node, occupied))

@@ -192,7 +192,7 @@ def test_an_update_tells_how_many_serve_meanwhile():
     """It read like an outage: 0 of 2 ready."""
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     standing = convergence_of(WEB, [task(slot, TaskState.RUNNING, spec=old) for slot in (1, 2)], NODES)
-    progress = _progress(standing, done=False, reached=False, stale=False, waits="", is_stopped=False)
+    progress = _progress(WEB, standing, done=False, reached=False, stale=False, waits="")
     assert (progress.running, progress.wanted, progress.word, progress.text) == (0, 2, "updated", "2 serving")
 
 

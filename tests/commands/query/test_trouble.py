@@ -372,12 +372,14 @@ async def test_an_update_that_paused_is_said_with_both_ways_on(order, empty, tmp
     assert said in texts(order.out)
 
 
-async def test_a_paused_restart_says_why_it_is_an_update(order, empty, tmp_path, autojump_clock):
-    (tmp_path / "cluster.toml").write_text(FILE)
-    await order("up -d")
-    await order("restart web")
-    update_status(empty.cluster, UpdateState.PAUSED, f"update paused {FAILED}")
-    assert any("(start and restart count as updates)" in text for text in texts(await order("service ls")))
+async def test_a_paused_forced_update_offers_no_rollback(order, cluster):
+    """That would go back behind a version that had completed."""
+    await order("service create -d --name web -- v1")
+    await order("service update -d --args v2 web")
+    update_status(cluster, UpdateState.COMPLETED, "update completed")
+    await order("service update -d --force web")
+    update_status(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
+    assert f"web: update paused {FAILED}; resume with: swarmtui service update web" in texts(await order("service ls"))
 
 
 async def test_a_paused_update_whose_tasks_are_not_restarted_names_logs_and_force(order, cluster):

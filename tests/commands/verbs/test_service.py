@@ -95,7 +95,7 @@ async def test_create_of_what_fails_for_good_waits_no_longer_and_says_why(order,
         await order("service create --name once --restart-condition none -- migrate")
     assert str(failed.value) == (
         "once: 1 of 1 tasks failed and will not be restarted: task: non-zero exit (3): no such table; "
-        "see swarmtui service ps once"
+        "see: swarmtui service ps once"
     )
 
 

@@ -122,7 +122,7 @@ async def test_any_update_lets_a_paused_one_go_on_and_a_scale_does_not(order, cl
     ):
         set_state(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
         await order(words)
-        assert (web(cluster).update_status is None) is goes_on
+        assert web(cluster).update_status.state is (UpdateState.UPDATING if goes_on else UpdateState.PAUSED)
 
 
 async def test_update_waits_until_the_managers_call_it_over(order, cluster, autojump_clock):

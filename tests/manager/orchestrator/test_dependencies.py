@@ -117,7 +117,7 @@ def test_who_restarts_a_service_restarts_those_that_want_it_so_and_they_wait_for
     assert {task.id for name in ("web", "other") for task in cluster.running(name)} == before
     cluster.programs["db"] = Program(starts_s=2.0)
     cluster.respec("db", force=1, health=True)
-    cluster.run(10.0)
+    cluster.run(5.0)  # the end of the monitor period would move the time of db's status
     assert {task.id for task in cluster.running("other")} <= before
     assert before.isdisjoint(task.id for task in cluster.running("web"))
     assert len(cluster.running("web")) == 2

@@ -9,7 +9,7 @@ from swarmtui.manager.orchestrator.timetable import LOOK_S
 from swarmtui.objects.crashing import ends_of
 from swarmtui.objects.jobs import status_of
 from swarmtui.objects.operations import Remove
-from swarmtui.objects.records import Node, started, stopped
+from swarmtui.objects.records import Node
 from swarmtui.objects.specs import (
     Dependency,
     GlobalJobMode,
@@ -17,7 +17,7 @@ from swarmtui.objects.specs import (
     RestartPolicy,
 )
 from swarmtui.objects.states import DependencyCondition, RestartCondition
-from swarmtui.objects.updates import rolled_back
+from swarmtui.objects.updates import rolled_back, started, stopped
 from tests.manager.job_cluster import DAY_S, HOUR_S, NIGHTLY, OFTEN, THREE, Jobs
 from tests.manager.minicluster import Program, make_spec
 

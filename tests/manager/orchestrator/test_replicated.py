@@ -7,9 +7,10 @@ import pytest
 from swarmtui.objects.matching import revived
 from swarmtui.objects.operations import Update
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.records import Node, Service, started, stopped
+from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import RestartPolicy
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
+from swarmtui.objects.updates import started, stopped
 from tests.manager.minicluster import MiniCluster, Program
 
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from swarmtui.objects.operations import Update
-from swarmtui.objects.records import Service, started, stopped
+from swarmtui.objects.records import Service
+from swarmtui.objects.updates import started, stopped
 from tests.manager.minicluster import MiniCluster
 
 

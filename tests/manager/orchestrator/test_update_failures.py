@@ -5,6 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
+from swarmtui.client.changes import spec_update
 from swarmtui.commands.deploy.apply_file import Change, change_of, labelled
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.quantities import SECOND_NS
@@ -37,7 +38,7 @@ def deploy(cluster: MiniCluster, version: str, replicas: int | None = 3, **wishe
     """As a client does it."""
     service = web(cluster)
     spec = make_spec("web", replicas, args=(version,), **wishes)
-    cluster.apply(Update(respecified(service, spec), spec_version=service.spec_version))
+    cluster.apply(spec_update(service, respecified(service, spec)))
 
 
 def running(cluster: MiniCluster, replicas: int | None = 3, **wishes: object) -> None:

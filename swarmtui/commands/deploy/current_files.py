@@ -1,0 +1,49 @@
+"""Reads the files behind a service's secrets and configs again, for `restart`.
+
+Compose mounts these files, so a restarted container sees their current content. Here they are copies in the store.
+"""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.client.secrets import binder
+from swarmtui.commands.deploy.apply_secrets import value_from, values_of
+from swarmtui.commands.deploy.plan import plan_up
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.objects.secret_references import references_of, with_references
+from swarmtui.objects.specs import FileReference, ServiceSpec
+from swarmtui.project.compose.secrets import ValueSource
+
+
+async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec:
+    """Stores the files that have changed, and returns the spec with their new values. Raises CommandFailed if one cannot be read."""
+    used = {(kind, reference.name) for kind, reference in references_of(spec)}
+    sources = {
+        (one.kind, one.name): one for one in _sources(context, spec) if one.file and (one.kind, one.name) in used
+    }
+    for source in sources.values():
+        with value_from(source) as value:
+            if await values_of(context, source.kind).stage(source.name, value, labels=source.labels):
+                context.out.show(Line(f"updated {source.kind} {source.name}"))
+
+    def unbind(kind: str, reference: FileReference) -> FileReference:
+        return attrs.evolve(reference, id="") if (kind, reference.name) in sources else reference
+
+    return (await binder(context.cluster))(with_references(spec, unbind))
+
+
+def _sources(context: Context, spec: ServiceSpec) -> tuple[ValueSource, ...]:
+    """Those of the files that the cluster was made from. A restart needs no valid project, so it goes on without one."""
+    place = attrs.evolve(context.place, selector=str(context.cluster.directory))
+    try:
+        file = plan_up(attrs.evolve(context, place=place), UpOptions()).file
+    except CommandFailed as error:
+        context.out.show(
+            Note(f"{spec.name} keeps its secrets and configs, because the project cannot be read: {error}")
+        )
+        return ()
+    return file.sources if file is not None else ()

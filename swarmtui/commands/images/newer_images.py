@@ -1,0 +1,38 @@
+"""Finds the services whose image name has moved away from the image that they are pinned to (`objects.image_pins`)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from contextlib import suppress
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.objects.records import Service
+
+
+async def newer_images(context: Context, services: Iterable[Service]) -> dict[str, str]:
+    """By service ID, the image that the name stands for now. A pin that the engine no longer has needs no update: the next task
+    looks the name up anyway."""
+    pinned = [service for service in services if service.image_id]
+    if not pinned:
+        return {}
+    from swarmtui.commands.interactive.attach import NotReached
+    from swarmtui.commands.interactive.containers import engine_at  # loads an HTTP client
+    from swarmtui.engine.address import NoEngine, find_engine
+    from swarmtui.engine.leftovers import node_engines
+
+    newer, addresses = {}, node_engines(context.cluster.directory)
+    with suppress(NoEngine):  # right after a start, no node has noted its engine yet
+        addresses = addresses or [str(find_engine(context.place.environment))]
+    for address in addresses:
+        with suppress(NotReached):  # the tasks report an unreachable engine
+            async with engine_at(address) as engine:
+                images = {name: await engine.image(name) for name in set(map(_name, pinned))}
+                for service in pinned:
+                    image = images[_name(service)]
+                    if image is not None and image["Id"] != service.image_id and await engine.image(service.image_id):
+                        newer[service.id] = str(image["Id"])
+    return newer
+
+
+def _name(service: Service) -> str:
+    return service.spec.task_template.container_spec.image

@@ -1,0 +1,89 @@
+"""Restarts services and waits until they are back. A restart replaces the tasks and keeps their version (`objects.updates`)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import attrs
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.query.convergence import convergence_of, ways_on
+from swarmtui.commands.query.targets import find_service
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.services import wait_for_orders, wait_for_services
+from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.records import Service
+from swarmtui.objects.secret_references import references_of
+from swarmtui.objects.updates import Phase, phase_of, restarted
+
+
+async def restart_service(context: Context, name: str, *, has_new_image: bool) -> Service:
+    """Orders a restart for `watch`, which does not wait. A paused update is tried again, because the files have changed."""
+    from swarmtui.client.changes import change_service
+
+    def change(service: Service) -> Service:
+        return restarted(attrs.evolve(service, image_id="") if has_new_image else service)
+
+    return await change_service(context.cluster, find_service(name, (await fetch(context, "service")).services), change)
+
+
+class Restarts:
+    """The restarts of one command. All are ordered before any is waited for, so that a service that the leader restarts along with
+    its dependency is not restarted a second time."""
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self._written: list[Service] = []
+
+    async def order(self, service: Service) -> None:
+        from swarmtui.client.changes import change_service
+
+        await self._refuse_to_spread_update(service)
+        spec = service.spec
+        if follows_compose(spec.task_template) and any(references_of(spec)):
+            from swarmtui.commands.deploy.current_files import with_current_files  # loads the project's parsers
+
+            spec = await with_current_files(self._context, spec)
+
+        def change(now: Service) -> Service:
+            return restarted(now, spec if now.spec == service.spec else None)
+
+        self._written.append(await change_service(self._context.cluster, service, change))
+
+    async def wait(self) -> None:
+        """Raises CommandFailed if a service does not come back, or one that is restarted along with it."""
+        if self._written:
+            await wait_for_orders(self._context, self._written)
+            services = (await fetch(self._context, "service")).services
+            await wait_for_services(self._context, _followers(self._written, services))
+
+    async def _refuse_to_spread_update(self, service: Service) -> None:
+        """Every new task gets the current spec, which here is the one that failed."""
+        if service.restarted or phase_of(service) not in (Phase.PAUSED, Phase.ROLLBACK_PAUSED):
+            return
+        tables = await fetch(self._context, "task", "node", service_id=service.id)
+        standing = convergence_of(service, tables.tasks, tables.nodes)
+        if standing.outdated or standing.kept:
+            raise CommandFailed(
+                f"cannot restart {service.name}: its update is paused, and the tasks that still run the other version would get "
+                f"the one that failed; {ways_on(service, tables.tasks, standing)}"
+            )
+
+
+def _followers(written: Sequence[Service], services: Sequence[Service]) -> list[str]:
+    """The IDs of the services that the leader restarts along with these, in dependency order."""
+    by_name = {service.name: service for service in services}
+    names = {service.name for service in written}
+    found = []
+    for group in in_order(by_name, names_of(service.spec for service in services)):
+        for service in (by_name[name] for name in group if name not in names):
+            if (
+                not service.stopped
+                and not service.is_job
+                and any(one.restart and one.service in names for one in service.spec.depends_on)
+            ):
+                names.add(service.name)
+                found.append(service.id)
+    return found

@@ -1,0 +1,47 @@
+"""Stores the image that a service's containers run as its pin (`objects.image_pins`)."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+import attrs
+
+from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler
+from swarmtui.manager.tasks import creation_order
+from swarmtui.objects.operations import Update
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.updates import recorded
+from swarmtui.store import Change
+
+
+class ImagePinner(Reconciler):
+    """One key a service."""
+
+    name: ClassVar[str] = "pins"
+    tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE})
+
+    def notice(self, change: Change, moment: Moment) -> None:
+        if isinstance(task := change.after, Task) and _runs_other_image(task, self.store.get(Service, task.service_id)):
+            self.mark([task.service_id])
+
+    def look_at_everything(self, moment: Moment) -> None:
+        self.mark(service.id for service in self.store.all(Service) if service.spec.task_template.is_container)
+
+    def decide(self, key: str, moment: Moment) -> Decision | None:
+        service = self.store.get(Service, key)
+        reported = (task for task in self.store.tasks(service_id=key) if task.status.image_id)
+        newest = max(reported, key=creation_order, default=None)
+        if service is None or newest is None or not _runs_other_image(newest, service):
+            return None
+        pinned = attrs.evolve(recorded(service), image_id=newest.status.image_id)
+        name = service.spec.task_template.container_spec.image
+        text = f"service {service.name}: its image {service.image_id} is gone, so it runs the current {name}"
+        says = (Narration("service", text, service.id, {"name": service.name}),) if service.image_id else ()
+        return Decision((key,), (Update(pinned, version=service.version),), says)
+
+
+def _runs_other_image(task: Task, service: Service | None) -> bool:
+    """The task was given the service's pin, and there is none yet or the engine no longer has that image."""
+    if service is None or task.status.image_id in ("", service.image_id):
+        return False
+    return task.image_id == service.image_id and task.spec == service.spec.task_template

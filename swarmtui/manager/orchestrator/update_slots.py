@@ -1,0 +1,160 @@
+"""Decides where one slot stands in an update or a restart, and how its task is replaced. Pure functions of the slot's tasks.
+
+the slot holds                                  its stage      so
+one clean task that is up, nothing else         DONE
+a clean task that is up, and others             HANDING_OVER   the others are shut down; start-first, once the version is healthy
+a clean task that is not up yet                 STARTING       it counts against `parallelism`, unless one has failed before it
+only outdated tasks                             NEXT           a new task starts beside them (start-first), or in their place
+                                                               once they have stopped (stop-first)
+only outdated tasks, and a clean one that       LEFT_ALONE     nothing, until the spec changes or the update is resumed
+  used up its restarts
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Sequence
+
+from swarmtui.manager.orchestrator.restart import cause_of, may_restart
+from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
+from swarmtui.manager.orchestrator.update_outcomes import Outcome, outcome_of
+from swarmtui.manager.orchestrator.update_status import is_under_way, since_of
+from swarmtui.manager.reconciler import Narration
+from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, task_name, want_all
+from swarmtui.objects.health import fails_health_check, is_unhealthy
+from swarmtui.objects.operations import Create, Operation
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import UpdateConfig
+from swarmtui.objects.states import TaskState, UpdateOrder
+from swarmtui.objects.updates import awaits_update
+
+
+class Stage(enum.Enum):
+    DONE = enum.auto()
+    HANDING_OVER = enum.auto()
+    STARTING = enum.auto()
+    NEXT = enum.auto()
+    LEFT_ALONE = enum.auto()
+
+
+def stage_of(slots: Slots, slot: Slot) -> Stage:
+    if _is_settled(slots, slot):
+        return Stage.DONE
+    if _is_retried(slots, slot):
+        return Stage.NEXT
+    if (new := new_task_of(slots, slot)) is None:
+        return Stage.LEFT_ALONE if _is_exhausted(slots, slot) else Stage.NEXT
+    return Stage.HANDING_OVER if new.status.state >= TaskState.RUNNING else Stage.STARTING
+
+
+def new_task_of(slots: Slots, slot: Slot) -> Task | None:
+    """The clean task that is to keep the slot."""
+    clean = [task for task in _updatable(slot) if slots.is_clean(task)]
+    return _best(clean) if clean else None
+
+
+def has_old_task(slots: Slots, slot: Slot) -> bool:
+    return not all(map(slots.is_clean, _updatable(slot)))
+
+
+def surplus_of(slots: Slots, slot: Slot, new: Task, config: UpdateConfig) -> list[Task]:
+    """The tasks beside `new` that are to be shut down now."""
+    keeps_old = config.order is UpdateOrder.START_FIRST and not is_up(new)
+    return [task for task in slot.runnable if task is not new and (slots.is_clean(task) or not keeps_old)]
+
+
+def is_failing(slots: Slots, slot: Slot) -> bool:
+    """A new task has failed here, and none is up."""
+    tried = _tried(slots, slot)
+    if not tried or any(map(is_up, tried)) or outcome_of(tried[-1]) is Outcome.PASSED:
+        return False
+    return any(outcome_of(task) is Outcome.FAILED for task in tried)
+
+
+def had_node(slots: Slots, slot: Slot) -> bool:
+    """It has a node, or had one before its task was replaced."""
+    last_old = next((task for task in reversed(slot.tasks) if not slots.is_clean(task)), None)
+    return has_node(slot) or (last_old is not None and bool(last_old.node_id))
+
+
+def is_up(task: Task) -> bool:
+    return is_runnable(task) and task.status.state is TaskState.RUNNING and not is_unhealthy(task)
+
+
+def is_outdated(slots: Slots, slot: Slot) -> bool:
+    """An empty slot is outdated if the service was changed while its node was away."""
+    tasks = _updatable(slot) or (slot.tasks[-1:] if slot.tasks and awaits_update(slots.service) else ())
+    return not all(map(slots.is_clean, tasks))
+
+
+def has_node(slot: Slot) -> bool:
+    return any(task.node_id for task in _updatable(slot))
+
+
+def fits_nowhere(slot: Slot) -> bool:
+    return not has_node(slot) and any(task.status.error for task in slot.runnable)
+
+
+def is_first_attempt(slots: Slots, slot: Slot) -> bool:
+    return not any(ended_by_itself(task) or fails_health_check(task) for task in _tried(slots, slot))
+
+
+def replacement(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
+    start_first = config.order is UpdateOrder.START_FIRST
+    task = slots.next_task(slot, at_once=start_first)
+    old = _updatable(slot)
+    serving = _best(old) if start_first else None  # beside it may be a version that never came up
+    operations: tuple[Operation, ...] = (
+        *want_all([one for one in old if one is not serving], TaskState.SHUTDOWN),
+        Create(task),
+    )
+    node = slots.node(old[0].node_id)
+    how = "the new task starts first" if start_first else "the old task stops first"
+    what = "restarting" if slots.service.restarted else "updating to the new spec"
+    text = f"{task_name(old[0], node)}: {what}, {how}"
+    data = {"name": task.name, "service": slots.service.id, "replaces": old[0].id}
+    return Step(operations, (Narration("task", text, object=task.id, data=data),))
+
+
+def _updatable(slot: Slot) -> tuple[Task, ...]:
+    return slot.runnable or ((slot.finished,) if slot.finished is not None else ())
+
+
+def _is_settled(slots: Slots, slot: Slot) -> bool:
+    """At a glance, as of nearly all: one task that is up and clean."""
+    if len(slot.runnable) != 1:
+        return False
+    (task,) = slot.runnable
+    return task.status.state is TaskState.RUNNING and slots.is_clean(task)
+
+
+def _best(tasks: Sequence[Task]) -> Task:
+    return max(tasks, key=lambda task: (not has_ended(task), task.status.state, -task.spec_version))
+
+
+def _tried(slots: Slots, slot: Slot) -> list[Task]:
+    """The clean tasks of the slot since it held another version; those of long ago, to whose spec a rollback goes back, are not meant."""
+    tried: list[Task] = []
+    for task in reversed(slot.tasks):
+        if not slots.is_clean(task):
+            break
+        tried.append(task)
+    return tried[::-1]
+
+
+def _is_exhausted(slots: Slots, slot: Slot) -> bool:
+    """A clean task was tried in this slot and may not be tried again; the outdated one is kept."""
+    tried = _tried(slots, slot)
+    if not tried:
+        return False
+    cause = cause_of(tried[-1], slots.node(tried[-1].node_id))
+    return cause is not None and not may_restart(tried[-1], cause, slot.tasks, slots.service, slots.cluster)
+
+
+def _is_retried(slots: Slots, slot: Slot) -> bool:
+    """The update was resumed, and the new task that had failed here is not restarted: the slot has yet to run the version."""
+    last = slot.tasks[-1]
+    if not is_under_way(slots.service) or last.version > since_of(slots.service):
+        return False
+    has_failed = bool(last.monitor_s) and outcome_of(last) is not Outcome.PASSED
+    return has_failed and slots.is_clean(last) and not any(map(slots.is_clean, slot.runnable))

@@ -1,0 +1,82 @@
+"""The leader's transitions of an update: it begins, and then completes, pauses or is rolled back. See `objects.updates` for
+those that an order makes. Each function returns the service as it is to be written."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.manager.orchestrator.slots import Slots
+from swarmtui.manager.orchestrator.update_outcomes import why_failed
+from swarmtui.manager.tasks import task_name
+from swarmtui.objects.records import Service, Task, UpdateStatus
+from swarmtui.objects.specs import UpdateConfig
+from swarmtui.objects.states import FailureAction, UpdateState
+from swarmtui.objects.updates import BY_HAND, IN_PROGRESS, current_update, has_open_update, rolled_back, tasks_digest
+
+COMPLETED = {
+    UpdateState.UPDATING: (UpdateState.COMPLETED, "update completed"),
+    UpdateState.ROLLBACK_STARTED: (UpdateState.ROLLBACK_COMPLETED, "rollback completed"),
+}
+"""What ends each of those that are under way, in Docker's words."""
+
+PAUSED = {
+    UpdateState.UPDATING: (UpdateState.PAUSED, "update paused"),
+    UpdateState.ROLLBACK_STARTED: (UpdateState.ROLLBACK_PAUSED, "rollback paused"),
+}
+
+
+def is_under_way(service: Service) -> bool:
+    """True from the first replacement of an update until its last slot holds what it should."""
+    return service.update_status is not None and service.update_status.state.is_under_way
+
+
+def since_of(service: Service) -> int:
+    """The version at which the update began, or begins. One that supersedes an update under way continues it."""
+    status = service.update_status
+    has_begun = status is not None and status.state.is_under_way and (status.slots > 0 or status.placed is not None)
+    return status.since if status is not None and has_begun else service.version
+
+
+def begun(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int) -> Service | None:
+    """None: it has begun already. An order opens an update before anybody knows how many slots it concerns."""
+    service = slots.service
+    if status is not None and status.slots:
+        return None
+    if status is None:
+        status = UpdateStatus(UpdateState.UPDATING, message=IN_PROGRESS)
+    if not status.state.is_rollback:
+        status = attrs.evolve(status, started_at=slots.moment.wall)
+    counted = attrs.evolve(
+        status, tasks=tasks_digest(service.spec), since=since_of(service), slots=outdated, placed=placed
+    )
+    return attrs.evolve(service, update_status=counted)
+
+
+def completed(slots: Slots) -> Service | None:
+    """None: it was over before. One that other tasks were wanted after is over with them."""
+    service = slots.service
+    status = service.update_status
+    if status is None or not has_open_update(service):
+        return None
+    rolling_back = status.state.is_rollback and current_update(service) is not None
+    state, message = COMPLETED[UpdateState.ROLLBACK_STARTED if rolling_back else UpdateState.UPDATING]
+    if status.state is UpdateState.ROLLBACK_STARTED and status.message != BY_HAND:
+        message += f": {status.message}"
+    over = attrs.evolve(
+        status, state=state, completed_at=slots.moment.wall, message=message, tasks=tasks_digest(service.spec)
+    )
+    return attrs.evolve(service, update_status=over)
+
+
+def after_failure(failed: Task, slots: Slots, status: UpdateStatus, config: UpdateConfig) -> Service:
+    """The service after its update has failed: paused, or on its way back."""
+    service = slots.service
+    name = task_name(failed, slots.node(failed.node_id))
+    why = f"due to failure or early termination of task {name}: {why_failed(slots, failed)}"
+    has_new_version = status.state is UpdateState.UPDATING and not service.restarted
+    if config.failure_action is FailureAction.ROLLBACK and has_new_version:
+        if service.previous_spec is not None:
+            return rolled_back(service, slots.moment.wall, f"update rolled back {why}")
+        why += "; there is no previous spec to roll back to"
+    state, words = PAUSED[status.state]
+    return attrs.evolve(service, update_status=attrs.evolve(status, state=state, message=f"{words} {why}"))

@@ -1,0 +1,187 @@
+"""A restart is no update, and an update keeps its verdict through a restart, a stop and a scale to 0."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import attrs
+import pytest
+
+from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.objects.operations import Update
+from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.objects.records import Node, Service
+from swarmtui.objects.specs import Dependency, ReplicatedMode, UpdateConfig, with_tasks_anew
+from swarmtui.objects.states import Availability, FailureAction, UpdateOrder, UpdateState
+from swarmtui.objects.updates import forced, respecified, restarted, started, stopped
+from tests.manager.minicluster import MiniCluster, Program
+from tests.manager.orchestrator.test_update_failures import BACK, deploy, running, status_of, versions, web
+from tests.manager.orchestrator.test_update_interruptions import NEVER, down_and_up
+
+Order = Callable[[Service], Service]
+CRASHES = Program(ends=0.5, code=1)
+
+
+def give(cluster: MiniCluster, order: Order, seconds: float = 0.0) -> None:
+    cluster.apply(Update(order(web(cluster)), version=web(cluster).version))
+    if seconds:
+        cluster.run(seconds)
+
+
+def scale(replicas: int) -> Order:
+    return lambda service: respecified(service, attrs.evolve(service.spec, mode=ReplicatedMode(replicas)))
+
+
+def ids(cluster: MiniCluster, name: str = "web") -> set[str]:
+    return {task.id for task in cluster.running(name)}
+
+
+def updated(cluster: MiniCluster, replicas: int | None = 3, **wishes: object) -> None:
+    """Runs the version `new`, whose update from `old` has completed."""
+    cluster.overlap_allowed = True
+    running(cluster, replicas)
+    deploy(cluster, "new", replicas, **{"update": BACK, **wishes})
+    cluster.run(20.0)
+    assert (status_of(cluster).state, versions(cluster)) == (UpdateState.COMPLETED, ["new"] * 3)
+
+
+@pytest.mark.parametrize("replicas", [3, None])
+@pytest.mark.parametrize("order", list(UpdateOrder))
+def test_a_failing_restart_keeps_the_version_and_goes_on_when_its_slot_recovers(
+    cluster: MiniCluster, replicas: int | None, order: UpdateOrder
+) -> None:
+    updated(cluster, replicas, update=attrs.evolve(BACK, order=order))
+    status, before = status_of(cluster), ids(cluster)
+    cluster.programs["web new"] = CRASHES
+    give(cluster, restarted, 10.0)
+    cluster.lead()
+    cluster.run(10.0)
+    assert len(before & ids(cluster)) == (3 if order is UpdateOrder.START_FIRST else 2)
+    cluster.programs["web new"] = Program()
+    cluster.run(60.0)
+    assert (status_of(cluster), versions(cluster)) == (status, ["new"] * 3)
+    assert before.isdisjoint(ids(cluster))
+
+
+def test_a_slot_that_failed_for_good_holds_up_the_restart_and_ends_the_wait(cluster: MiniCluster) -> None:
+    updated(cluster, restart=NEVER)
+    cluster.programs["web new"] = CRASHES
+    give(cluster, restarted, 20.0)
+    standing = convergence_of(web(cluster), cluster.tasks(), cluster.store.all(Node))
+    assert (standing.outdated, len(standing.failures), standing.is_over) == (2, 1, True)
+
+
+def test_a_restart_stops_at_the_first_slot_that_loses_its_node(cluster: MiniCluster) -> None:
+    running(cluster)
+    for node in cluster.agents:
+        cluster.edit_node(node, availability=Availability.PAUSE)
+    give(cluster, restarted, 20.0)
+    assert versions(cluster) == ["old"] * 2
+
+
+def test_a_restart_keeps_the_pace_of_an_update(cluster: MiniCluster) -> None:
+    running(cluster, update=UpdateConfig(delay_ns=10 * SECOND_NS))
+    before, left = ids(cluster), []
+    give(cluster, restarted)
+    for _ in range(3):
+        cluster.run(8.0)
+        left.append(len(before & ids(cluster)))
+    assert (left, web(cluster).update_status) == ([2, 1, 0], None)
+
+
+@pytest.mark.parametrize("orders", [(restarted,), (stopped, started)])
+def test_a_crash_soon_after_a_restart_pauses_nothing(cluster: MiniCluster, orders: tuple[Order, ...]) -> None:
+    running(cluster, restart=NEVER)
+    cluster.programs["web old"] = Program(ends=4.0, code=1)
+    for order in orders:
+        give(cluster, order, 1.0)
+    cluster.run(20.0)
+    assert web(cluster).update_status is None
+    assert not any(task.monitor_s or task.by_update for task in cluster.tasks())
+
+
+def test_a_failing_forced_update_pauses_on_its_version(cluster: MiniCluster) -> None:
+    updated(cluster)
+    cluster.programs["web new"] = CRASHES
+    give(cluster, lambda service: forced(service, with_tasks_anew(service.spec)), 20.0)
+    assert (status_of(cluster).state, set(versions(cluster))) == (UpdateState.PAUSED, {"new"})
+
+
+def test_a_dependent_is_restarted_once_and_without_an_update(cluster: MiniCluster) -> None:
+    running(cluster)
+    cluster.service("app", depends_on=(Dependency("web", restart=True),))
+    cluster.run(5.0)
+    before = ids(cluster, "app")
+    give(cluster, restarted, 20.0)
+    app = cluster.store.by_name(Service, "app")
+    assert (app.spec.task_template.force_update, app.update_status) == (1, None)
+    assert len(ids(cluster, "app") - before) == 1
+
+
+def test_a_node_that_missed_a_completed_update_does_not_roll_it_back(cluster: MiniCluster) -> None:
+    running(cluster, None)
+    cluster.edit_node("n3", availability=Availability.PAUSE)
+    deploy(cluster, "new", None, update=BACK)
+    cluster.run(20.0)
+    status = status_of(cluster)
+    cluster.programs["web new"] = CRASHES
+    cluster.activate("n3")
+    cluster.run(5.0)
+    cluster.programs["web new"] = Program()
+    cluster.run(30.0)
+    assert (status_of(cluster), versions(cluster)) == (status, ["new"] * 3)
+
+
+@pytest.mark.parametrize(("pause", "resume"), [(stopped, started), (scale(0), scale(3)), (restarted, restarted)])
+@pytest.mark.parametrize(
+    "after_s", [None, 0.0, 0.2], ids=["before the update", "before the leader's look", "in the update"]
+)
+@pytest.mark.parametrize(
+    ("version", "action", "state", "left"),
+    [
+        ("bad", FailureAction.ROLLBACK, UpdateState.ROLLBACK_COMPLETED, "old"),
+        ("bad", FailureAction.PAUSE, UpdateState.PAUSED, "bad"),
+        ("good", FailureAction.ROLLBACK, UpdateState.COMPLETED, "good"),
+    ],
+)
+def test_an_interrupted_update_gets_its_verdict(
+    cluster: MiniCluster,
+    pause: Order,
+    resume: Order,
+    after_s: float | None,
+    version: str,
+    action: FailureAction,
+    state: UpdateState,
+    left: str,
+) -> None:
+    running(cluster)
+    if after_s is None:
+        give(cluster, pause, 5.0)
+    deploy(cluster, version, web(cluster).mode.replicas, update=UpdateConfig(failure_action=action))
+    if after_s is not None:
+        if after_s:
+            cluster.run(after_s)
+        give(cluster, pause)
+    if web(cluster).wants_none:
+        cluster.run(10.0)
+        down_and_up(cluster)
+        cluster.run(10.0)
+        assert status_of(cluster).state is UpdateState.UPDATING
+    give(cluster, resume, 30.0)
+    assert (status_of(cluster).state, web(cluster).spec.task_template.container_spec.args) == (state, (left,))
+    assert state is UpdateState.PAUSED or versions(cluster) == [left] * 3
+
+
+@pytest.mark.parametrize(("pause", "resume"), [(stopped, started), (scale(0), scale(3))])
+@pytest.mark.parametrize(("program", "state"), [(CRASHES, UpdateState.PAUSED), (Program(), UpdateState.COMPLETED)])
+def test_a_paused_update_is_over_only_when_its_version_works(
+    cluster: MiniCluster, pause: Order, resume: Order, program: Program, state: UpdateState
+) -> None:
+    running(cluster)
+    deploy(cluster, "bad")
+    cluster.run(5.0)
+    give(cluster, pause, 10.0)
+    assert status_of(cluster).state is UpdateState.PAUSED
+    cluster.programs["web bad"] = program
+    give(cluster, resume, 20.0)
+    assert status_of(cluster).state is state

@@ -1,0 +1,154 @@
+"""Every order in every phase of an update, checked against the table in the docstring of `objects.updates`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import attrs
+import pytest
+
+from swarmtui.objects import updates
+from swarmtui.objects.records import Service, UpdateStatus
+from swarmtui.objects.specs import ContainerSpec, ReplicatedMode, ServiceSpec, TaskSpec, with_tasks_anew
+from swarmtui.objects.states import Runtime, UpdateState
+from swarmtui.objects.updates import Phase, phase_of, tasks_digest
+
+Order = Callable[[Service], Service]
+
+
+def written(before: Service, after: Service) -> Service:
+    """Stamps the versions as the store does."""
+    version = before.version + 1
+    return attrs.evolve(
+        after, version=version, spec_version=before.spec_version if after.spec == before.spec else version
+    )
+
+
+def give(service: Service, *orders: Order) -> Service:
+    for order in orders:
+        service = written(service, order(service))
+    return service
+
+
+def update(version: str, image: str = "app") -> Order:
+    def order(service: Service) -> Service:
+        template = attrs.evolve(service.spec.task_template, container_spec=ContainerSpec(image, (version,)))
+        return updates.respecified(service, attrs.evolve(service.spec, task_template=template))
+
+    return order
+
+
+def scale(replicas: int) -> Order:
+    return lambda service: updates.respecified(service, attrs.evolve(service.spec, mode=ReplicatedMode(replicas)))
+
+
+def leader_says(state: UpdateState) -> Order:
+    return lambda one: attrs.evolve(one, update_status=UpdateStatus(state, tasks=tasks_digest(one.spec), slots=1))
+
+
+def pin(image_id: str) -> Order:
+    return lambda service: attrs.evolve(service, image_id=image_id)
+
+
+def roll_back(service: Service) -> Service:
+    return updates.rolled_back(service, 1.0)
+
+
+def force(service: Service) -> Service:
+    return updates.forced(service, with_tasks_anew(service.spec))
+
+
+def version(spec: ServiceSpec | None) -> str:
+    assert spec is not None
+    return spec.task_template.container_spec.args[0]
+
+
+V1 = Service(
+    id="web", spec=ServiceSpec("web", task_template=TaskSpec(ContainerSpec("app", ("v1",)), runtime=Runtime.CONTAINER))
+)
+V2 = give(V1, update("v2"), leader_says(UpdateState.COMPLETED))
+IN_PHASE = {
+    Phase.SETTLED: V2,
+    Phase.PENDING: give(V2, update("v3")),
+    Phase.UPDATING: give(V2, update("v3"), leader_says(UpdateState.UPDATING)),
+    Phase.PAUSED: give(V2, update("v3"), leader_says(UpdateState.PAUSED)),
+    Phase.ROLLING_BACK: give(V2, roll_back),
+    Phase.ROLLBACK_PAUSED: give(V2, roll_back, leader_says(UpdateState.ROLLBACK_PAUSED)),
+}
+ORDERS: dict[str, dict[str, Order]] = {
+    "update": {"update": update("v4")},
+    "resume": {"resume": updates.resumed},
+    "rollback": {"rollback": roll_back},
+    "force": {"force": force},
+    "restart": {
+        "restart": updates.restarted,
+        "restart by spec": lambda service: updates.respecified(service, with_tasks_anew(service.spec)),
+    },
+    "start": {"start": updates.started, "stop and start": lambda one: updates.started(give(one, updates.stopped))},
+    "stop": {"stop": updates.stopped},
+    "scale": {"scale": scale(5), "scale to 0": scale(0)},
+}
+HEADINGS, *ROWS = (line.split() for line in (updates.__doc__ or "").splitlines() if line.startswith("    "))
+CELLS = [
+    pytest.param(row, order, Phase[before.upper()], Phase[after.upper()], id=f"{name} when {before}")
+    for row, *cells in ROWS
+    for name, order in ORDERS[row].items()
+    for before, after in zip(HEADINGS[1:], cells, strict=True)
+]
+
+
+def test_the_table_has_every_order_and_phase() -> None:
+    assert [row[0] for row in ROWS] == list(ORDERS)
+    assert HEADINGS[1:] == [phase.name.lower() for phase in Phase]
+    assert all(phase_of(service) is phase for phase, service in IN_PHASE.items())
+
+
+@pytest.mark.parametrize(("row", "order", "before", "after"), CELLS)
+def test_an_order_leads_to_the_phase_in_the_table(row: str, order: Order, before: Phase, after: Phase) -> None:
+    service = IN_PHASE[before]
+    changed = order(service)
+    changed = service if changed == service else written(service, changed)
+    assert phase_of(changed) is after
+    expected = {"update": "v4", "rollback": version(service.previous_spec)}.get(row, version(service.spec))
+    assert version(changed.spec) == expected
+    if before in (Phase.PENDING, Phase.UPDATING, Phase.PAUSED) and row != "rollback":
+        assert version(changed.previous_spec) == "v2"  # the last one that completed
+
+
+@pytest.mark.parametrize("order", [updates.restarted, updates.started, force])
+def test_a_restarted_version_is_what_the_next_update_goes_back_to(order: Order) -> None:
+    assert version(give(V2, order, roll_back).spec) == "v1"
+    assert version(give(V2, order, update("v3"), roll_back).spec) == "v2"
+
+
+def test_undoing_a_scale_after_a_restart_replaces_no_task() -> None:
+    service = give(V2, scale(3), updates.restarted)
+    back = give(service, roll_back)
+    assert (back.spec.mode, back.spec.task_template) == (ReplicatedMode(1), service.spec.task_template)
+
+
+def test_undoing_a_scale_from_0_leaves_no_rollback_open() -> None:
+    assert phase_of(give(V2, scale(0), scale(3), roll_back)) is Phase.SETTLED
+
+
+def test_a_start_that_0_6_0_stored_is_no_pending_update() -> None:
+    started = give(V2, lambda one: attrs.evolve(one, spec=with_tasks_anew(one.spec), update_status=None))
+    assert phase_of(started) is Phase.SETTLED
+
+
+@pytest.mark.parametrize(
+    ("orders", "image_id"),
+    [
+        ((updates.restarted, updates.stopped, updates.started, scale(0), scale(2)), "A"),
+        ((update("v3"),), "A"),
+        ((update("v3", "other"),), ""),
+        ((force,), ""),
+        ((update("v3", "other"), pin("B"), roll_back), "A"),
+        ((update("v3", "other"), pin("B"), roll_back, roll_back), "B"),
+        ((update("v3", "other"), pin("B"), update("v4", "third"), pin("C"), roll_back), "A"),
+        ((lambda one: updates.with_newer_image(one, "B", one.spec),), "B"),
+        ((lambda one: updates.with_newer_image(one, "B", one.spec), updates.restarted, roll_back), "A"),
+    ],
+)
+def test_the_pinned_image_follows_the_spec(orders: tuple[Order, ...], image_id: str) -> None:
+    assert give(V2, pin("A"), *(orders[:1]), updates.recorded, *orders[1:]).image_id == image_id
