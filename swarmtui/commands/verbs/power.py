@@ -11,6 +11,7 @@ from functools import partial
 import attrs
 import trio
 
+from swarmtui.commands.deploy.restart import Restarts
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -45,7 +46,6 @@ from swarmtui.commands.query.targets import (
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services
-from swarmtui.commands.waiting.restart import Restarts
 from swarmtui.commands.waiting.stop_start import start_ended, start_service, stop_service
 from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
 from swarmtui.objects.records import Task

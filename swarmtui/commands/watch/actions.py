@@ -13,13 +13,13 @@ import attrs
 import trio
 
 from swarmtui.commands.deploy.plan import plan_up
+from swarmtui.commands.deploy.restart import restart_service
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.images.build import make_image
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.waiting.restart import restart_service
 from swarmtui.commands.watch.container_sync import places_of, remember, still_there, sync
 from swarmtui.commands.watch.file_changes import follow_changes
 from swarmtui.commands.watch.watched_directories import Enters

@@ -29,6 +29,7 @@ from swarmtui.manager.orchestrator.update_slots import (
     has_old_task,
     is_failing,
     is_first_attempt,
+    is_held_back,
     is_outdated,
     is_up,
     new_task_of,
@@ -176,7 +177,9 @@ class _Rollout:
         """Returns all steps, with replacements in as many slots as may be taken now, and when more may be."""
         resting = self._resting_until()
         free = max(0, self.config.parallelism - busy - len(resting)) if self.config.parallelism else len(self._next)
-        steps = (*self._steps, *(replacement(self._slots, slot, self.config) for slot in self._next[:free]))
+        # A task that is held back serves nobody, and waiting for its turn would let the old version start.
+        taken = (slot for place, slot in enumerate(self._next) if place < free or is_held_back(self._slots, slot))
+        steps = (*self._steps, *(replacement(self._slots, slot, self.config) for slot in taken))
         return steps, min(resting, default=None) if len(self._next) > free else None
 
     # ---- pace

@@ -53,6 +53,12 @@ def new_task_of(slots: Slots, slot: Slot) -> Task | None:
     return _best(clean) if clean else None
 
 
+def is_held_back(slots: Slots, slot: Slot) -> bool:
+    """Its task has not started and may be waiting for a dependency, such as a migration for the new version."""
+    is_waiting = bool(slot.runnable) and all(task.desired_state is TaskState.READY for task in slot.runnable)
+    return is_waiting and bool(slots.service.spec.depends_on)
+
+
 def has_old_task(slots: Slots, slot: Slot) -> bool:
     return not all(map(slots.is_clean, _updatable(slot)))
 
@@ -100,10 +106,11 @@ def is_first_attempt(slots: Slots, slot: Slot) -> bool:
 
 
 def replacement(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
-    start_first = config.order is UpdateOrder.START_FIRST
+    start_first = config.order is UpdateOrder.START_FIRST and not is_held_back(slots, slot)
     task = slots.next_task(slot, at_once=start_first)
     old = _updatable(slot)
-    serving = _best(old) if start_first else None  # beside it may be a version that never came up
+    # Beside the serving task may be a version that never came up.
+    serving = _best(old) if start_first else None
     operations: tuple[Operation, ...] = (
         *want_all([one for one in old if one is not serving], TaskState.SHUTDOWN),
         Create(task),

@@ -12,7 +12,7 @@ from swarmtui.objects.operations import Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import Dependency, ReplicatedMode, UpdateConfig, with_tasks_anew
-from swarmtui.objects.states import Availability, FailureAction, UpdateOrder, UpdateState
+from swarmtui.objects.states import Availability, DependencyCondition, FailureAction, UpdateOrder, UpdateState
 from swarmtui.objects.updates import forced, respecified, restarted, started, stopped
 from tests.manager.minicluster import MiniCluster, Program
 from tests.manager.orchestrator.test_update_failures import BACK, deploy, running, status_of, versions, web
@@ -185,3 +185,17 @@ def test_a_paused_update_is_over_only_when_its_version_works(
     cluster.programs["web bad"] = program
     give(cluster, resume, 20.0)
     assert status_of(cluster).state is state
+
+
+@pytest.mark.parametrize("order", list(UpdateOrder))
+def test_an_old_version_that_waits_for_a_dependency_is_never_started(cluster: MiniCluster, order: UpdateOrder) -> None:
+    """As after `down` and an `up` with a new version: the old one must not meet the migrated database."""
+    cluster.programs["db"] = Program(starts_s=5.0)
+    cluster.service("db", health=True)
+    needs = (Dependency("db", DependencyCondition.HEALTHY),)
+    cluster.service("web", 3, args=("old",), depends_on=needs)
+    cluster.run(1.0)
+    deploy(cluster, "new", depends_on=needs, update=UpdateConfig(order=order))
+    cluster.run(20.0)
+    assert [task.spec.container_spec.args for task in cluster.tasks() if task.status.pid] == [("new",)] * 3
+    assert status_of(cluster).state is UpdateState.COMPLETED
