@@ -43,6 +43,7 @@ class Checker:
         wait_until_right(lambda: self._difference(step))
         entries = self._new_entries()
         self._check_starts(step, entries)
+        _check_one_off(project, entries)
         self._check_data(step, entries)
         self._checked += len(entries)
         self._before, self._earlier = driver.serving(), step.projects
@@ -117,8 +118,6 @@ class Checker:
                     raise Finding(f"{name} of {entry.project} ran once too often, in version {entry.version}")
                 if entry.version != str(project.services[name].spec):
                     raise Finding(f"{name} of {entry.project} ran in the outdated version {entry.version}")
-            if entry.event in ("once", "waiting") and entry.project != step.directory:
-                raise Finding(f"`run` in {step.directory} ran {name} of {entry.project}")
 
     def _may_start(self, project: Project, entry: Entry) -> bool:
         """A bad version is restarted for as long as it is the service's version."""
@@ -155,6 +154,13 @@ def _check_result(command: Command, result: Result) -> None:
         raise Finding(f"`{line}` exited with {result.code} instead of {' or '.join(map(str, sorted(command.codes)))}")
     if command.says not in result.output:
         raise Finding(f"`{line}` did not print {command.says}")
+
+
+def _check_one_off(project: Project, entries: list[Entry]) -> None:
+    ran = [(entry.project, entry.version) for entry in entries if entry.event in ("once", "waiting")]
+    allowed = [[(project.files.directory, version)] for version in sorted(project.promise.one_off)] or [[]]
+    if ran not in allowed:
+        raise Finding(f"`run` ran {ran} instead of {' or '.join(map(str, allowed))}")
 
 
 def _of(entries: list[Entry], project: Project, service: str) -> list[Entry]:

@@ -96,7 +96,7 @@ DIFFERENCES = (
     Difference(COMMANDS, "A service that you stopped stays stopped", _leave_stopped),
     Difference(COMMANDS, "The next `up` keeps this number", _keep_scale),
     Difference(COMMANDS, "Does not apply changes to the file", _scale_only),
-    Difference(PROJECTS, "An existing cluster keeps using the files it was created from", _keep_files),
+    Difference(COMMANDS, "keeps the files of its first `up`", _keep_files),
     Difference(COMMANDS, "apply to the whole cluster", _whole_cluster),
     Difference(COMMANDS, "exit with code 4", _need_cluster),
     Difference(COMMANDS, "`kill` simulates a crash, so the restart policy applies", _restart_after_kill),
@@ -105,7 +105,7 @@ DIFFERENCES = (
 
 
 def for_compose(words: tuple[str, ...], before: Project, after: Project) -> Call:
-    files = WITH_PRODUCTION if words[0] == "-f" else ()
+    files = words[: 2 * words.count("-f")]
     verb, *rest = words[len(files) :]
     options = [word for word in rest if word.startswith("-")]
     call = Call(before, after, list(files), verb, options, rest[len(options) :])

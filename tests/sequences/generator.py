@@ -12,15 +12,22 @@ from dataclasses import dataclass, replace
 from random import Random
 
 from tests.sequences.actions import Action, Command, Shell, write
-from tests.sequences.model import FAILED, NO_CLUSTER, Project, Promise, Unspecified
+from tests.sequences.model import NO_CLUSTER, Project, Promise, Unspecified
 from tests.sequences.projects import Definition, Files, Role, Variant
 from tests.sequences.steps import User
 
 Kind = Callable[[User], list[Action]]
 
 MAIN, NESTED = "shop", "shop/e2e"
-STEPS = 14
-ALWAYS: dict[Kind, float] = {User.up: 2, User.edit: 3, User.edit_source: 3, User.down: 1.5, User.start: 0.5}
+STEPS = 18
+ALWAYS: dict[Kind, float] = {
+    User.up: 1,
+    User.edit: 3,
+    User.edit_source: 3,
+    User.down: 1.5,
+    User.start: 0.5,
+    User.up_with_default_files: 1,
+}
 SOMETIMES: dict[Kind, float] = {
     User.edit_services: 3,
     User.build: 1,
@@ -36,9 +43,9 @@ NOT_IN_COMPOSE: dict[Kind, float] = {
     User.interrupted_update: 3,
     User.interrupted_up: 2,
     User.failing_restart: 2,
-    User.rollback: 4,
+    User.rollback: 10,
     User.kill_node: 1.5,
-    User.backup: 3,
+    User.backup: 6,
 }
 NEXT_DOOR: list[Kind] = [User.up, User.down, User.down, User.stop, User.restart, User.run]
 EDITS = (User.edit, User.edit_source, User.edit_services, User.build)
@@ -62,8 +69,8 @@ def generate(seed: int, variant: Variant, length: int = STEPS) -> list[Step]:
     all_files = _draw_projects(random, variant)
     sibling = all_files[-1].directory
     optional = SOMETIMES | ({} if variant is Variant.COMPARED else NOT_IN_COMPOSE)
-    weights = ALWAYS | {kind: weight for kind, weight in optional.items() if random.random() < 0.45}
-    bad_share, next_door_share = random.choice((0.0, 0.4, 0.6)), random.choice((0.0, 0.1, 0.25))
+    weights = ALWAYS | {kind: weight for kind, weight in optional.items() if random.random() < 0.5}
+    bad_share, next_door_share = random.choice((0.0, 0.3, 0.5, 0.5)), random.choice((0.0, 0.1, 0.2))
     steps = [_write_files(all_files)]
 
     def attempt(kind: Kind, directory: str) -> bool:
@@ -101,10 +108,8 @@ def _biased(weights: dict[Kind, float], project: Project, last: Kind) -> dict[Ki
     elif last in EDITS:
         weights[User.up] = 16
         weights[User.down] *= 4 if project.orphans() else 1
-    elif last is User.up:
-        weights[User.up] = 1
     if last in EDITS and User.interrupted_up in weights:
-        weights[User.interrupted_up] = 6
+        weights[User.interrupted_up] = 16
     if project.running and any(service.stopped for service in project.services.values()):
         weights[User.start] = 8
     if project.running and any(service.replicas == 0 for service in project.services.values()):
@@ -116,7 +121,7 @@ def _biased(weights: dict[Kind, float], project: Project, last: Kind) -> dict[Ki
 
 def _may_be_refused(action: Action) -> Action:
     """In a nested project that has no cluster, a command that stops or deletes may refuse to act on the parent."""
-    return replace(action, codes=action.codes | FAILED | NO_CLUSTER) if isinstance(action, Command) else action
+    return replace(action, codes=action.codes | NO_CLUSTER) if isinstance(action, Command) else action
 
 
 def _draw_projects(random: Random, variant: Variant) -> list[Files]:

@@ -61,6 +61,11 @@ class Service:
         """Tasks of earlier versions may or may not be left."""
         return self.spec.bad or self.blocked
 
+    def merged(self, new: Spec) -> Spec:
+        """Returns the spec with what changed in the file. Other manual changes are kept."""
+        edits = {key: value for key, value in vars(new).items() if value != getattr(self.applied, key)}
+        return replace(self.spec, **edits)
+
 
 @dataclass
 class Promise:
@@ -71,6 +76,7 @@ class Promise:
     replaced: set[str] = field(default_factory=set)  # their programs must end
     awaited: set[str] = field(default_factory=set)  # exit code 0 says that they are in their new state already
     runs: dict[str, range] = field(default_factory=dict)  # how often each job runs
+    one_off: set[str] = field(default_factory=set)  # the versions that `run` may use
     wipes_data: bool = False
 
 
@@ -211,11 +217,12 @@ class Project:
             self.promise.awaited.discard(name)
         return OK
 
-    def run(self, name: str) -> None:
+    def run(self, name: str, *, production: bool) -> None:
         """Starts or updates the dependencies. A cluster that was started for them stops again."""
         definition, was_running = self.files.services[name], self.running
         if definition.built:
             self.image = self.image or self.files.source
+        self.promise.one_off = self._one_off_versions(name, "prod" if production or self.production else "dev")
         if not definition.needs:
             return
         self.running = self.exists = True
@@ -227,6 +234,10 @@ class Project:
             if current:
                 self.promise.runs[need] = range(2)
         self.running = was_running
+
+    def use_default_files(self) -> None:
+        """An `up` that names exactly the default files makes the cluster keep those."""
+        self.production = False
 
     def restore(self, saved: Project) -> Codes:
         """The files must be those of the backup: `up --restore` also applies them."""
@@ -282,6 +293,14 @@ class Project:
         has_mode = self.files.has_overrides and name == "web"
         return Spec(definition.version, self.image if definition.built else "", mode if has_mode else "")
 
+    def _one_off_versions(self, name: str, mode: str) -> set[str]:
+        """A running cluster adds its manual changes. The image is the one that was built last."""
+        in_file, service = self.in_file(name, mode), self.services.get(name)
+        if not service:
+            return {str(in_file)}
+        merged = replace(service.merged(in_file), build=in_file.build)
+        return {str(merged)} if self.running else {str(merged), str(in_file)}
+
     def _apply(self, name: str, mode: str, *, build: bool, recreate: bool) -> bool:
         """Applies what changed in the file and keeps manual changes. Returns whether the service comes up."""
         definition = self.files.services[name]
@@ -293,10 +312,9 @@ class Project:
             self.promise.touched.add(name)
         service = self.services[name]
         require(service.spec.build == service.applied.build or new.build != service.applied.build)
-        edits = {key: value for key, value in vars(new).items() if value != getattr(service.applied, key)}
-        if (spec := replace(service.spec, **edits)) != service.spec:
+        if (spec := service.merged(new)) != service.spec:
             self._change(name, spec, new)
-        elif edits or recreate:
+        elif new != service.applied or recreate:
             service.applied, service.previous = new, None
         if not service.is_server:
             require(not service.stopped)

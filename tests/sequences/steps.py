@@ -14,6 +14,7 @@ from tests.sequences.projects import OVERRIDE_FILE, PRODUCTION_FILE, Definition,
 WORKERS = ("worker", "mailer", "indexer")
 FALLIBLE = ("web", "migrate")  # the services that get bad versions
 WITH_PRODUCTION = ("-f", "compose.yaml", "-f", PRODUCTION_FILE)
+WITH_OVERRIDE = ("-f", "compose.yaml", "-f", OVERRIDE_FILE)
 INTERRUPTED = frozenset({130, 143, -SIGINT, -SIGTERM})
 HOLD, RELEASE = Shell("touch shared/hold"), Shell("rm shared/hold")
 
@@ -66,6 +67,11 @@ class User:
 
     def plain_up(self) -> list[Action]:
         return [self._command(self.project.up(), "up", "-d")]
+
+    def up_with_default_files(self) -> list[Action]:
+        require(self.project.production)
+        self.project.use_default_files()
+        return [self._command(self.project.up(), *WITH_OVERRIDE, "up", "-d")]
 
     def interrupted_up(self) -> list[Action]:
         """Signals `up` while a new version of `web` starts. The next `up` must finish the work."""
@@ -124,11 +130,14 @@ class User:
         codes = project.update("web", version, judged=False)
         update = self._command(codes, "service", "update", "-d", "--env-add", f"VERSION={version}", "web")
         held = Await(f"start {project.files.directory} web {project.services['web'].spec}")
-        match self.random.choice(("stop", "scale", "down")):
+        match self.random.choice(("stop", "scale", "down", "node")):
             case "stop":
                 interruption = self._command(project.stop(("web",)), "stop", "web")
             case "scale":
                 interruption = self._command(project.scale("web", 0), "scale", "web=0")
+            case "node":
+                kill, start = self.kill_node()
+                return [HOLD, update, held, kill, RELEASE, start]
             case _:
                 interruption = self._command(project.down(), "down")
         return [HOLD, update, held, interruption, RELEASE]
@@ -193,8 +202,8 @@ class User:
         return [replace(self._command(OK if key else FAILED, "kv", "get", "key"), says=key or "")]
 
     def _run(self, codes: Codes, name: str, *arguments: str) -> Command:
-        self.project.run(name)
         files = WITH_PRODUCTION if self.project.files.has_overrides and self._chance(0.3) else ()
+        self.project.run(name, production=bool(files))
         return self._command(codes, *files, "run", "--rm", "-T", name, *self.project.files.program, *arguments)
 
     def _command(self, codes: Codes, *words: str) -> Command:
