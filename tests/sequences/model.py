@@ -172,13 +172,14 @@ class Project:
             return NO_CLUSTER
         for name in names or self._all_in_order():
             service = self._service(name)
-            require(not service.stopped and not service.broken)
+            require(not service.stopped and not (service.broken and (fails_once or not names)))
             if not service.is_server:
                 self._rerun(name, certainly=bool(names))
                 continue
             require(service.replicas)
             self.promise.touched.add(name)
-            self._launch(name)
+            if not self._launch(name):
+                return FAILED
             if not fails_once:
                 self.promise.replaced.add(name)
         return OK | FAILED if fails_once else OK
