@@ -41,6 +41,7 @@ CHUNK_BYTES = 64 * 1024
 CONNECT_LIMIT_S = 1.0  # a task that neither accepts nor refuses is passed over after this
 TARGET_LIMIT_S = 5.0  # how long a connection waits for a task that accepts it
 TARGET_RETRY_S = 0.05
+LISTENING_AFTER_S = 1.5  # while a container's network comes up, the engine's own dial is repeated after 1 s
 LISTEN_RETRY_S = 1.0  # a taken port is tried again after this
 ACCEPT_RETRY_S = 0.1  # when the system has no file descriptors left
 
@@ -80,6 +81,7 @@ class PublishedPorts:
         self._left = trio.Event()  # set when a connection has ended
         self._forwarded: dict[_TaskKey, set[trio.CancelScope]] = {}  # of the tasks that have connections
         self._drained: set[_TaskKey] = set()  # their nodes are stopping them
+        self._listening: set[_TaskKey] = set()  # not healthy yet, but known to accept connections
 
     # ------------------------------------------------------------------------------------------------------- reading
 
@@ -114,10 +116,12 @@ class PublishedPorts:
             if not self._usable(node_id):
                 for scope in scopes:
                     scope.cancel()
-        tasks = self._view().tasks
-        self._drained = {
-            (node_id, id) for node_id, id in self._drained if id in tasks and not tasks[id].status.state.is_terminal
-        }
+        self._drained = set(filter(self._is_alive, self._drained))
+        self._listening = set(filter(self._is_alive, self._listening))
+
+    def _is_alive(self, key: _TaskKey) -> bool:
+        task = self._view().tasks.get(key[1])
+        return task is not None and not task.status.state.is_terminal
 
     async def drain(self, node_id: str, task_id: str) -> None:
         """Sends this task no more connections, and returns when those that it has are closed."""
@@ -258,22 +262,32 @@ class PublishedPorts:
 
     async def _forward_to(self, target: Target, client: trio.SocketStream, published: _Published) -> bool:
         """Both directions until both have ended, or until the node loses its power. False if the task does not accept."""
-        key, backend = (target.task.node_id, target.task.id), None
+        key, is_accepted = _key(target), False
         if key in self._drained or not self._usable(target.task.node_id):
             return False
         with trio.CancelScope() as scope:
             self._forwarded.setdefault(key, set()).add(scope)  # before dialling, so that `drain` cannot miss it
             try:
-                if (backend := await _dial(target)) is not None:
-                    published.silent = ""
+                if (backend := await _dial(target.port)) is not None:
                     async with backend:
-                        await both_ways(client, backend)
+                        if is_accepted := await self._is_listening(target, backend):
+                            published.silent = ""
+                            await both_ways(client, backend)
             finally:
                 self._forwarded[key].remove(scope)
                 if not self._forwarded[key]:
                     del self._forwarded[key]
                 self._note_closed()
-        return backend is not None
+        return is_accepted
+
+    async def _is_listening(self, target: Target, backend: trio.SocketStream) -> bool:
+        """An engine accepts connections for a container that does not listen yet, and then closes them. So the client's request
+        is held back until one connection to a starting container has stayed open."""
+        if target.is_starting and _key(target) not in self._listening:
+            if not await loopback.stays_open(backend, LISTENING_AFTER_S):
+                return False
+            self._listening.add(_key(target))
+        return True
 
     def _note_closed(self) -> None:
         self._left.set()
@@ -295,26 +309,20 @@ class PublishedPorts:
         self._events.emit("host", text, about=published.service.id, data={"port": published.port})
 
 
+def _key(target: Target) -> _TaskKey:
+    return target.task.node_id, target.task.id
+
+
 def _silence(target: Target) -> str:
     task = target.task
     hint = ", its $PORT" if target.port == task.status.port else ""
     return f"connections are closed because nothing listens on port {target.port} of {task.name}{hint}"
 
 
-async def _dial(target: Target) -> trio.SocketStream | None:
-    """None if the task does not listen. For a container that is starting, the engine accepts the connection and closes it."""
-    stream = None
+async def _dial(port: int) -> trio.SocketStream | None:
     with trio.move_on_after(CONNECT_LIMIT_S):
-        stream = await loopback.connect(target.port)
-    if stream is None or not target.is_starting:
-        return stream
-    is_open = False
-    try:
-        is_open = await loopback.stays_open(stream, loopback.HANG_UP_S)
-    finally:
-        if not is_open:
-            stream.socket.close()
-    return stream if is_open else None
+        return await loopback.connect(port)
+    return None
 
 
 async def both_ways(client: trio.SocketStream, backend: trio.SocketStream) -> None:

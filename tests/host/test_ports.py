@@ -246,6 +246,8 @@ async def test_a_connection_waits_until_a_starting_container_listens() -> None:
     async def engine(stream: trio.SocketStream) -> None:
         nonlocal attempts
         attempts += 1
+        if attempts == 2:
+            await trio.sleep(0.3)  # the engine is still dialling the container
         if attempts > 2:  # until then it hangs up, as an engine does
             await stream.send_all(b"banner ")
             await named(b"answer")(stream)
