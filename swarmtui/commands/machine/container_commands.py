@@ -13,9 +13,9 @@ from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_c
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.interactive import containers
 from swarmtui.commands.interactive.attach import NotReached
-from swarmtui.commands.interactive.foreground_container import run_in_foreground
 from swarmtui.commands.interactive.one_off import CannotRun, Project
 from swarmtui.commands.interactive.one_off_container import Request, one_off_container
+from swarmtui.commands.machine.foreground_container import run_in_foreground
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ServiceSpec
