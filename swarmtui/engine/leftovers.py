@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from pathlib import Path
 
-from swarmtui.engine.labels import CLUSTER, NODE
+from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 
 ENGINE_NAME = "engine"  # in the node's directory: the address
 
@@ -30,6 +30,20 @@ async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, tell: Ca
             for file in files:
                 if read_note(file) == address:
                     file.unlink(missing_ok=True)
+
+
+async def remove_exited_containers(directory: Path, cluster_id: str, service: str) -> None:
+    """Of one service, while the rest of a cluster shuts down. Whatever goes wrong is left to `remove_all_containers`."""
+    from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+
+    for address in node_engines(directory):
+        with suppress(EngineAway, EngineRefused):
+            async with aclosing(Engine(address)) as engine:
+                for container in await engine.list_containers(
+                    {CLUSTER: cluster_id, SERVICE: service}, status=["exited"]
+                ):
+                    if container["Labels"].get(NODE):  # `run` removes its own, with their volumes
+                        await engine.remove(container["Id"])
 
 
 async def _remove(

@@ -34,8 +34,10 @@ async def remove_containers(address: str, labels: Mapping[str, str], *, with_net
         async with trio.open_nursery() as nursery:
             for id in found:
                 nursery.start_soon(remove, remove_container, id)
-        for id in await engine.networks(labels) if with_networks else ():
-            await remove(engine.remove_network, id)
+        networks = await engine.networks(labels) if with_networks else []
+        async with trio.open_nursery() as nursery:
+            for id in networks:
+                nursery.start_soon(remove, engine.remove_network, id)
     finally:
         await engine.aclose()
     if troubles:

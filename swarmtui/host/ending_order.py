@@ -1,8 +1,8 @@
 """Stops services before their dependencies during `down`, so an API can still reach its database while it exits.
 
-The last in the order of dependencies are told to stop first, then those that only they needed, and so on; what is left ends with
-its node. All of it takes a quorum, or the managers would restart what ends, and no longer than ENDING_LIMIT_S: a program that does
-not end when told ends with its node as well.
+A service is told to stop as soon as all that depend on it have ended; one that depends on nothing ends with its node. All of it
+takes a quorum, or the managers would restart what ends, and no longer than ENDING_LIMIT_S: a program that does not end when told
+ends with its node as well.
 """
 
 from __future__ import annotations
@@ -24,31 +24,56 @@ StopTasks = Callable[[str, Iterable[str]], Awaitable[None]]
 
 
 async def end_dependents(
-    view: Callable[[], View], changed: Callable[[], trio.Event], usable: Callable[[str], bool], stop: StopTasks
+    view: Callable[[], View],
+    changed: Callable[[], trio.Event],
+    usable: Callable[[str], bool],
+    stop: StopTasks,
+    on_ended: Callable[[str], object] = lambda service: None,
 ) -> bool:
     """Whether every task that runs and depends on another has ended within the limit. `usable`: whether a node
-    has power, by its id."""
+    has power, by its id. `on_ended` gets the name of each service whose tasks have ended."""
+    depends_on = names_of(service.spec for service in view().services.values())
+    # The rank breaks a cycle that was made by hand.
+    rank = {name: index for index, names in enumerate(in_order(depends_on, depends_on)) for name in names}
+    waiting = {name for name in rank if rank[name]}
+    stopping = set[str]()
+    with trio.move_on_after(ENDING_LIMIT_S) as limit:
+        async with trio.open_nursery() as nursery:
+            while waiting or stopping:
+                change, living = changed(), _living(view(), usable)
+                for name in stopping - living.keys():
+                    stopping.remove(name)
+                    on_ended(name)
+                needed = {
+                    other
+                    for name in waiting | stopping
+                    for other in depends_on[name]
+                    if rank.get(other, 0) < rank[name]
+                }
+                ready = waiting - needed
+                waiting -= ready
+                stopping |= ready
+                for node_id, task_ids in _by_node(task for name in ready for task in living.get(name, ())).items():
+                    nursery.start_soon(stop, node_id, task_ids)
+                if stopping and not ready:
+                    await change.wait()
+    return not limit.cancelled_caught
 
-    def living(names: Iterable[str]) -> dict[str, list[str]]:
-        wanted, found = set(names), defaultdict(list)
-        for task in view().tasks.values():
-            if task.service_name in wanted and _runs(task) and usable(task.node_id):
-                found[task.node_id].append(task.id)
-        return found
 
-    specs = [service.spec for service in view().services.values()]
-    depends_on = names_of(specs)
-    with trio.move_on_after(ENDING_LIMIT_S) as waiting:
-        for names in in_order(depends_on, depends_on)[:0:-1]:
-            async with trio.open_nursery() as nursery:
-                for node_id, ids in living(names).items():
-                    nursery.start_soon(stop, node_id, ids)
-            while True:
-                change = changed()
-                if not living(names):
-                    break
-                await change.wait()
-    return not waiting.cancelled_caught
+def _living(view: View, usable: Callable[[str], bool]) -> dict[str, list[Task]]:
+    """By the name of their service."""
+    found = defaultdict(list)
+    for task in view.tasks.values():
+        if _runs(task) and usable(task.node_id):
+            found[task.service_name].append(task)
+    return found
+
+
+def _by_node(tasks: Iterable[Task]) -> dict[str, list[str]]:
+    found = defaultdict(list)
+    for task in tasks:
+        found[task.node_id].append(task.id)
+    return found
 
 
 def _runs(task: Task) -> bool:

@@ -61,7 +61,7 @@ from swarmtui.wire.responder import answer_calls
 
 LOOK_S = 0.5  # between two looks at the directory
 LOGS_EVERY_LOOKS = 20  # and at the sizes of the nodes' logs
-LAST_ANSWER_S = 0.3  # the answer to ShutDown leaves before we do
+LAST_ANSWER_S = 0.02  # for the answer to ShutDown and the last events to be sent
 
 
 class Host:
@@ -282,7 +282,8 @@ class Host:
                     supervisor.trim_log()
             with trio.move_on_after(LOOK_S):
                 await self._shutdown.done.wait()
-                await trio.sleep(LAST_ANSWER_S)
+        self._journal.write()
+        await trio.sleep(LAST_ANSWER_S)
 
     def _usable(self, node_id: str) -> bool:
         """A node of this machine with its power on, or one that is not of this machine."""

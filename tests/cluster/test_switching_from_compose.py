@@ -12,7 +12,7 @@ from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_containers import box, compose
 from tests.cluster.test_volumes import volumes
 from tests.compose.runner import why_no_compose
-from tests.container_engine import OwnEngine, own_engine
+from tests.container_engine import IMAGE, OwnEngine, own_engine
 
 pytestmark = [
     pytest.mark.cluster,
@@ -36,9 +36,13 @@ def project(cluster: RealCluster, engine: OwnEngine) -> RealCluster:
     return cluster
 
 
-def docker_compose(project: RealCluster, words: str) -> None:
+def docker_compose(project: RealCluster, words: str) -> str:
     command = [shutil.which("docker-compose") or "", *words.split()]
-    subprocess.run(command, cwd=project.directory, env=project.environment, check=True, timeout=90)
+    done = subprocess.run(
+        command, cwd=project.directory, env=project.environment, check=False, timeout=90, capture_output=True, text=True
+    )
+    assert done.returncode == 0, done.stderr
+    return done.stderr
 
 
 def rows(project: RealCluster) -> list[str]:
@@ -55,7 +59,8 @@ def test_composes_volume_is_used_once_it_is_free_and_never_deleted(project: Real
     docker_compose(project, "stop")
     said = project.run("up", "-d").stderr
     assert "using volumes created by Docker Compose: myshopv2_data" in said
-    assert "container_name pg is taken" in said
+    assert "these container names are taken, so this cluster uses generated ones: pg" in said
+    assert "network myshopv2_default was created by Docker Compose, so this cluster uses my-shop-v2-" in said
     assert "(pg:/cache)" in said
     assert rows(project) == project.run("run", "db", "ls", "/data").stdout.split() == ["row"]
 
@@ -70,7 +75,7 @@ def test_composes_volume_is_used_once_it_is_free_and_never_deleted(project: Real
     project.directory.parent.mkdir()
     subprocess.run(["cp", "-a", original, project.directory], check=True)
     for _ in ("a copy", "a second checkout"):
-        assert "not using Docker Compose's volumes (myshopv2_data)" in project.run("up", "-d").stderr
+        assert "volume myshopv2_data was created by Docker Compose, so this" in project.run("up", "-d").stderr
         project.run("exec", "db", "test", "!", "-e", "/data/row")
         project.run("down", "--volumes")
 
@@ -79,8 +84,35 @@ def test_composes_volume_is_used_once_it_is_free_and_never_deleted(project: Real
     assert "myshopv2_data" in volumes(engine)
 
 
+def test_scripts_and_compose_find_the_data_under_composes_names(project: RealCluster, engine: OwnEngine) -> None:
+    compose(project, {"db": box(volumes=["data:/data"])}, volumes={"data": {}}, name="usual")
+    assert "this cluster uses" not in project.run("up", "-d").stderr
+    engine.docker("exec", "usual-db-1", "touch", "/data/row")
+    backup = ("run", "--rm", "--network", "usual_default", "-v", "usual_data:/data", IMAGE, "ls", "/data")
+    assert engine.docker(*backup).stdout == b"row\n"
+    project.run("down")
+
+    assert "warn" not in docker_compose(project, "up -d").lower()
+    assert engine.docker("exec", "usual-db-1", "ls", "/data").stdout == b"row\n"
+    assert "stop it with: docker compose -p usual down" in project.run("up", "-d", expect=1).stderr
+    docker_compose(project, "down")
+
+    original, project.directory = project.directory, project.directory.parent / "copy"
+    subprocess.run(["cp", "-a", original, project.directory], check=True)
+    assert "volume usual_data was created by another cluster" in project.run("up", "-d").stderr
+    project.run("exec", "db", "test", "!", "-e", "/data/row")
+    assert "docker volume rm" not in project.run("down", "--volumes").stderr
+
+    project.directory = original
+    assert "usual_data" in volumes(engine)
+    docker_compose(project, "down --volumes")
+    assert "usual_data" not in volumes(engine)
+
+
 def test_own_volumes_win_and_are_named_after_the_cluster_is_deleted(project: RealCluster, engine: OwnEngine) -> None:
-    project.run("up", "-d", "-p", "own")
+    engine.docker("volume", "create", "own_data")
+    assert "volume own_data was created by something else" in project.run("up", "-d", "-p", "own").stderr
+    engine.docker("volume", "rm", "own_data")
     project.run("exec", "db", "touch", "/data/ours")
     project.run("down")
     (own,) = (name for name in volumes(engine) if name.startswith("own-") and name.endswith("_data"))

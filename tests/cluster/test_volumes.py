@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from unittest.mock import Mock, patch
 
 import pytest
 import trio
 
-from swarmtui.commands.machine.held_volumes import hold_anonymous_volumes
+from swarmtui.commands.machine import held_volumes
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_containers import box, compose
 from tests.container_engine import IMAGE, OwnEngine, own_engine, why_none
@@ -96,7 +97,8 @@ def test_the_volumes_of_a_container_of_0_5_0_go_to_its_slot(project: RealCluster
     mounts = ["--mount=target=/cache", f"--mount=source={foreign},target=/theirs"]
     script = "echo -n sss > /store/n; echo -n ccc > /cache/n"
     engine.docker("run", "--name=shop.db.1.old", "--network=none", *labels, *mounts, DATABASE, "sh", "-c", script)
-    assert trio.run(hold_anonymous_volumes, project.data) == []
+    with patch.object(held_volumes, "running_host", return_value=Mock(version="0.5.0")):
+        assert trio.run(held_volumes.hold_anonymous_volumes, project.data) == []
     engine.docker("rm", "--volumes", "shop.db.1.old")  # as its node does
     project.run("down")
     assert engine.names() == []

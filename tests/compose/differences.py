@@ -8,8 +8,8 @@ from tests.compose.snapshot import Snapshot
 
 INTENDED: dict[tuple[str, ...], str] = {
     ("*Labels.com.docker.compose.*", "*Labels.swarmtui.*"): "Each tool finds its objects by its own labels.",
-    ("Name",): "A container's name includes its task, so that the old and the new one can overlap during an update.",
-    ("HostConfig.RestartPolicy.*", "Config.StopTimeout"): "The cluster stops and restarts tasks, not the engine.",
+    ("HostConfig.RestartPolicy.*",): "The cluster restarts tasks, not the engine.",
+    ("HostConfig.Tmpfs.*/.swarmtui",): "The cluster's directory is hidden in a mount that contains it.",
     ("Config.Healthcheck.*",): "The node runs the health check. `swarmtui ps` shows the result; `docker ps` does not.",
     ("HostConfig.PortBindings.*",): "Ports listen on 127.0.0.1 by default, and swarmtui balances them across replicas.",
     ("Config.MacAddress",): "`mac_address` is set on the container, where engines before Docker 25 expect it.",

@@ -37,7 +37,6 @@ def take_snapshot(engine: OwnEngine) -> Snapshot:
     text = json.dumps(objects)
     for generated, name in names.items():
         text = text.replace(generated, name)
-    text = re.sub(rf"\b{PROJECT}-\w{{8}}_", f"{PROJECT}_", text)
     return {(name, field): value for name, one in json.loads(text).items() for field, value in _flatten(one)}
 
 
@@ -58,6 +57,7 @@ def _container(container: Json) -> Json:
             "Labels": _labels(config),
             "ExposedPorts": dict.fromkeys(config.get("ExposedPorts") or (), True),
             "StopSignal": config.get("StopSignal") or "SIGTERM",
+            "StopTimeout": str(config.get("StopTimeout", 10)),
             "Volumes": None,  # compared under Mounts
         },
         "HostConfig": {

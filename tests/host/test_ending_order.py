@@ -17,8 +17,9 @@ from swarmtui.objects.states import TaskState
 class Scene:
     """proxy needs api, api needs db; one task each. `hanging` end by nobody's word."""
 
-    def __init__(self, *hanging: str) -> None:
-        needs = {"db": (), "api": ("db",), "proxy": ("api",), "alone": ()}
+    def __init__(self, *hanging: str, **more: tuple[str, ...]) -> None:
+        needs = {"db": (), "api": ("db",), "proxy": ("api",), "alone": (), **more}
+        self.ended: list[str] = []
         self.view = View()
         self.hanging, self.changed = hanging, trio.Event()
         self.told: list[str] = []
@@ -40,13 +41,15 @@ class Scene:
                 self.changed = trio.Event()
 
     async def end(self, *dead_nodes: str) -> None:
-        await end_dependents(lambda: self.view, lambda: self.changed, lambda node: node not in dead_nodes, self.stop)
+        await end_dependents(
+            lambda: self.view, lambda: self.changed, lambda node: node not in dead_nodes, self.stop, self.ended.append
+        )
 
 
 async def test_the_last_in_the_order_end_first_and_what_depends_on_nobody_ends_with_its_node(autojump_clock) -> None:
     scene = Scene()
     await scene.end()
-    assert scene.told == ["proxy", "api"]
+    assert scene.told == scene.ended == ["proxy", "api"]
     assert trio.current_time() == 2
 
 
@@ -55,6 +58,18 @@ async def test_a_task_that_does_not_end_holds_nobody_up_for_ever(autojump_clock)
     await scene.end()
     assert scene.told == ["proxy"]
     assert trio.current_time() == ENDING_LIMIT_S
+
+
+async def test_a_service_waits_only_for_those_that_depend_on_it(autojump_clock) -> None:
+    scene = Scene("proxy", worker=("db",))
+    await scene.end()
+    assert (sorted(scene.told), scene.ended) == (["proxy", "worker"], ["worker"])
+
+
+async def test_services_that_depend_on_each_other_stop_together(autojump_clock) -> None:
+    scene = Scene(left=("right", "db"), right=("left",))
+    await scene.end()
+    assert sorted(scene.ended) == ["api", "left", "proxy", "right"]
 
 
 async def test_nobody_waits_for_the_tasks_of_a_dead_node(autojump_clock) -> None:

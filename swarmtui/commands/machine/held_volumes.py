@@ -7,13 +7,20 @@ from pathlib import Path
 
 import trio
 
+from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.engine.labels import CLUSTER
 from swarmtui.engine.leftovers import node_engines
+from swarmtui.version import rank
+
+FIRST_TO_KEEP_VOLUMES = "0.6.0"
 
 
 async def hold_anonymous_volumes(directory: Path) -> list[str]:
     """Returns what went wrong instead of raising: a cluster must be stoppable on a full disk too."""
+    host = running_host(directory)
+    if host is not None and rank(host.version) >= rank(FIRST_TO_KEEP_VOLUMES):
+        return []
     return [error for address in node_engines(directory) if (error := await _hold(address, directory))]
 
 

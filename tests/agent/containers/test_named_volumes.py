@@ -1,0 +1,171 @@
+"""A cluster takes Compose's name for a volume or network only if it is free, and never uses what another cluster created."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+import attrs
+import pytest
+import trio
+
+from swarmtui.agent.containers.volumes import check_volumes, confirm_volumes, engine_mount
+from swarmtui.agent.task.environment import Surroundings
+from swarmtui.commands.interactive.containers import _own_volumes
+from swarmtui.engine.api import EngineRefused
+from swarmtui.engine.labels import CLUSTER, COMPOSE_PROJECT
+from swarmtui.engine.named_volumes import compose_volumes
+from swarmtui.engine.networks import ensure_network
+from swarmtui.engine.responses import Json
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.networks import NetworkSpec
+from swarmtui.objects.specs import ContainerSpec, Mount, TaskSpec
+from swarmtui.objects.states import MountType, Runtime
+from tests.agent.fakes import NODE, make_task
+
+NEW = Manifest(
+    id="aaaaaaaa",
+    name="shop",
+    profile="fast",
+    created_at=0.0,
+    nodes=(NODE,),
+    compose_project="shop",
+    uses_compose_volumes=True,
+    uses_compose_names=True,
+)
+OTHER = attrs.evolve(NEW, id="bbbbbbbb")
+SECOND_CHECKOUT = attrs.evolve(NEW, uses_compose_volumes=False)
+OF_0_6_0 = attrs.evolve(NEW, uses_compose_names=False)
+DATA = Mount(MountType.VOLUME, "data", "/data")
+USUAL, WITH_ID = "shop_data", "shop-aaaaaaaa_data"
+COMPOSES = {COMPOSE_PROJECT: "shop"}
+OTHERS = {CLUSTER: OTHER.id, **COMPOSES}
+
+
+class Engine:
+    """Volumes and networks as Docker 20.10 keeps them: creating an existing volume succeeds, and so may creating a network twice."""
+
+    def __init__(self, **labels_by_volume: Mapping[str, str]) -> None:
+        self.labels = labels_by_volume
+        self.created_networks: list[Json] = []
+
+    async def volume(self, name: str) -> Json | None:
+        await trio.lowlevel.checkpoint()
+        return {"Labels": self.labels[name]} if name in self.labels else None
+
+    async def volumes(self, labels: Mapping[str, str]) -> list[str]:
+        return [name for name, own in self.labels.items() if labels.items() <= own.items()]
+
+    async def create_volume(self, name: str, options: Json) -> None:
+        await trio.lowlevel.checkpoint()
+        self.labels.setdefault(name, options["Labels"])
+
+    async def list_containers(self, labels: Mapping[str, str], **filters: object) -> list[Json]:
+        return []
+
+    async def list_networks(self, labels: Mapping[str, str]) -> list[Json]:
+        await trio.lowlevel.checkpoint()
+        return [one for one in self.created_networks if labels.items() <= one["Labels"].items()]
+
+    async def network(self, name: str) -> Json | None:
+        return next((one for one in self.created_networks if one["Name"] == name), None)
+
+    async def create_network(self, name: str, settings: Json) -> Json:
+        if await self.network(name):
+            raise EngineRefused(409, "already exists")
+        await trio.lowlevel.checkpoint()
+        self.created_networks.append({"Name": name, "Id": object(), **settings})
+        return self.created_networks[-1]
+
+    async def remove_network(self, id: object) -> None:
+        self.created_networks = [one for one in self.created_networks if one["Id"] is not id]
+
+
+async def mounted(
+    engine: Any, root: Path, manifest: Manifest, mount: Mount = DATA, meanwhile: Callable[[], object] = lambda: None
+) -> str:
+    """Returns the name of the volume that a container gets. `meanwhile` happens while the container is being created."""
+    around = Surroundings(manifest, NODE, root / manifest.id / "nodes" / "n1", {})
+    around.directory.mkdir(parents=True, exist_ok=True)
+    task = make_task("t1", spec=TaskSpec(ContainerSpec("db", mounts=(mount,)), runtime=Runtime.CONTAINER))
+    config = {"HostConfig": {"Mounts": [engine_mount(mount, around)]}}
+    await check_volumes(engine, task, config, around)
+    meanwhile()
+    await confirm_volumes(engine, task.spec.container_spec, config, manifest)
+    return str(config["HostConfig"]["Mounts"][0]["Source"])
+
+
+@pytest.mark.parametrize(
+    ("manifest", "labels", "expected", "is_deleted"),
+    [
+        (NEW, None, USUAL, True),
+        (NEW, COMPOSES, USUAL, False),
+        (NEW, OTHERS, WITH_ID, True),
+        (NEW, {}, WITH_ID, True),
+        (NEW, {COMPOSE_PROJECT: "another"}, WITH_ID, True),
+        (SECOND_CHECKOUT, None, USUAL, True),
+        (SECOND_CHECKOUT, COMPOSES, WITH_ID, True),
+        (OF_0_6_0, None, WITH_ID, True),
+        (OF_0_6_0, COMPOSES, USUAL, False),
+        (OF_0_6_0, OTHERS, WITH_ID, True),
+    ],
+)
+async def test_labels_decide_which_volume_is_mounted_and_deleted(
+    tmp_path: Path, manifest: Manifest, labels: Mapping[str, str] | None, expected: str, is_deleted: bool
+) -> None:
+    engine: Any = Engine() if labels is None else Engine(shop_data=labels)
+    assert await mounted(engine, tmp_path, manifest) == await mounted(engine, tmp_path, manifest) == expected
+    assert await _own_volumes(engine, tmp_path, manifest.id) == ([expected] if is_deleted else [])
+    assert await compose_volumes(engine, manifest) == ([USUAL] if labels == COMPOSES else [])
+
+
+async def test_a_cluster_keeps_its_volume_when_the_usual_name_becomes_free(tmp_path: Path) -> None:
+    engine = Engine(shop_data=OTHERS)
+    await mounted(engine, tmp_path, NEW)
+    del engine.labels[USUAL]
+    assert await mounted(engine, tmp_path, NEW) == WITH_ID
+
+
+async def test_a_volume_that_another_cluster_creates_under_a_used_name_is_not_mounted(tmp_path: Path) -> None:
+    engine = Engine()
+    with pytest.raises(EngineRefused, match="shop_data was replaced"):
+        await mounted(engine, tmp_path, NEW, meanwhile=lambda: engine.labels.update(shop_data=OTHERS))
+    assert await mounted(engine, tmp_path, NEW) == WITH_ID
+
+
+async def test_a_volume_that_becomes_external_is_no_longer_deleted(tmp_path: Path) -> None:
+    engine: Any = Engine()
+    await mounted(engine, tmp_path, NEW)
+    await mounted(engine, tmp_path, NEW, attrs.evolve(DATA, source=USUAL, external=True))
+    assert await _own_volumes(engine, tmp_path / NEW.id, NEW.id) == []
+
+
+async def test_two_clusters_that_start_together_share_neither_volume_nor_network(tmp_path: Path) -> None:
+    engine: Any = Engine()
+    networks = {}
+
+    async def mount(manifest: Manifest) -> None:
+        assert engine.labels[await mounted(engine, tmp_path, manifest)][CLUSTER] == manifest.id
+
+    async def join(manifest: Manifest) -> None:
+        networks[manifest.id] = await ensure_network(engine, NetworkSpec(), manifest, "")
+
+    async with trio.open_nursery() as nursery:
+        for manifest in (NEW, OTHER):
+            nursery.start_soon(join, manifest)
+            for _replica in range(3):
+                nursery.start_soon(mount, manifest)
+    assert len(engine.labels) == len({one["Name"] for one in engine.created_networks}) == 2
+    assert all(one["Labels"][CLUSTER] == id and one in engine.created_networks for id, one in networks.items())
+
+
+@pytest.mark.parametrize(
+    ("manifest", "stack", "name"),
+    [(NEW, "", "shop_default"), (NEW, "blog", "shop-aaaaaaaa_blog_default"), (OF_0_6_0, "", "shop-aaaaaaaa_default")],
+)
+async def test_only_a_new_projects_own_network_gets_composes_name(manifest: Manifest, stack: str, name: str) -> None:
+    engine: Any = Engine()
+    for _ in range(2):
+        assert (await ensure_network(engine, NetworkSpec(), manifest, stack))["Name"] == name
+    assert len(engine.created_networks) == 1

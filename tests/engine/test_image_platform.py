@@ -1,0 +1,41 @@
+"""An image is looked up for the service's `platform`, so that a variant that the engine has is not pulled again."""
+
+from __future__ import annotations
+
+import json
+from contextlib import aclosing
+from pathlib import Path
+from urllib.parse import parse_qs, urlsplit
+
+import pytest
+
+from swarmtui.agent.containers.executor import have_images
+from swarmtui.agent.task.executor import silent
+from swarmtui.engine.api import Engine
+from swarmtui.engine.image_platform import parse_platform
+from swarmtui.objects.specs import ContainerSpec
+from tests.agent.fake_engine import fake_engine, said
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("linux/arm/v7", {"os": "linux", "architecture": "arm", "variant": "v7"}),
+        ("x86_64", {"os": "linux", "architecture": "amd64"}),
+        ("linux", {}),
+        ("", {}),
+    ],
+)
+def test_a_platform_is_read_as_docker_reads_it(text: str, expected: dict[str, str]) -> None:
+    assert parse_platform(text) == expected
+
+
+@pytest.mark.parametrize(("version", "prefix"), [("1.51", "/v1.49"), ("1.48", "")])
+async def test_the_platform_is_sent_to_an_engine_that_knows_it(tmp_path: Path, version: str, prefix: str) -> None:
+    async with fake_engine(tmp_path) as (fake, address), aclosing(Engine(address)) as engine:
+        fake.answers["GET /version"] = said({"ApiVersion": version})
+        fake.answers[f"GET {prefix}/images/db:1/json"] = said({"Id": "variant", "Architecture": "amd64"})
+        image = await have_images(engine, ContainerSpec("db:1", platform="linux/amd64"), {}, silent)
+    assert image["Id"] == "variant"
+    sent = parse_qs(urlsplit(fake.asked[-1].split()[1]).query).get("platform", [])
+    assert list(map(json.loads, sent)) == ([{"os": "linux", "architecture": "amd64"}] if prefix else [])
