@@ -195,6 +195,7 @@ def _task_status(status: Fields, created_at: float) -> TaskStatus:
         # The task's lifetime is the best estimate. With 0, three failures in a month would count as a crash loop.
         healthy_s=max(0.0, timestamp - created_at) if has_exited else 0.0,
         ports=read_ports(status["PortStatus"]),
+        container_id=status["ContainerStatus"].text("ContainerID"),
     )
 
 

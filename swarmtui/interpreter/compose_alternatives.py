@@ -42,7 +42,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
     "logs": {"--index": _REPLICA},
     "ls": {"-a --all": "omit it; stopped clusters are always listed", "--filter": "filter the output of --format json"},
     "port": {"--index": "omit it; the replicas share the published port"},
-    "ps": {"--orphans": "omit it; all services are listed", "--status": "use --filter desired-state=running, or --all"},
+    "ps": {"--orphans": "omit it; all services are listed"},
     "restart": {
         "--no-deps": "omit it; only dependents with depends_on.restart are restarted too",
         "-t --timeout": "use stop --timeout, then start",

@@ -80,7 +80,7 @@ def test_no_container_sees_or_changes_the_clusters_directory(project: RealCluste
     project.run("up", "-d")
     look = "busybox find /app/.swarmtui /parent/shop/.swarmtui /bound/.swarmtui -mindepth 1"
     change = "busybox chown -R 33:33 /app && busybox chmod -R 777 /app"
-    for words in ("exec web", "exec heir", "run web"):
+    for words in ("run web", "exec web", "exec heir"):
         assert project.run(*words.split(), "sh", "-c", f"{look} && {change}").stdout == ""
     found = project.data.stat()
     assert (found.st_uid, stat.S_IMODE(found.st_mode)) == (os.getuid(), 0o700)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeVar
 
 from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.commands.query.container_state import ContainerState
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import NodeRole
 from swarmtui.parsing.tables import nearest
@@ -15,6 +16,7 @@ VALUES: Mapping[str, tuple[str, ...]] = {
     "membership": ("accepted", "pending"),
     "mode": ("replicated", "global", "replicated-job", "global-job"),
     "desired-state": ("running", "shutdown", "accepted", "ready", "complete", "remove"),
+    "status": tuple(ContainerState),
 }
 """What these keys can be: anything else would match nothing, and look like an answer."""
 

@@ -8,25 +8,39 @@ from typing import TypeVar
 from swarmtui.commands.framework.command import Arguments, Context, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Failure
+from swarmtui.commands.query.container_state import ContainerState, container_state
 from swarmtui.commands.query.filters import filtered, parse_filter, task_filters
 from swarmtui.commands.query.listings import shown_name, task_listing
 from swarmtui.commands.query.service_health import crash_loop_of
 from swarmtui.commands.query.views import Tables
+from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.records import Task
 
 T = TypeVar("T")
 
 FILTER = option("-f --filter", "Filter the output by KEY=VALUE", metavar="FILTER", repeated=True, reader=parse_filter)
+STATUS = option("--status", f"Filter by state: {', '.join(ContainerState)}", metavar="STATE", repeated=True)
 QUIET = flag("-q --quiet", "Only show IDs")
 NO_TRUNC = flag("--no-trunc", "Do not truncate output")
 NO_RESOLVE = flag("--no-resolve", "Show node IDs instead of names")
 CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state")
 
 
+def wanted_filters(arguments: Arguments) -> list[tuple[str, str]]:
+    """Those of FILTER, and of STATUS where the command has it."""
+    states = arguments.values.get(STATUS.name) or ()
+    return [*(arguments.values.get(FILTER.name) or ()), *(("status", state) for state in states)]
+
+
 def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) -> list[Task]:
     names = {task.id: shown_name(task, {} if arguments.flag("no_resolve") else tables.node_names) for task in tasks}
-    return filtered(tasks, arguments.values.get("filter") or (), task_filters(names, tables.node_names))
+    down = down_nodes(tables.nodes)
+    matches = {
+        **task_filters(names, tables.node_names),
+        "status": lambda task, value: container_state(task, down) == value,
+    }
+    return filtered(tasks, wanted_filters(arguments), matches)
 
 
 def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: Iterable[Task]) -> None:

@@ -15,6 +15,7 @@ import attrs
 from swarmtui.commands.framework.docker_text import ago, port_words, short_id
 from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.output import Column, Listing, Row
+from swarmtui.commands.query.container_state import container_state
 from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
 from swarmtui.objects.jobs import job_words, run_of
@@ -174,6 +175,11 @@ def task_listing(
             else "",
             "NodeID": task.node_id,
             "PID": task.status.pid if runs else None,
+            "ContainerID": short_id(task.status.container_id, shown.no_trunc),
+            "Service": task.service_name,
+            "State": container_state(task, down).value,
+            "Health": "" if task.node_id in down else task.status.health,
+            "ExitCode": task.status.exit_code or 0,
             **shown.marks,
         }
         cells = {"Name": f" \\_ {values['Name']}"} if name == previous else {}

@@ -8,6 +8,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Completes, C
 from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.query.container_state import without_replaced
 from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.filters import any_of
 from swarmtui.commands.query.listing_options import (
@@ -16,8 +17,10 @@ from swarmtui.commands.query.listing_options import (
     NO_RESOLVE,
     NO_TRUNC,
     QUIET,
+    STATUS,
     filter_tasks,
     show_tasks,
+    wanted_filters,
 )
 from swarmtui.commands.query.service_health import trouble_of
 from swarmtui.commands.query.targets import resolve, tasks_of
@@ -30,7 +33,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     async def tables_now() -> Tables:
         return await show_tables(context, arguments, "service", "task", "node")
 
-    filters = arguments.values.get("filter") or ()
+    filters = wanted_filters(arguments)
     if words := arguments.texts("target"):
         tables, status = await together(tables_now, context.state.status)
         view = View(status, tables.nodes, tables.services, tables.tasks)
@@ -39,7 +42,11 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
         tables = await tables_now()
         tasks = list(tables.tasks)
     hidden: set[str] = set()
-    if not arguments.flag("all") and not any_of(filters, "desired-state"):
+    shows_history = arguments.flag("all") or any_of(filters, "desired-state")
+    if not shows_history and any_of(filters, "status"):
+        current = {task.id for task in without_replaced(tables.tasks)}
+        tasks = [task for task in tasks if task.id in current]
+    elif not shows_history:
         shown = [task for task in tasks if task.desired_state <= TaskState.RUNNING or not task.status.state.is_terminal]
         hidden = {task.service_id for task in tasks} - {task.service_id for task in shown}
         tasks = shown
@@ -71,6 +78,7 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(
             flag("-a --all", "Include tasks that exited and were replaced"),
             FILTER,
+            STATUS,
             QUIET,
             NO_TRUNC,
             NO_RESOLVE,

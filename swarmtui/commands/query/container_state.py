@@ -1,0 +1,36 @@
+"""Describes a task in the words that `docker compose ps` uses for a container."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Collection, Iterable
+
+from swarmtui.objects.records import Task
+from swarmtui.objects.states import TaskState
+
+
+class ContainerState(enum.StrEnum):
+    CREATED = "created"
+    RESTARTING = "restarting"  # it waits to replace a task that ended by itself
+    RUNNING = "running"  # whether or not it is healthy
+    EXITED = "exited"
+    DEAD = "dead"  # its node is down
+
+
+def container_state(task: Task, down_nodes: Collection[str]) -> ContainerState:
+    status = task.status
+    if status.state.is_terminal:
+        return ContainerState.EXITED
+    if task.node_id in down_nodes:
+        return ContainerState.DEAD
+    if status.state is TaskState.RUNNING or status.pid or status.container_id:
+        return ContainerState.RUNNING
+    return ContainerState.RESTARTING if task.restarts else ContainerState.CREATED
+
+
+def without_replaced(tasks: Iterable[Task]) -> list[Task]:
+    """Leaves out the tasks that have ended and have a successor in their slot, as Compose has one container per replica."""
+    tasks = sorted(tasks, key=lambda task: (task.desired_state <= TaskState.RUNNING, task.spec_version))
+    newest = {(task.service_id, task.slot or task.node_id): task.id for task in tasks}
+    current = set(newest.values())
+    return [task for task in tasks if task.id in current or not task.status.state.is_terminal]

@@ -1,0 +1,60 @@
+"""`ps` has the fields and filters that scripts written for Compose use."""
+
+from __future__ import annotations
+
+import attrs
+import pytest
+
+from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.commands.framework.output import Listing
+from swarmtui.objects.records import Service, Task, TaskStatus
+from swarmtui.objects.states import TaskState
+
+FAILED = TaskStatus(TaskState.FAILED, exit_code=3)
+
+
+@pytest.fixture
+async def rows(order, cluster):
+    """web.1 has replaced a task and is not healthy yet, web.2 has failed for good, and web.3 waits to restart."""
+    await order("service create -d --name web --replicas 3 -- sleep 1")
+    service = cluster.store.by_name(Service, "web")
+    task = Task(id="", service_id=service.id, service_name="web", slot=1, spec=service.spec.task_template)
+    starting = TaskStatus(TaskState.STARTING, container_id="c" * 64, health="starting")
+    for one in (
+        attrs.evolve(task, id="replaced", status=FAILED, desired_state=TaskState.SHUTDOWN),
+        attrs.evolve(task, id="starting", status=starting),
+        attrs.evolve(task, id="failed", slot=2, status=FAILED, desired_state=TaskState.SHUTDOWN),
+        attrs.evolve(task, id="waiting", slot=3, restarts=1, desired_state=TaskState.READY),
+    ):
+        cluster.add_task(one)
+
+    async def rows(options: str):
+        (listing,) = (item for item in (await order(f"ps {options}")).items if isinstance(item, Listing))
+        return {row.values["ID"]: row.values for row in listing.rows}
+
+    return rows
+
+
+async def test_ps_has_composes_fields(rows):
+    found = await rows("--all")
+    fields = ("ContainerID", "Service", "State", "Health", "ExitCode")
+    assert [found["starting"][field] for field in fields] == ["c" * 12, "web", "running", "starting", 0]
+    assert [found["failed"][field] for field in fields] == ["", "web", "exited", "", 3]
+
+
+@pytest.mark.parametrize(
+    ("options", "ids"),
+    [
+        ("--status running", {"starting"}),
+        ("--filter status=exited", {"failed"}),
+        ("--status exited --all", {"failed", "replaced"}),
+        ("--status restarting --status running web", {"waiting", "starting"}),
+    ],
+)
+async def test_ps_filters_the_current_task_of_each_slot_by_state(rows, options, ids):
+    assert (await rows(options)).keys() == ids
+
+
+async def test_an_unknown_state_is_refused(rows):
+    with pytest.raises(WrongUsage, match="status=runing"):
+        await rows("--status runing")
