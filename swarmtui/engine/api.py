@@ -41,6 +41,7 @@ IMAGE_PLATFORM_MINOR = 49  # from this version on, an image can be inspected for
 _TOO_OLD = re.compile(r"Minimum supported API version is 1\.(\d+)")  # Docker 29 begins at 1.44
 ANSWER_LIMIT_S = 60.0  # for what is done at once; a removal from a slow disk takes long
 CONNECT_LIMIT_S = 5.0
+REMOVAL_LIMIT_S = 10.0  # for a removal that someone else has begun
 EVENTS_LIMIT_S = 3.0  # for past events, which come at once unless the engine has forgotten them
 NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # nobody types these; with its default an engine holds back each Ctrl-P
 PIECE_BYTES = 64 * 1024
@@ -188,12 +189,15 @@ class Engine:
         await self._ask("POST", f"/containers/{id}/unpause")
 
     async def remove(self, id: str, *, with_volumes: bool = False) -> None:
-        """Whether it runs or not. `with_volumes`: its anonymous volumes too. One that is gone, or going, is as good."""
+        """Whether it runs or not. `with_volumes`: its anonymous volumes too. One that is gone is as good, and one that is going is awaited."""
         try:
             await self._ask("DELETE", f"/containers/{id}", {"force": "1", "v": str(int(with_volumes))})
         except EngineRefused as error:
             if error.status not in (404, 409):
                 raise
+            if error.status == 409:
+                with trio.move_on_after(REMOVAL_LIMIT_S), suppress(EngineRefused):
+                    await self._ask("POST", f"/containers/{id}/wait", {"condition": "removed"})
 
     async def containers(self, labels: Mapping[str, str]) -> list[str]:
         """The ids of all that have these labels, running or not."""

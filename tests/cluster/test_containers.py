@@ -308,8 +308,12 @@ def test_a_bad_version_of_containers_is_rolled_back(project: RealCluster, engine
     deploy = {"replicas": 2, "update_config": {"order": "start-first", "failure_action": "rollback"}}
     compose(project, {"web": box('test -z "$$BAD" && exec sleep 1000', restart="always", deploy=deploy)})
     project.run("up", "-d")
-    before = set(engine.names())
+
+    def ids() -> set[bytes]:
+        return set(engine.docker("ps", "--all", "--quiet").stdout.split())
+
+    before = ids()
     project.run("service", "update", "--env-add", "BAD=1", "web", expect=1)
-    wait_for("the old containers alone", lambda: set(engine.names()) == before)
+    wait_for("the old containers alone", lambda: ids() == before)
     project.run("service", "update", "--env-add", "GOOD=1", "web")
-    wait_for("two new containers", lambda: len(now := set(engine.names())) == 2 and not now & before)
+    wait_for("two new containers", lambda: len(now := ids()) == 2 and not now & before)

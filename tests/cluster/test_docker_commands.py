@@ -60,11 +60,13 @@ def test_a_task_goes_on_when_docker_restarts_its_container(project: RealCluster,
     project.run("up", "-d")
     project.wait_running("web", 1)
     assert engine.names() == ["shop-web-1"]
-    assert project.run("exec", "web", "cat", "/starts").stdout == "sssss"
+    (row,) = project.run("ps", "--status", "running", "--format", "json").json
+    assert engine.docker("exec", row["ContainerID"], "cat", "/starts").stdout == b"sssss"
 
 
 def test_the_restart_policy_starts_a_killed_container_again(project: RealCluster, engine: OwnEngine) -> None:
-    counting(project, restart="always")
+    counting(project, restart="always", healthcheck={"test": "true"})
+    assert project.run("ps", "--format", "{{.Service}} {{.State}} {{.Health}}").stdout == "web running healthy\n"
     for count, command in enumerate(("kill", "restart"), start=2):
         engine.docker(command, "shop-web-1")
         wait_starts(project, count)
