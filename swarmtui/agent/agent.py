@@ -6,6 +6,7 @@ not notice. With no leader and no quorum nothing here changes but the reconnecti
 
 from __future__ import annotations
 
+import contextlib
 import platform
 import time
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -45,6 +46,7 @@ REMARKS_MAX = 1000  # different ones, of one run of a node
 
 WRITE_BEHIND_S = 1.0  # how late the index of the last order may be on disk; a new term never is
 LAST_REPORT_S = 1.0  # how long a node that stops waits for its last report to be acknowledged
+LAST_REMOVAL_S = 1.0  # and for its stopped containers to be removed
 
 
 def describe_node(node: NodeEntry) -> NodeDescription:
@@ -193,9 +195,18 @@ class Agent:
             runner.want(TaskState.SHUTDOWN)
         while self._runners:
             await self._runner_ended.wait()
-        with trio.move_on_after(LAST_REPORT_S):
-            await self._leader_session.leave(f"stopping: {self._node.name} was stopped gracefully")
-        await self._write_state()
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._remove_containers)
+            with trio.move_on_after(LAST_REPORT_S):
+                await self._leader_session.leave(f"stopping: {self._node.name} was stopped gracefully")
+            await self._write_state()
+
+    async def _remove_containers(self) -> None:
+        """Otherwise the launcher starts a program for this, which takes longer than the removal."""
+        with trio.move_on_after(LAST_REMOVAL_S), contextlib.suppress(LauncherLost, LauncherRefused):
+            is_done = await remove_left_containers(self._directory, self._cluster_id, self._node.id, lambda text: None)
+            if is_done and self._launcher is not None:
+                await self._launcher.run_at_death([])
 
     async def _recover(self) -> None:
         """What an earlier run of this node left: its tasks died with it (the launcher saw to that, the sweep makes sure), and

@@ -20,7 +20,7 @@ LATE_S = 1.0
 """A result that comes so much later than the probe may take was nobody's fault: this process stood still, or the machine slept."""
 
 
-class HealthState(enum.Enum):
+class HealthState(enum.StrEnum):
     STARTING = enum.auto()
     HEALTHY = enum.auto()
     UNHEALTHY = enum.auto()

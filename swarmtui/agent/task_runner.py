@@ -149,6 +149,8 @@ class TaskRunner:
         # A reused container keeps its ports.
         self.status = attrs.evolve(self.status, port=self._workload.port, ports=self._workload.ports)
         check = self._workload.check
+        health = "" if check is None else HealthState.STARTING.value
+        self.status = attrs.evolve(self.status, container_id=self._workload.container[1], health=health)
         if check is None:
             self._enter(TaskState.RUNNING, pid=pid)
             self._healthy_from = trio.current_time() + HEALTHY_AFTER_S
@@ -230,6 +232,7 @@ class TaskRunner:
     def _tell_health(self, health: Health) -> None:
         """When it has changed; and while it starts, why it is not healthy: now and then, for it may be worded anew at each look."""
         state, pid = self.status.state, self.status.pid
+        self.status = attrs.evolve(self.status, health=health.state.value)
         if health.state is HealthState.HEALTHY:
             if state is TaskState.STARTING or self.status.error:
                 self._enter(TaskState.RUNNING, "is healthy", pid=pid)
@@ -315,6 +318,7 @@ class TaskRunner:
             message=message or MESSAGES[state],
             error=self._masked(error),
             exit_code=exit_code,
+            health="",
             healthy_s=max(0.0, healthy_to - self._healthy_from),
         )
         with trio.CancelScope(shield=True):
@@ -340,6 +344,14 @@ class TaskRunner:
         port = self.status.port if port is None else port
         ports = self.status.ports if ports is None else ports
         message, error = self._masked(message), self._masked(error)
-        entered = TaskStatus(state, time.time(), message or MESSAGES[state], error, pid=pid, port=port, ports=ports)
-        self.status = attrs.evolve(entered, passed_monitor=self.status.passed_monitor, image_id=self.status.image_id)
+        self.status = attrs.evolve(
+            self.status,
+            state=state,
+            timestamp=time.time(),
+            message=message or MESSAGES[state],
+            error=error,
+            pid=pid,
+            port=port,
+            ports=ports,
+        )
         self._report(self.task, self.status)

@@ -16,10 +16,10 @@ def node_engines(directory: Path) -> list[str]:
     return sorted({read_note(note) for note in directory.glob(f"nodes/*/{ENGINE_NAME}")} - {""})
 
 
-async def remove_left_containers(directory: Path, cluster_id: str, node_id: str, tell: Callable[[str], object]) -> None:
-    """Of a node that starts, before it makes any."""
-    if address := read_note(directory / ENGINE_NAME):
-        await _remove(directory.parents[1], address, {CLUSTER: cluster_id, NODE: node_id}, tell, with_networks=False)
+async def remove_left_containers(directory: Path, cluster_id: str, node_id: str, tell: Callable[[str], object]) -> bool:
+    """Of a node that starts or stops, and runs no task. True if it has used an engine and none is left there."""
+    address, labels = read_note(directory / ENGINE_NAME), {CLUSTER: cluster_id, NODE: node_id}
+    return bool(address) and await _remove(directory.parents[1], address, labels, tell, with_networks=False)
 
 
 async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, tell: Callable[[str], object]) -> None:

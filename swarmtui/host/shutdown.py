@@ -13,7 +13,7 @@ import trio
 from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.left_out import stops_of_left_out
-from swarmtui.engine.leftovers import remove_all_containers
+from swarmtui.engine.leftovers import remove_all_containers, remove_exited_containers
 from swarmtui.host.ending_order import end_dependents
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import Feed
@@ -71,12 +71,22 @@ class Shutdown:
         self._tell(f"shutting down (timeout {limit_s:g} s)")
         supervisors = self._power.supervisors.values()
         self._power.end_slow_motion("shut down")
-        if await self._commit_note():
+        if is_noted := await self._commit_note():
             await self._end_stops()
-            if not await end_dependents(lambda: self._feed.best, self._next_change, self._usable, self._stop_tasks):
+        async with trio.open_nursery() as removals:
+            # Removing a container takes as long as stopping it, so it overlaps with stopping the others.
+            def remove(service: str) -> None:
+                removals.start_soon(
+                    remove_exited_containers, self._layout.directory, self._registry.manifest.id, service
+                )
+
+            if is_noted and not await end_dependents(
+                lambda: self._feed.best, self._next_change, self._usable, self._stop_tasks, remove
+            ):
                 self._tell("timed out stopping dependent services; they will stop with their nodes")
-        with trio.move_on_after(limit_s):
-            await all_at_once(partial(supervisor.stop, limit_s) for supervisor in supervisors)
+            with trio.move_on_after(limit_s):
+                await all_at_once(partial(supervisor.stop, limit_s) for supervisor in supervisors)
+            removals.cancel_scope.cancel()
         await all_at_once(supervisor.kill for supervisor in supervisors)
         self._power.forget_faults()
         await kill_marked(self._registry.manifest.id)

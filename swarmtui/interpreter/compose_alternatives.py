@@ -65,7 +65,6 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "--menu": "omit it; up opens the console",
         "--no-recreate": "start services without updating them with: swarmtui start",
         "--no-start": COMMANDS["create"],
-        "-V --renew-anon-volumes": "remove the service first with: swarmtui rm --stop --volumes SERVICE",
         "-t --timeout": "set stop_grace_period in the project file",
         "-y --yes": "omit it; up asks nothing when its input is not a terminal",
     },

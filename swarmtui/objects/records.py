@@ -217,6 +217,8 @@ class TaskStatus:
     ports: tuple[PortConfig, ...] = ()  # of a container: the port of this machine that leads to each of its own
     passed_monitor: bool = False  # it has been healthy for `Task.monitor_s`, whatever happened later
     image_id: str = ""  # of a container: the image that it is created from
+    container_id: str = ""  # once its container has been started
+    health: str = ""  # while it runs with a health check: Docker's "starting", "healthy" or "unhealthy"
 
 
 NOT_STARTED = "could not be started"  # the message of a task that failed before its program ran

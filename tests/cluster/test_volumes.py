@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from collections.abc import Iterator
 from unittest.mock import Mock, patch
 
@@ -69,6 +70,13 @@ def test_anonymous_volumes_follow_the_slot(project: RealCluster, engine: OwnEngi
     project.run("service", "scale", "-d", "db=2")
     wait_starts(project, 1, slot="2")
     assert len(volumes(engine) - before) == 4
+    project.run("service", "scale", "db=1")
+    for stop_first in (False, True):
+        if stop_first:
+            project.run("down")
+        shutil.rmtree(project.directory / "out")
+        project.run("up", "-d", "-V")
+        wait_for("new volumes", lambda: [file.read_text() for file in project.directory.glob("out/*")] == ["sc"])
     project.run("down", "--volumes")
     assert volumes(engine) == before
 

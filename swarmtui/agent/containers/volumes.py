@@ -26,6 +26,7 @@ from swarmtui.engine.labels import CLUSTER, NODE, Owner, own_name, slot_name, sl
 from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, refuse_if_in_use, volume_labels
 from swarmtui.engine.recreate import volumes_token
 from swarmtui.engine.responses import Json
+from swarmtui.engine.volume_engines import note_volume_engine
 from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import bound_device, rewrite_mount
@@ -145,7 +146,7 @@ async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], a
         is_removed = await _remove_if_outdated(engine, volume.name, entry, around.manifest)
         if not mount.external:
             if volume.owner is None or is_removed:
-                volume = await _create_volume(engine, mount, entry, around)
+                volume = await create_volume(engine, mount, entry, around)
             entry["Source"] = volume.name
             entry.setdefault("VolumeOptions", {})["Labels"] = volume_labels(mount, volume.name, around.manifest)
 
@@ -163,8 +164,10 @@ def _named_entries(spec: ContainerSpec, config: Mapping[str, Any]) -> list[tuple
     return [(mount, entries[mount.target]) for mount in spec.mounts if is_named_volume(mount)]
 
 
-async def _create_volume(engine: Engine, mount: Mount, entry: Json, around: Surroundings) -> NamedVolume:
-    """An engine reports success for a name that someone else has just taken, so the labels are read again after each attempt."""
+async def create_volume(engine: Engine, mount: Mount, entry: Json, around: Surroundings) -> NamedVolume:
+    """An engine reports success for a name that someone else has just taken, so the labels are read again after each attempt.
+    Raises EngineRefused, EngineAway and OSError."""
+    note_volume_engine(around.state_directory, engine.address)
     async with cluster_lock(around):
         for _ in range(CREATE_ATTEMPTS_MAX):
             volume = await find_volume(engine, mount, around.manifest)

@@ -41,6 +41,7 @@ class UpOptions:
     quiet_build: bool = False
     quiet_pull: bool = False
     force_recreate: bool = False
+    renew_anon_volumes: bool = False
     remove_orphans: bool = False
     scale: tuple[tuple[str, int], ...] = ()
     reset: tuple[str, ...] = ()
@@ -71,7 +72,8 @@ class UpOptions:
 
     @classmethod
     def from_arguments(cls, arguments: Arguments) -> UpOptions:
-        return cls(**{name: value for name in attrs.fields_dict(cls) if (value := arguments.get(name)) is not None})
+        options = cls(**{name: value for name in attrs.fields_dict(cls) if (value := arguments.get(name)) is not None})
+        return attrs.evolve(options, force_recreate=options.force_recreate or options.renew_anon_volumes)
 
     @property
     def in_foreground(self) -> bool:

@@ -331,7 +331,11 @@ def _task_status(status: TaskStatus) -> dict[str, Any]:
     if status.error:
         shown["Err"] = status.error
     if status.pid or status.container_id or status.exit_code is not None:
-        shown["ContainerStatus"] = {"ContainerID": status.container_id, "PID": status.pid, "ExitCode": status.exit_code or 0}
+        shown["ContainerStatus"] = {
+            "ContainerID": status.container_id,
+            "PID": status.pid,
+            "ExitCode": status.exit_code or 0,
+        }
     own_port = PortConfig(published_port=status.port, target_port=status.port)
     shown["PortStatus"] = {"Ports": [_port(own_port, "host")]} if status.port else {}
     return shown

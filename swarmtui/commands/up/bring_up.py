@@ -27,6 +27,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment, create_deployment
 from swarmtui.commands.up.prepare import prepare_project
 from swarmtui.commands.up.versions import take_over
+from swarmtui.engine.recreate import request_new_volumes
 
 STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  # after Ctrl-C
 MAY_START = "the cluster may be starting; check it with: swarmtui status"
@@ -35,6 +36,13 @@ MAY_START = "the cluster may be starting; check it with: swarmtui status"
 async def bring_up(context: Context, options: UpOptions) -> None:
     plan = await prepare_project(context, options)
     deployment = create_deployment(context, options, plan)
+    if options.renew_anon_volumes:  # before the host starts, which starts the services
+        for name in plan.services.keys() & (options.names or plan.services):
+            request_new_volumes(plan.directory, name)
+    if any(service.task_template.is_container for service in plan.services.values()):
+        from swarmtui.commands.up.taken_names import report_taken_names  # loads an HTTP client
+
+        await report_taken_names(context, deployment)
     if options.in_foreground:
         await _up_in_foreground(context, deployment)
     elif context.place.has_screen and not (options.detach or options.wait or options.watch):

@@ -46,7 +46,8 @@ async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
     if file is not None:
         for note in file.notes:
             context.out.show(Note(note))
-        file = await _with_existing_data(context, plan, file, None if plan.copied else existing)
+        if not running:
+            file = await _with_existing_data(context, plan, file, None if plan.copied else existing)
         has_policy = any(spec.task_template.container_spec.pull_policy for spec in file.services.values())
         if file.builds or options.pull or has_policy:
             from swarmtui.commands.images.provide import provide_images  # most projects build nothing
@@ -72,7 +73,7 @@ async def _with_existing_data(
     if any(service.task_template.is_container for service in file.services.values()):
         from swarmtui.commands.up.existing_data import check_existing_data  # loads an HTTP client
 
-        await check_existing_data(context, file, existing, running=is_running(context, plan))
+        await check_existing_data(context, file, existing)
     return file
 
 

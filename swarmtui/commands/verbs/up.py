@@ -81,6 +81,7 @@ COMMANDS: tuple[Command, ...] = (
             flag("--no-build", "Do not build missing images"),
             *IMAGE_OPTIONS,
             flag("--force-recreate", "Replace tasks and containers even if nothing changed"),
+            flag("-V --renew-anon-volumes", "Replace containers, and give them new anonymous volumes"),
             REMOVE_ORPHANS,
             option(
                 "--scale",

@@ -46,6 +46,8 @@ OTHERS = {CLUSTER: OTHER.id, **COMPOSES}
 class Engine:
     """Volumes and networks as Docker 20.10 keeps them: creating an existing volume succeeds, and so may creating a network twice."""
 
+    address = "unix:///engine.sock"
+
     def __init__(self, **labels_by_volume: Mapping[str, str]) -> None:
         self.labels = labels_by_volume
         self.created_networks: list[Json] = []
