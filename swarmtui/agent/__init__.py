@@ -13,6 +13,7 @@ Each node has a *launcher*, a small single-threaded child process that is the pa
     agent, order_fence       apply assignments and reject stale ones
     leader_session, reports  the session with the leader, and status reports
     task_runner, health      one task's states and health
+    port_drain               lets a task finish its requests before it is stopped
     task_secrets             fetches secrets and configs
     task_executor            chooses between `processes/` and `containers/`
     task/                    what both share: directory, environment, ports and output

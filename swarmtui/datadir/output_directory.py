@@ -1,7 +1,10 @@
-"""Manages the directory that holds the output of a cluster's tasks. It is outside the project, where no file watcher sees it.
+"""Manages the directory for what a running cluster writes all the time: task output and journals. It is outside the project,
+where no file watcher sees it.
 
     PROJECT/.swarmtui/output-path     the path of the output directory
     STATE/output/RANDOM/.owner        the path of that `.swarmtui/` when the cluster last started
+    STATE/output/RANDOM/              the host's journal
+    STATE/output/RANDOM/NODE/         a node's journal
     STATE/output/RANDOM/NODE/TASK/    one task's output
 
 A moved project takes `output-path` along. So does a copy, but the owner then still names the same directory, so the copy gets
@@ -25,6 +28,7 @@ from swarmtui.datadir.host_info import is_same
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.user_state import state_directory
 from swarmtui.storage.files import replace_file
+from swarmtui.storage.journal import NEWER, OLDER
 
 OWNER_NAME = ".owner"  # no node's name starts with a dot
 ORPHANS_MAX = 20
@@ -55,9 +59,25 @@ def claim_output(directory: Path) -> None:
                 path.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
             _write_path(Layout(directory).output_path, output)
         _write_path(output / OWNER_NAME, directory.absolute())
-        for task in output.glob("*/*"):
+        for task in output.glob("*/*/"):
             if not (Layout(directory).node(task.parent.name).tasks / task.name).exists():  # its node's files were lost
                 shutil.rmtree(task, ignore_errors=True)
+
+
+def journal_directory(directory: Path, node_name: str = "") -> Path:
+    """Returns the directory for the journal of this node, or of the host. Moves a journal there that is still in the project."""
+    inside = Layout(directory).node(node_name).directory if node_name else directory
+    if (output := find_output(directory)) is None:
+        return inside
+    outside = output / node_name
+    try:
+        outside.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
+    except OSError:
+        return inside
+    for name in (OLDER, NEWER):
+        with suppress(OSError):
+            shutil.move(inside / name, outside / name)
+    return outside
 
 
 def remove_output(directory: Path, node_name: str = "") -> None:

@@ -15,7 +15,8 @@ The host takes no part in consensus or failure detection. It restarts a node on 
     node_control, faults    control of all nodes, and the injected faults
     supervisor              one node's process
     node_registry, roles    adding and removing nodes, and changing their roles
-    ports, bridge           published ports, and connections from containers to processes
+    ports, port_targets     published ports, and the tasks that they lead to
+    bridge                  connections from containers to processes
     shutdown, ending_order  `down`
     forking/                starting node processes and the warm process
     provision/              creating, restoring and recovering cluster directories

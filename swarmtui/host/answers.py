@@ -9,6 +9,7 @@ from typing import Any, Protocol
 import trio
 
 from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.output_directory import journal_directory
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import InvalidFault
 from swarmtui.host.journal import journal_pieces
@@ -103,11 +104,11 @@ class Answers:
 
     def _directory_of(self, name: str) -> Path:
         if not name:
-            return self._host.layout.directory
+            return journal_directory(self._host.layout.directory)
         node = self._host.manifest.node(name)
         if node is None:
             raise CallRejected("not-here", "no such node on this machine")
-        return self._host.layout.node(node.name).directory
+        return journal_directory(self._host.layout.directory, node.name)
 
     async def _report(self) -> HostReport:
         await trio.lowlevel.checkpoint()

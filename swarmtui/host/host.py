@@ -24,7 +24,7 @@ from swarmtui.agent.task.sweep import find_marked
 from swarmtui.datadir.certificates import Renewals, credentials_of
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.members import why_out
-from swarmtui.datadir.output_directory import claim_output, prune_orphans
+from swarmtui.datadir.output_directory import claim_output, journal_directory, prune_orphans
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.host.answers import Answers
@@ -101,7 +101,8 @@ class Host:
         self._bridge = BridgePorts(directory, lambda: self._feed.best, lambda: self._records, self._save)
         self._directory = ServedDirectory(directory)
         self._presence_files = PresenceFiles(self.layout, self._tell)
-        journal = Journal(directory, manifest.raft.disk_reserve_bytes)
+        claim_output(directory)
+        journal = Journal(journal_directory(directory), manifest.raft.disk_reserve_bytes)
         self._journal = HostJournal(journal, events, lambda: (self.manifest, self.report()), lambda: self._feed.best)
         self._started_at = wall_time()
         self._awake = False
@@ -123,7 +124,6 @@ class Host:
     async def run(self) -> None:
         await carry_on("cleaning up after the previous run", self._end_leftovers, self.events)
         self._renewals.renew(self.manifest, wall_time())
-        claim_output(self.layout.directory)
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             if self._fork_server is not None:

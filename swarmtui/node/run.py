@@ -14,6 +14,7 @@ from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.order_fence import DamagedState
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task_executor import TaskExecutor
+from swarmtui.datadir.output_directory import journal_directory
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.events import Events
 from swarmtui.node.journal import NodeJournal
@@ -99,7 +100,8 @@ async def _run(opened: NodeDirectory, launcher: LauncherLink, handover: Handover
 
         node = Node(opened, handover, events, make_agent)
         nursery.start_soon(_obey_signals, node)
-        journal = NodeJournal(Journal(opened.path, manifest.raft.disk_reserve_bytes), events, node.answers)
+        journal_path = journal_directory(around.state_directory, entry.name)
+        journal = NodeJournal(Journal(journal_path, manifest.raft.disk_reserve_bytes), events, node.answers)
         nursery.start_soon(journal.run)
         await node.run()
         journal.write()

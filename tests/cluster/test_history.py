@@ -17,6 +17,7 @@ from swarmtui.console.history.travel import Travel
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen
+from swarmtui.datadir.output_directory import journal_directory
 from tests.cluster.conftest import RealCluster, wait_for
 
 pytestmark = pytest.mark.cluster
@@ -34,7 +35,7 @@ environment = { PASSWORD = "hunter2" }
 
 
 def journal(cluster: RealCluster, node: str = "") -> str:
-    return ((cluster.data / "nodes" / node if node else cluster.data) / "journal.jsonl").read_text()
+    return (journal_directory(cluster.data, node) / "journal.jsonl").read_text()
 
 
 def test_a_console_opened_after_the_accident_goes_back(cluster: RealCluster) -> None:

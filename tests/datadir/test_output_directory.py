@@ -12,7 +12,7 @@ import pytest
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.datadir import output_directory
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.output_directory import claim_output, find_output, prune_orphans, remove_output
+from swarmtui.datadir.output_directory import claim_output, find_output, journal_directory, prune_orphans, remove_output
 
 
 @pytest.fixture(autouse=True)
@@ -99,6 +99,16 @@ def test_output_that_an_earlier_release_left_in_the_project_is_read(tmp_path: Pa
     task(directory).make()
     (task(directory).path / "output.jsonl").write_text("old")
     assert read(directory) == "old"
+
+
+@pytest.mark.parametrize(("node", "inside"), [("", ""), ("n1", "nodes/n1")])
+def test_a_journal_of_an_earlier_release_moves_out_and_survives_a_restart(
+    tmp_path: Path, node: str, inside: str
+) -> None:
+    directory = start(tmp_path / "a")
+    (directory / inside / "journal.jsonl").write_text("old")
+    assert not journal_directory(directory, node).is_relative_to(directory)
+    assert (journal_directory(start(tmp_path / "a"), node) / "journal.jsonl").read_text() == "old"
 
 
 def test_output_goes_with_its_task_or_its_node(tmp_path: Path) -> None:
