@@ -195,10 +195,10 @@ def restarted(service: Service, spec: ServiceSpec | None = None) -> Service:
     return attrs.evolve(service, spec=spec, previous_spec=previous, update_status=status, restarted=not is_update)
 
 
-def started(service: Service) -> Service:
-    """`start`: each slot gets a new task, whatever became of the last one. A stopped schedule only goes on."""
+def started(service: Service, spec: ServiceSpec | None = None) -> Service:
+    """`start`: each slot gets a new task, whatever became of the last one, and `spec` as for a restart. A stopped schedule only goes on."""
     if not (service.stopped and service.schedule):
-        service = restarted(service)
+        service = restarted(service, spec)
     return attrs.evolve(service, stopped=False, left_out=False, held=False)
 
 

@@ -45,7 +45,7 @@ def test_a_restart_reuses_the_container_and_a_change_replaces_it(project: RealCl
     compose(project, {"web": web}, secrets={"token": {"file": "token"}})
     steps = (
         lambda: project.run("up", "-d", "--workers", "1"),
-        lambda: project.run("restart", "web"),
+        lambda: ((project.directory / "token").write_text("barley"), project.run("restart", "web")),
         lambda: (project.run("stop", "web"), project.run("start", "web")),
         lambda: project.run("kill", "web"),
     )
@@ -53,7 +53,8 @@ def test_a_restart_reuses_the_container_and_a_change_replaces_it(project: RealCl
         step()
         wait_starts(engine, count)
         assert page(port) == "s" * count
-    assert engine.docker("exec", "-u", "1234", "front", "cat", "/run/secrets/token").stdout == b"sesame"
+    assert engine.docker("exec", "-u", "1234", "front", "cat", "/run/secrets/token").stdout == b"barley"
+    assert "UpdateStatus" not in project.run("service", "inspect", "web").stdout
     assert engine.docker("logs", "front").stdout == b"started\n" * 4
     assert project.run("logs", "web").stdout.count("started") == 4
 

@@ -16,6 +16,7 @@ from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import references_of
+from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.updates import Phase, phase_of, restarted
 
 
@@ -27,6 +28,15 @@ async def restart_service(context: Context, name: str, *, has_new_image: bool) -
         return restarted(attrs.evolve(service, image_id="") if has_new_image else service)
 
     return await change_service(context.cluster, find_service(name, (await fetch(context, "service")).services), change)
+
+
+async def current_spec(context: Context, service: Service) -> ServiceSpec:
+    """The spec for a restart or a start: a Compose file's containers get the current content of their secrets and configs."""
+    if not follows_compose(service.spec.task_template) or not any(references_of(service.spec)):
+        return service.spec
+    from swarmtui.commands.deploy.current_files import with_current_files  # loads the project's parsers
+
+    return await with_current_files(context, service.spec)
 
 
 class Restarts:
@@ -41,11 +51,7 @@ class Restarts:
         from swarmtui.client.changes import change_service
 
         await self._refuse_to_spread_update(service)
-        spec = service.spec
-        if follows_compose(spec.task_template) and any(references_of(spec)):
-            from swarmtui.commands.deploy.current_files import with_current_files  # loads the project's parsers
-
-            spec = await with_current_files(self._context, spec)
+        spec = await current_spec(self._context, service)
 
         def change(now: Service) -> Service:
             return restarted(now, spec if now.spec == service.spec else None)

@@ -57,7 +57,7 @@ def switch_effect(view: View, arguments: Arguments) -> Effect:
 
 
 def restart_effect(view: View, arguments: Arguments) -> Effect:
-    """As `switch_effect`, but that a service is restarted by a rolling update, one task after the other."""
+    """As `switch_effect`, but that a service is restarted one task after the other."""
     words = [word for word in arguments.texts("targets") if not isinstance(resolve(word, view), ServiceTarget)]
     return switch_effect(view, Arguments({"targets": words}))
 

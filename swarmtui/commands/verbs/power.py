@@ -11,7 +11,7 @@ from functools import partial
 import attrs
 import trio
 
-from swarmtui.commands.deploy.restart import Restarts
+from swarmtui.commands.deploy.restart import Restarts, current_spec
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -46,9 +46,9 @@ from swarmtui.commands.query.targets import (
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services
-from swarmtui.commands.waiting.stop_start import start_ended, start_service, stop_service
+from swarmtui.commands.waiting.stop_start import start_ended, start_service, stop_service, until_replaced
 from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
-from swarmtui.objects.records import Task
+from swarmtui.objects.records import Service, Task
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.task_calls import SignalTask
 
@@ -142,13 +142,7 @@ async def _signal(context: Context, view: View | None, target: TaskTarget | Serv
     if view is None:  # unreachable by construction: only nodes are found without a view
         raise CommandFailed(f"no such node: {target.name}")
     if isinstance(target, ServiceTarget):
-        if action == "stop":
-            await stop_service(context, target.service)
-            return
-        if action in _BEGIN and not current_tasks(view, target.service):
-            await start_service(context, target.service)
-            return
-        if action == "start" and await start_ended(context, target.service):
+        if await _changes_service(context, view, target.service, action):
             return
         tasks = current_tasks(view, target.service) if action == "start" else live_tasks(view, target)
     else:
@@ -161,6 +155,19 @@ async def _signal(context: Context, view: View | None, target: TaskTarget | Serv
         raise CommandFailed(f"{target.name} has no running task")
     for task in tasks:
         await _signal_task(context, task, names, "stop" if action == "restart" else action)
+        if action == "restart":
+            await until_replaced(context, task)
+
+
+async def _changes_service(context: Context, view: View, service: Service, action: str) -> bool:
+    """Stops or starts the service. False if the action is one for its tasks."""
+    if action == "stop":
+        await stop_service(context, service)
+        return True
+    if action in _BEGIN and (service.stopped or not current_tasks(view, service)):
+        await start_service(context, service, await current_spec(context, service))
+        return True
+    return action == "start" and await start_ended(context, service)
 
 
 def _check_started(target: TaskTarget | ServiceTarget, tasks: Sequence[Task]) -> None:

@@ -22,10 +22,12 @@ from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STILL_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, ends_of, where_to_look
 from swarmtui.objects.dependencies import known_from, why_not_running
-from swarmtui.objects.health import check_of
+from swarmtui.objects.health import check_of, fails_health_check
+from swarmtui.objects.matching import is_clean
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import BY_HAND, config_of, current_update, is_only_restarted
 
 STEADY_S = 1.0
@@ -136,6 +138,9 @@ class _Wait:
         self._ended_before = ended if self._ended_before is None else self._ended_before
         if self._verdict.is_open:
             return
+        wanted = (task for task in own if task.desired_state is TaskState.RUNNING and is_clean(task, service))
+        if sick := next(filter(fails_health_check, wanted), None):  # and nothing replaces it
+            raise CommandFailed(f"{service.name} is {sick.status.error}; see: swarmtui logs {service.name}")
         if not ended <= self._ended_before:
             if (loop := crash_loop(ends, wall)) is not None and loop.failed:
                 raise CommandFailed(f"{service.name} is {loop.text(wall)}; {where_to_look(service, own)}")

@@ -22,7 +22,9 @@ from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.matching import revived
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.records import NODE_WAS_RESTARTED, Service
+from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import started, stopped
 from swarmtui.project.selection import chosen
 
@@ -45,14 +47,14 @@ async def until_stopped(context: Context, service: Service, see: str) -> None:
     raise CommandFailed(f"timed out waiting for {service.name} to stop; see: {see}")
 
 
-async def start_service(context: Context, service: Service) -> None:
+async def start_service(context: Context, service: Service, spec: ServiceSpec) -> None:
     """Returns when it runs. One that was not stopped is started where nothing of it runs, or will by itself.
     What it depends on is started first, if that was only left out by `up`."""
     if service.spec.depends_on:
         services = (await fetch(context, "service")).services
         needed = chosen({one.name: one.spec for one in services}, [one.service for one in service.spec.depends_on])
         await start_in_order(context, [one.name for one in services if one.left_out and one.name in needed])
-    written = await _change(context, service, started)
+    written = await _change(context, service, lambda now: started(now, spec if now.spec == service.spec else None))
     if not (service.stopped and service.schedule):  # that one only goes on, and runs at its time
         await wait_for_orders(context, [written])
 
@@ -64,6 +66,21 @@ async def start_ended(context: Context, service: Service) -> bool:
         return False
     await wait_for_orders(context, [await _change(context, service, lambda now: revived(now, tables.tasks))])
     return True
+
+
+async def until_replaced(context: Context, task: Task) -> None:
+    """Returns when a task that was told to stop has a running successor, whatever its restart policy says. A job's policy decides."""
+    grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
+    with trio.move_on_after(grace_s + STOP_MARGIN_S) as waiting:
+        async for _ in Poller():
+            tables = await fetch(context, "service", "task", service_id=task.service_id)
+            if not any(one.id == task.id and one.desired_state <= TaskState.RUNNING for one in tables.tasks):
+                break
+    if waiting.cancelled_caught:
+        raise CommandFailed(f"timed out waiting for {task.name} to stop; see: swarmtui service ps {task.service_name}")
+    for service in tables.services:
+        if service.id == task.service_id and not service.is_job and not await start_ended(context, service):
+            await wait_for_orders(context, [service])
 
 
 async def start_or_say(context: Context, names: Collection[str], by_name: bool) -> None:

@@ -298,7 +298,7 @@ def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tup
         how = "not started by up" if service.left_out else f"stopped with swarmtui stop {service.name}"
         return ServiceState.STOPPED, how
     update = current_update(service)
-    if update is not None:
+    if update is not None and not service.wants_none:
         word = "rolling back" if update.state.is_rollback else "updating"
         return ServiceState.UPDATING, f"{word}: {brief(update.message)}" if update.message else word
     if running < wanted:

@@ -107,8 +107,9 @@ async def test_a_task_that_is_stopping_can_be_killed(order, cluster, web, target
     assert [call for node, call in cluster.asked if node == "n1"] == [SignalTask(stopping.id, "kill")]
 
 
-async def test_restart_stops_a_task_and_forces_a_service(order, cluster, web):
-    await order("restart web.1")
+async def test_restart_stops_a_task_and_forces_a_service(order, cluster, web, autojump_clock):
+    with pytest.raises(CommandFailed, match=r"timed out waiting for web\.1 to stop"):  # the fake's tasks ignore signals
+        await order("restart web.1")
     assert cluster.asked[0][1].action == "stop"
     await order("restart web")
     service = cluster.store.by_name(Service, "web")

@@ -1,0 +1,121 @@
+"""`restart`, `start` and `scale` return when the service is back, and fail when it is not."""
+
+from __future__ import annotations
+
+from functools import partial
+
+import attrs
+import pytest
+import trio
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY
+from swarmtui.objects.operations import Advance, Remove, Update
+from swarmtui.objects.records import Task
+from swarmtui.objects.states import TaskState, UpdateState
+from swarmtui.objects.updates import rolled_back
+from tests.commands.fakes import FakeCluster
+from tests.commands.verbs.test_update import FAILED, set_state, web
+
+
+@pytest.fixture(autouse=True)
+def running(cluster):
+    cluster.play = FakeCluster.run_services
+
+
+def managers_rest(cluster: FakeCluster) -> None:
+    cluster.play = lambda cluster: None
+
+
+@pytest.mark.parametrize("words", ["restart web", "restart", "restart web.1"])
+async def test_restart_waits_for_the_new_task_even_through_a_long_grace_period(order, cluster, autojump_clock, words):
+    await order("service create -d --name web --stop-grace-period 2m -- x")
+    (old,) = cluster.store.all(Task)
+    managers_rest(cluster)
+
+    async def replace() -> None:
+        await trio.sleep(100)
+        cluster.write(Remove(Task.TABLE, old.id))
+        cluster.run_services()
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(replace)
+        await order(words)
+        assert 100 < trio.current_time() < 102
+    assert web(cluster).update_status is None
+
+
+@pytest.mark.parametrize(
+    "orders", [("restart web",), ("restart",), ("stop web", "start web"), ("service scale web=2",)]
+)
+async def test_a_service_that_does_not_come_back_fails_the_command(order, cluster, autojump_clock, orders):
+    await order("service create -d --name web --restart-condition none -- x")
+    *before, last = orders
+    for words in before:
+        await order(words)
+    cluster.play = partial(FakeCluster.run_services_once, state=TaskState.FAILED, error="task: non-zero exit (1)")
+    with pytest.raises(CommandFailed, match=r"failed and will not be restarted: task: non-zero exit \(1\)"):
+        await order(last)
+
+
+async def test_restart_fails_as_soon_as_a_task_that_stays_is_unhealthy(order, cluster, autojump_clock):
+    await order("service create -d --name web -- x")
+
+    def fall_ill(cluster: FakeCluster) -> None:
+        cluster.run_services()
+        (task,) = cluster.store.all(Task)
+        status = attrs.evolve(
+            task.status, timestamp=task.status.timestamp + 1, message=CHECK_FAILED, error=f"{UNHEALTHY}no answer"
+        )
+        cluster.write(Advance(task.id, status))
+
+    cluster.play = fall_ill
+    with pytest.raises(CommandFailed, match=r"web is unhealthy.*no answer"):
+        await order("restart web")
+
+
+async def test_restart_does_not_give_a_paused_version_to_the_tasks_that_still_work(order, cluster, autojump_clock):
+    await order("service create -d --name web -- v1")
+    managers_rest(cluster)
+    await order("service update -d --args v2 web")
+    set_state(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
+    before = web(cluster)
+    with pytest.raises(CommandFailed, match=r"cannot restart web: its update is paused.*service rollback web"):
+        await order("restart web")
+    assert web(cluster) == before
+
+
+@pytest.mark.parametrize("idle", ["stop web", "service scale web=0"])
+@pytest.mark.parametrize("state", [UpdateState.UPDATING, UpdateState.PAUSED])
+async def test_nobody_waits_for_the_verdict_on_a_service_without_tasks(order, cluster, autojump_clock, idle, state):
+    await order("service create -d --name web -- x")
+    set_state(cluster, state, "")
+    await order(idle)
+    assert web(cluster).update_status.state is state
+    await order("service update --env-add A=1 web")
+    assert web(cluster).update_status.state is UpdateState.UPDATING
+
+
+@pytest.mark.parametrize(
+    "orders",
+    [
+        ("service update --args v2 web",),
+        ("stop web", "service update --args v2 web", "start web"),
+        ("service scale web=0", "service update --args v2 web", "service scale web=1"),
+    ],
+)
+async def test_a_rollback_that_is_over_before_the_first_poll_fails_the_command(order, cluster, autojump_clock, orders):
+    await order("service create -d --name web -- v1")
+    *before, last = orders
+    for words in before:
+        await order(words)
+
+    def go_back(cluster: FakeCluster) -> None:
+        back = rolled_back(web(cluster), 1.0, f"update rolled back {FAILED}")
+        over = attrs.evolve(back.update_status, state=UpdateState.ROLLBACK_COMPLETED)
+        cluster.write(Update(attrs.evolve(back, update_status=over), version=back.version))
+        cluster.run_services()
+
+    cluster.play = go_back
+    with pytest.raises(CommandFailed, match="web: update rolled back"):
+        await order(last)

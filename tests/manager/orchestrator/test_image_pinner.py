@@ -1,0 +1,52 @@
+"""The leader stores the image that a service's containers run, and gives it to later tasks."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.objects.states import UpdateState
+from swarmtui.objects.updates import restarted, with_newer_image
+from tests.manager.minicluster import MiniCluster, Program
+from tests.manager.orchestrator.test_restarts import CRASHES, give, scale
+from tests.manager.orchestrator.test_update_failures import BACK, running, status_of, web
+
+
+def report(cluster: MiniCluster, image_id: str) -> None:
+    for task in cluster.running():
+        agent = cluster.agents[task.node_id]
+        agent.set(agent.tasks[task.id], task.status.state, image_id=image_id)
+    cluster.run(0.1)
+
+
+def pins(cluster: MiniCluster) -> set[str]:
+    return {task.image_id for task in cluster.running()}
+
+
+def test_the_first_image_is_pinned_without_replacing_a_task_and_later_tasks_get_it(cluster: MiniCluster) -> None:
+    running(cluster)
+    report(cluster, "A")
+    assert (web(cluster).image_id, len(cluster.tasks()), pins(cluster)) == ("A", 3, {""})
+    give(cluster, scale(0), 5.0)
+    cluster.lead()
+    give(cluster, scale(2), 5.0)
+    assert pins(cluster) == {"A"}
+
+
+def test_a_failed_update_to_a_newer_image_goes_back_to_the_pinned_one(cluster: MiniCluster) -> None:
+    running(cluster, update=BACK)
+    report(cluster, "A")
+    cluster.programs["web old"] = CRASHES
+    give(cluster, lambda service: with_newer_image(service, "B", service.spec), 0.3)
+    assert pins(cluster) == {"", "B"}
+    cluster.programs["web old"] = Program()
+    cluster.run(20.0)
+    assert (status_of(cluster).state, web(cluster).image_id) == (UpdateState.ROLLBACK_COMPLETED, "A")
+    assert pins(cluster) == {"", "A"}
+
+
+def test_a_pinned_image_that_is_gone_is_replaced_and_the_leader_says_so(cluster: MiniCluster) -> None:
+    running(cluster)
+    give(cluster, lambda service: restarted(attrs.evolve(service, image_id="A")), 10.0)
+    report(cluster, "B")
+    assert web(cluster).image_id == "B"
+    assert sum("its image A is gone" in text for text in cluster.said) == 1
