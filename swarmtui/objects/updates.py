@@ -37,6 +37,8 @@ DIGEST_LENGTH = 12
 IN_PROGRESS = "update in progress"
 BY_HAND = "rollback requested"
 """The message of a rollback that no failure has begun."""
+ROLLBACK_COMPLETED = "rollback completed"
+"""The whole message once such a rollback is over. That of another goes on with the failure."""
 
 
 class Phase(enum.Enum):
@@ -103,6 +105,10 @@ def awaits_update(service: Service) -> bool:
         return False
     # Other constraints may need no update at all.
     return attrs.evolve(old, placement=new.placement) != new or before.endpoint_spec != service.spec.endpoint_spec
+
+
+def is_automatic_rollback(status: UpdateStatus) -> bool:
+    return status.state.is_rollback and status.message not in (BY_HAND, ROLLBACK_COMPLETED)
 
 
 def is_only_restarted(service: Service) -> bool:

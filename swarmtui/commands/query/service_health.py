@@ -30,7 +30,7 @@ from swarmtui.objects.crashing import CrashLoop, crash_loop, ends_of, reason_of,
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import BY_HAND, current_update
+from swarmtui.objects.updates import current_update, is_automatic_rollback
 from swarmtui.wire.host_calls import HostReport
 
 if TYPE_CHECKING:  # it loads trio, which the console's first frame does not wait for
@@ -100,7 +100,7 @@ def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now
 def rolled_back_since(service: Service, when: float) -> Trouble | None:
     """Its update failed after `when` (seconds since the epoch), and it is on its way back or there: well, and not what was wanted."""
     status = service.update_status
-    if status is None or not status.state.is_rollback or status.started_at < when or BY_HAND in status.message:
+    if status is None or not is_automatic_rollback(status) or status.started_at < when:
         return None
     name = service.name
     return Trouble(name, Kind.ROLLED_BACK, f"{name}: {status.message}", f"see: swarmtui logs {name}")

@@ -28,7 +28,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import BY_HAND, config_of, current_update, is_only_restarted
+from swarmtui.objects.updates import config_of, current_update, is_automatic_rollback, is_only_restarted
 
 STEADY_S = 1.0
 EMPTY_GLOBAL_S = 2.0  # a global service without any task for this long fits no node
@@ -97,19 +97,16 @@ class UpdateVerdict:
         self.is_open = False
         self.rolled_back = ""
         self._ordered_at = ordered_at
-        self._spec_version = 0
 
     def look(self, service: Service, own: Sequence[Task], standing: Convergence) -> None:
         """Raises CommandFailed when it has paused."""
-        self._spec_version = self._spec_version or service.spec_version
+        self._ordered_at = min(self._ordered_at, service.version)
         update = None if service.wants_none else current_update(service)  # there is no verdict without tasks
         if update is not None and update.state.is_paused:
             raise CommandFailed(f"{service.name}: {update.message}; {ways_on(service, own, standing)}")
         self.is_open = update is not None
         status = service.update_status
-        if status is None or not status.state.is_rollback or BY_HAND in status.message:
-            return
-        if self.is_open or service.spec_version != self._spec_version or status.since > self._ordered_at:
+        if status is not None and is_automatic_rollback(status) and (self.is_open or status.since >= self._ordered_at):
             self.rolled_back = status.message
 
 

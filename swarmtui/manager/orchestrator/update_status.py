@@ -11,11 +11,19 @@ from swarmtui.manager.tasks import task_name
 from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.specs import UpdateConfig
 from swarmtui.objects.states import FailureAction, UpdateState
-from swarmtui.objects.updates import BY_HAND, IN_PROGRESS, current_update, has_open_update, rolled_back, tasks_digest
+from swarmtui.objects.updates import (
+    BY_HAND,
+    IN_PROGRESS,
+    ROLLBACK_COMPLETED,
+    current_update,
+    has_open_update,
+    rolled_back,
+    tasks_digest,
+)
 
 COMPLETED = {
     UpdateState.UPDATING: (UpdateState.COMPLETED, "update completed"),
-    UpdateState.ROLLBACK_STARTED: (UpdateState.ROLLBACK_COMPLETED, "rollback completed"),
+    UpdateState.ROLLBACK_STARTED: (UpdateState.ROLLBACK_COMPLETED, ROLLBACK_COMPLETED),
 }
 """What ends each of those that are under way, in Docker's words."""
 

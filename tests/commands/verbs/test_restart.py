@@ -11,7 +11,7 @@ import trio
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY
 from swarmtui.objects.operations import Advance, Remove, Update
-from swarmtui.objects.records import Task
+from swarmtui.objects.records import Task, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
 from swarmtui.objects.updates import rolled_back
 from tests.commands.fakes import FakeCluster
@@ -119,3 +119,18 @@ async def test_a_rollback_that_is_over_before_the_first_poll_fails_the_command(o
     cluster.play = go_back
     with pytest.raises(CommandFailed, match="web: update rolled back"):
         await order(last)
+
+
+async def test_a_rollback_by_hand_is_no_failure(order, cluster, autojump_clock):
+    await order("service create -d --name web -- v1")
+    await order("service update -d --args v2 web")
+
+    def complete(cluster: FakeCluster) -> None:
+        service = web(cluster)
+        status = UpdateStatus(UpdateState.ROLLBACK_COMPLETED, message="rollback completed", since=service.version)
+        cluster.write(Update(attrs.evolve(service, update_status=status), version=service.version))
+        cluster.run_services()
+
+    cluster.play = complete
+    await order("service rollback web")
+    assert web(cluster).spec.task_template.container_spec.args == ("v1",)
