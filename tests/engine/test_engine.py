@@ -172,10 +172,11 @@ async def test_only_what_has_the_cluster_label_is_removed(tmp_path: Path) -> Non
         fake.answers["DELETE /containers/c2"] = Answer(204)
         assert await remove_containers(address, {"swarmtui.cluster": "x"}) == 2
         assert "swarmtui.cluster%3Dx" in fake.asked[0]
-        assert sorted(fake.asked[1:]) == [f"DELETE /containers/{id}?force=1&v=0" for id in ("c1", "c2")]
+        removals = [f"DELETE /containers/{id}?force=1&v=0" for id in ("c1", "c2")]
+        assert sorted(fake.asked[1:]) == [*removals, "POST /containers/c1/wait?condition=removed"]
         with pytest.raises(ValueError, match="the cluster label is required"):
             await remove_containers(address, {"swarmtui.cluster": ""})
-        assert len(fake.asked) == 3
+        assert len(fake.asked) == 4
 
 
 async def test_a_request_that_is_cancelled_leaves_the_next_one_alone(tmp_path: Path) -> None:
