@@ -91,9 +91,14 @@ def _stop_dependencies(call: Call) -> None:
         call.then = ["down"]
 
 
+def _nothing(call: Call) -> None:
+    """No option makes Compose update replica by replica. `comparison.observe` leaves out a service that failed."""
+
+
 DIFFERENCES = (
     Difference(COMMANDS, "returns once everything is healthy", _wait_for_health),
     Difference(COMMANDS, "A service that you stopped stays stopped", _leave_stopped),
+    Difference(COMMANDS, "can leave old replicas running", _nothing),
     Difference(COMMANDS, "The next `up` keeps this number", _keep_scale),
     Difference(COMMANDS, "Does not apply changes to the file", _scale_only),
     Difference(COMMANDS, "keeps the files of its first `up`", _keep_files),

@@ -1,0 +1,92 @@
+"""A few seeds of the random sequences, and tests of the test itself. `python -m tests.sequences` runs new seeds."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from collections.abc import Iterator
+
+import pytest
+
+from tests.compose.runner import why_no_compose
+from tests.container_engine import OwnEngine, own_engine, why_none
+from tests.sequences.differences import DIFFERENCES, Difference
+from tests.sequences.generator import generate
+from tests.sequences.projects import Variant
+from tests.sequences.runner import ROOT, run_seed, script
+from tests.sequences.steps import User
+from tests.tiers import linux_only
+
+# Chosen for the variety of their steps.
+SEEDS = {Variant.PROCESSES: (23, 57), Variant.CONTAINERS: (41,), Variant.COMPARED: (56,)}
+
+pytestmark = linux_only("/proc and /dev/shm")
+
+
+@pytest.fixture(scope="module")
+def engine() -> Iterator[OwnEngine]:
+    with own_engine() as engine:
+        yield engine
+
+
+def passes(seed: int, variant: Variant, engine: OwnEngine | None) -> None:
+    outcome = run_seed(seed, variant, engine)
+    if outcome.finding:
+        pytest.fail(outcome.report(), pytrace=False)
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize("seed", SEEDS[Variant.PROCESSES])
+def test_processes_follow_the_manual(seed: int) -> None:
+    passes(seed, Variant.PROCESSES, None)
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
+@pytest.mark.timeout(300)
+@pytest.mark.skipif(bool(why_none()), reason=why_none())
+@pytest.mark.parametrize("seed", SEEDS[Variant.CONTAINERS])
+def test_containers_follow_the_manual(seed: int, engine: OwnEngine) -> None:
+    passes(seed, Variant.CONTAINERS, engine)
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
+@pytest.mark.timeout(300)
+@pytest.mark.skipif(bool(why_no_compose()), reason=why_no_compose())
+@pytest.mark.parametrize("seed", SEEDS[Variant.COMPARED])
+def test_docker_compose_does_the_same(seed: int, engine: OwnEngine) -> None:
+    passes(seed, Variant.COMPARED, engine)
+
+
+def test_a_command_that_only_exits_with_0_is_found_and_reported_as_a_script() -> None:
+    outcome = run_seed(1, Variant.PROCESSES, None, ["true"])
+    assert outcome.finding == "exit code 0 came before web was in its new state; it runs []"
+    assert outcome.report().startswith("seed 1 (processes), step 2")
+    assert outcome.report().endswith("exec swarmtui up -d)  # exit code 0\n")
+
+
+@pytest.mark.parametrize("difference", DIFFERENCES, ids=lambda difference: difference.rewrite.__name__)
+def test_the_manual_lists_each_difference_from_compose(difference: Difference) -> None:
+    page = (ROOT / difference.page).read_text()
+    assert difference.quote in " ".join(page.split())
+
+
+def test_the_model_imports_no_product_code() -> None:
+    program = "import sys, tests.sequences.__main__; print([name for name in sys.modules if 'swarmtui' in name])"
+    assert subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, text=True) == "[]\n"
+
+
+@pytest.mark.parametrize("variant", Variant)
+def test_a_seed_gives_the_same_valid_script_in_every_interpreter(variant: Variant) -> None:
+    words = ["-m", "tests.sequences", "--print", "--first-seed", "7", "--variant", variant.value]
+    printed = subprocess.check_output([sys.executable, *words], cwd=ROOT, text=True)
+    assert printed == script(generate(7, variant)) + "\n"
+    subprocess.run(["bash", "-n"], input=printed, text=True, check=True)
+
+
+def test_every_kind_of_step_is_generated() -> None:
+    kinds = {step.kind for seed in range(30) for variant in Variant for step in generate(seed, variant)}
+    assert kinds >= {name for name in vars(User) if not name.startswith("_")}
