@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.listings import number_words
+from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import slot_ports
-from swarmtui.objects.records import Service
 from swarmtui.wire.host_calls import HostReport, PublishedPort
 
 
-def say_assigned_ports(context: Context, services: Iterable[Service]) -> None:
+async def say_assigned_ports(context: Context) -> None:
     """Names the `PORT` of each Procfile line, which no file of the project shows."""
+    services = (await fetch(context, "service")).services
     assigned = sorted((slot_ports(service.spec), service.name) for service in services if not service.stopped)
     if words := [f"{name} {number_words(ports)}" for ports, name in assigned if ports]:
         context.out.show(Note(f"assigned PORT: {', '.join(words)}"))

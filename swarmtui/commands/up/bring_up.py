@@ -52,11 +52,10 @@ async def bring_up(context: Context, options: UpOptions) -> None:
 
 
 async def _up_in_foreground(context: Context, deployment: Deployment) -> None:
-    from swarmtui.commands.up.apply import apply_and_wait
     from swarmtui.commands.up.foreground import stay
 
     async def apply(context: Context, on_applied: Callable[[], None]) -> int:
-        return await apply_and_wait(context, deployment, on_applied=on_applied)
+        return await _apply(context, deployment, on_applied)
 
     await stay(context, deployment, partial(_start, deployment=deployment), apply)
 
@@ -79,17 +78,26 @@ async def _up_with_console(context: Context, deployment: Deployment) -> None:
 
 async def _up_detached(context: Context, deployment: Deployment) -> None:
     await _start(context, deployment)
-    from swarmtui.commands.up.apply import apply_and_wait  # loaded while the host was starting
-
     async with context.machine.connect(deployment.plan.directory) as cluster:
         connected = attrs.evolve(context, found=cluster)
-        failures = await apply_and_wait(connected, deployment)
+        failures = await _apply(connected, deployment, lambda: None)
         if deployment.options.watch:
             from swarmtui.commands.watch.actions import watch_project
 
             await watch_project(connected, deployment.options)
     if failures:
         raise SomeFailed(1)
+
+
+async def _apply(context: Context, deployment: Deployment, on_applied: Callable[[], None]) -> int:
+    """Returns the number of failures."""
+    from swarmtui.commands.query.port_notes import say_assigned_ports
+    from swarmtui.commands.up.apply import apply_and_wait  # loaded while the host was starting
+
+    failures = await apply_and_wait(context, deployment, on_applied=on_applied)
+    if not failures:
+        await say_assigned_ports(context)
+    return failures
 
 
 async def _start(context: Context, deployment: Deployment) -> None:
