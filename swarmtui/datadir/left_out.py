@@ -1,5 +1,9 @@
-"""Records the services that `up SERVICE` must not start after `down`. The host stops them before the managers start any
-task."""
+"""Records the services that must not start after `down`: those that `up` was not asked for, and those that have left
+the project's files. The host stops them before the managers start any task.
+
+`up` cannot read the state of a stopped cluster. So it lists the services that the files have, and the host works out
+which of the project's services are missing from that list.
+"""
 
 from __future__ import annotations
 
@@ -9,28 +13,56 @@ from pathlib import Path
 
 import attrs
 
+from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service
 from swarmtui.objects.updates import stopped
+from swarmtui.storage.files import replace_file
 
-FILE_NAME = "left-out"  # in the cluster's directory: a name a line
-
-
-def leave_out(directory: Path, names: Collection[str]) -> None:
-    with suppress(OSError):  # `up` reports a directory that is not writable
-        if names:
-            (directory / FILE_NAME).write_text("\n".join(names), encoding="utf-8")
-        else:
-            (directory / FILE_NAME).unlink()
+# In the cluster's directory, with a name on each line.
+LEFT_OUT_NAME, IN_PROJECT_NAME = "left-out", "in-project"
 
 
-def stops_of_left_out(directory: Path, services: Iterable[Service]) -> list[Transaction]:
-    try:
-        names = (directory / FILE_NAME).read_text(encoding="utf-8").split()
-    except (OSError, ValueError):
-        return []
+def leave_out(directory: Path, names: Collection[str], in_project: Collection[str] | None = None) -> None:
+    """`in_project` are all services of the project's files, or None if those that are missing may start."""
+    _write(directory / LEFT_OUT_NAME, names or None)
+    _write(directory / IN_PROJECT_NAME, in_project)
+
+
+def stops_of_left_out(directory: Path, services: Collection[Service]) -> list[Transaction]:
     return [
-        Transaction((Update(attrs.evolve(stopped(service), left_out=True), version=service.version),))
-        for service in services
-        if service.name in names and not service.stopped
+        Transaction((Update(left_out(service), version=service.version),))
+        for service in unwanted_services(directory, services)
+        if not service.stopped
     ]
+
+
+def unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:
+    """Those that must not start after `down`."""
+    names = {*(_read(directory / LEFT_OUT_NAME) or ()), *(one.name for one in removed_services(directory, services))}
+    return [service for service in services if service.name in names]
+
+
+def removed_services(directory: Path, services: Iterable[Service]) -> list[Service]:
+    """Those that came from the project's files, and were no longer in them when `up` started the cluster."""
+    names = _read(directory / IN_PROJECT_NAME)
+    return [] if names is None else [one for one in services if is_from_project(one) and one.name not in names]
+
+
+def left_out(service: Service) -> Service:
+    return attrs.evolve(stopped(service), left_out=True)
+
+
+def _write(path: Path, names: Collection[str] | None) -> None:
+    with suppress(OSError):  # `up` reports a directory that is not writable
+        if names is None:
+            path.unlink()
+        else:
+            replace_file(path, "\n".join(names).encode(), durable=False)
+
+
+def _read(path: Path) -> list[str] | None:
+    try:
+        return path.read_text(encoding="utf-8").split()
+    except (OSError, ValueError):
+        return None

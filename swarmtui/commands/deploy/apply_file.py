@@ -14,6 +14,7 @@ import attrs
 
 from swarmtui.commands.deploy.apply_secrets import stored_values
 from swarmtui.commands.deploy.port_choice import with_chosen_ports
+from swarmtui.commands.deploy.port_release import release_ports
 from swarmtui.commands.deploy.timing import ANEW
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import exit_code_of
@@ -21,6 +22,7 @@ from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.file_labels import DEPLOYED_LABEL, FILE_LABEL
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_pins import with_current_image
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -35,7 +37,6 @@ from swarmtui.objects.states import Availability, NodeRole, TaskState
 from swarmtui.objects.updates import respecified, resumed
 from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
 
-FILE_LABEL = "swarmtui.file"  # the digest of the service as the file had it
 COUNT_LABEL = (
     "swarmtui.file.replicas"  # how many tasks the file wanted, as clusters have it that remember nothing else of it
 )
@@ -282,6 +283,8 @@ async def apply_services(
     """Writes the changed services, one line each, and returns how many parts were refused. What was refused because another
     client wrote meanwhile, as another `up` of the same file, is worked out anew."""
     wanted = await with_chosen_ports(context, wanted)
+    if not stack:
+        await release_ports(context, wanted)
     refused: list[str] = []
     refused_for: Changes | None = None
     for _ in range(ATTEMPTS_MAX):
@@ -300,10 +303,12 @@ async def apply_services(
         context.out.show(Note(text))
     for name in sorted(kept.intersection(wanted) - {change.file.name for change in changes.write}):
         context.out.show(Note(f"{name} has already completed; to run it again: swarmtui start {name}"))
-    for name in changes.orphans:
-        context.out.show(
-            Note(f"{name} is no longer in the file and keeps running; remove it with: swarmtui service rm {name}")
-        )
+    for service in tables.services:
+        if service.name in changes.orphans and DEPLOYED_LABEL not in service.spec.labels:
+            name, state = service.name, "is stopped" if service.stopped else "keeps running"
+            context.out.show(
+                Note(f"{name} is no longer in the file and {state}; remove it with: swarmtui service rm {name}")
+            )
     for text in refused:
         context.out.show(Failure(text))
     return len(refused)

@@ -1,20 +1,35 @@
-"""Implements `--remove-orphans`: removes the services that came from the project file and were deleted from it."""
+"""Stops or removes the services that came from the project file and were deleted from it."""
 
 from __future__ import annotations
 
+from swarmtui.client.changes import change_service
 from swarmtui.commands.deploy.apply_file import orphans_of
 from swarmtui.commands.deploy.other_project import OTHER_PROJECT, is_other_project
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.query.views import fetch
+from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.stop_start import until_stopped
+from swarmtui.datadir.left_out import left_out, removed_services, unwanted_services
 from swarmtui.project.cluster_file import ClusterFile
 
 
+async def stop_left_out(context: Context, tables: Tables) -> None:
+    """Stops what a cluster that has just started must not run, so that its ports can go to other services.
+
+    After `down` the host does the same, but perhaps a moment later. After a crash it does not, and everything that is
+    still in the file resumes."""
+    was_down = any(one.shutting_down for one in tables.clusters)
+    for service in (unwanted_services if was_down else removed_services)(context.cluster.directory, tables.services):
+        if not service.stopped:
+            await change_service(context.cluster, service, left_out)
+            if not was_down:
+                await until_stopped(context, service, see="swarmtui ps")
+
+
 async def remove_orphans(context: Context, file: ClusterFile, options: UpOptions) -> None:
-    """Returns once they have stopped, because a renamed service needs their ports and volumes."""
+    """Implements --remove-orphans. Returns once they have stopped, because a renamed service needs their ports and volumes."""
     services = (await fetch(context, "service", consistent=True)).services
     orphans = orphans_of(services, (*file.services, *file.others), stack="")
     if orphans and is_other_project(context, options, context.cluster.directory):

@@ -10,7 +10,7 @@ import trio
 
 from swarmtui.client.status import ClusterStatus
 from swarmtui.commands.deploy.apply_file import apply_file, differing_nodes, differing_settings
-from swarmtui.commands.deploy.orphans import remove_orphans
+from swarmtui.commands.deploy.orphans import remove_orphans, stop_left_out
 from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import together
@@ -96,12 +96,15 @@ async def apply_and_wait(
 async def _apply(context: Context, deployment: Deployment, file: ClusterFile, missing: list[str]) -> int:
     """Return the number of settings and services that were rejected."""
     options, plan = deployment.options, deployment.plan
-    nodes = (await once_it_answers(context, missing, partial(fetch, context, "node"))).nodes
-    for line in differing_nodes(file, deployment.manifest, nodes):
+    read = partial(fetch, context, "node", "cluster", "service", consistent=not deployment.was_running)
+    tables = await once_it_answers(context, missing, read)
+    for line in differing_nodes(file, deployment.manifest, tables.nodes):
         context.out.show(Note(line))
     settings = differing_settings(file, deployment.manifest)
     for line in settings:
         context.out.show(Failure(line))
+    if not deployment.was_running:
+        await stop_left_out(context, tables)
     if options.remove_orphans and plan.paths:
         await remove_orphans(context, file, options)
     existing = (options.names or file.services) if options.force_recreate else file.services

@@ -39,9 +39,17 @@ def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Dep
     is_new = not plan.is_there or plan.copied is not None
     manifest = _manifest(context, plan)
     keep_files(context, options, plan, is_new=is_new)
-    leave_out(plan.directory, plan.file.others if plan.file is not None and (options.names or not running) else ())
+    _note_left_out(options, plan, running)
     _note_purpose(plan.directory, options.for_run, is_new=not running)
     return Deployment(options, plan, manifest, running, bring_shell(context, plan))
+
+
+def _note_left_out(options: UpOptions, plan: UpPlan, running: bool) -> None:
+    """A running cluster keeps the services that have left the file, even if an upgrade restarts it. So does a backup."""
+    file = plan.file
+    others = file.others if file is not None and (options.names or not running) else ()
+    is_whole = file is not None and bool(plan.paths) and not running and not plan.is_restore
+    leave_out(plan.directory, others, (*plan.services, *others) if is_whole else None)
 
 
 def _note_purpose(directory: Path, for_run: bool, is_new: bool) -> None:

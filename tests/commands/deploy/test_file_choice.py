@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.commands.framework.command import Context, Place
-from swarmtui.commands.framework.output import Line, Note, Recorder
+from swarmtui.commands.framework.output import Document, Line, Note, Recorder
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
 
@@ -88,9 +88,10 @@ async def test_the_first_up_replaces_the_files_of_a_run(machine, up_again, tmp_p
 
 
 async def test_a_cluster_keeps_the_latest_file_from_standard_input(order, up_again):
-    for service in ("first", "second"):
-        await order("up -d -f -", read_input=f"services: {{{service}: {{command: x}}}}".encode())
-        assert Line(service) in (await order("config --services")).items
+    for command in ("first", "second"):
+        await order("up -d -f -", read_input=f"services: {{web: {{command: {command}}}}}".encode())
+        (shown,) = [item for item in (await order("config")).items if isinstance(item, Document)]
+        assert command in shown.text
     used, (warning,) = await up_again()
     assert used == "using the file from standard input"
     assert warning.endswith("swarmtui up -f compose.yaml -f compose.override.yaml")
