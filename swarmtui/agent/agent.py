@@ -30,7 +30,7 @@ from swarmtui.agent.task.secret_files import remove_secrets
 from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.agent.task_runner import MESSAGES, TaskRunner
 from swarmtui.agent.task_secrets import TaskSecrets
-from swarmtui.engine.leftovers import remove_left_containers
+from swarmtui.engine.leftovers import keeps_stopped_containers, remove_left_containers
 from swarmtui.objects.dispatch import Assignment
 from swarmtui.objects.events import Narrate
 from swarmtui.objects.manifest import NodeEntry
@@ -204,7 +204,9 @@ class Agent:
     async def _remove_containers(self) -> None:
         """Otherwise the launcher starts a program for this, which takes longer than the removal."""
         with trio.move_on_after(LAST_REMOVAL_S), contextlib.suppress(LauncherLost, LauncherRefused):
-            is_done = await remove_left_containers(self._directory, self._cluster_id, self._node.id, lambda text: None)
+            is_done = keeps_stopped_containers(self._directory.parent.parent) or await remove_left_containers(
+                self._directory, self._cluster_id, self._node.id, lambda text: None
+            )
             if is_done and self._launcher is not None:
                 await self._launcher.run_at_death([])
 

@@ -36,7 +36,7 @@ from swarmtui.commands.framework.follow_ups import (
     OpenLesson,
     OpenReplay,
 )
-from swarmtui.commands.selection.project import select
+from swarmtui.commands.selection.project import ProjectNotStarted, select
 from swarmtui.commands.selection.scopes import scope_of
 from swarmtui.interpreter.execution import (
     internal_error_text,
@@ -144,7 +144,19 @@ async def _execute(
     if command.needs is Needs.NOTHING:
         await command.run(context, arguments)
         return
-    directory = select(context, scope_of(command, arguments)).directory
+    try:
+        directory = select(context, scope_of(command, arguments)).directory
+    except ProjectNotStarted as error:
+        from swarmtui.interpreter.stopped_cluster import tear_down_nothing
+
+        if tear_down_nothing(context, command, arguments, str(error)):
+            return
+        raise
+    if not context.machine.is_running(directory):
+        from swarmtui.interpreter.stopped_cluster import run_without_cluster
+
+        if await run_without_cluster(context, command, arguments, directory):
+            return
     if reads_project(command):  # the project that it reads must be this cluster's
         context.place = attrs.evolve(context.place, selector=str(directory))
     async with context.machine.connect(directory) as cluster:

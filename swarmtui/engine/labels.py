@@ -70,6 +70,11 @@ def slot_name(task: Task) -> str:
     return f"{task.service_name}.{task.slot or task.node_id[:8]}"
 
 
+def slot_key(task: Task) -> str:
+    """The value of the label SLOT."""
+    return f"{task.service_id}.{task.slot or task.node_id}"
+
+
 def slot_volume_key(slot: str, target: str) -> str:
     """Identifies a slot's anonymous volume at this path, in characters that a volume's name may have."""
     return f"{slot}.{zlib.crc32(target.encode()):08x}"

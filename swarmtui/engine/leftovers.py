@@ -9,6 +9,20 @@ from pathlib import Path
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 
 ENGINE_NAME = "engine"  # in the node's directory: the address
+EXITED_NAME = "exited"  # in the cluster's directory, from the end of a foreground `up` until `down` or the next start
+
+
+def keeps_stopped_containers(directory: Path) -> bool:
+    """Whether the cluster in this directory leaves its stopped containers behind when it shuts down."""
+    return (directory / EXITED_NAME).exists()
+
+
+def forget_last_run(directory: Path) -> bool:
+    """Lets the next removal take the containers that were kept. Returns False if no run was kept."""
+    with suppress(OSError):
+        (directory / EXITED_NAME).unlink()
+        return True
+    return False
 
 
 def node_engines(directory: Path) -> list[str]:
@@ -26,7 +40,12 @@ async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, tell: Ca
     """Of a cluster of which no node runs, with its network."""
     files = [directory / ENGINE_NAME for directory in nodes]
     for address in sorted({read_note(file) for file in files} - {""}):
-        if await _remove(files[0].parents[2], address, {CLUSTER: cluster_id}, tell, with_networks=True):
+        cluster = files[0].parents[2]
+        keep = keeps_stopped_containers(cluster)
+        if (
+            await _remove(cluster, address, {CLUSTER: cluster_id}, tell, with_networks=True, keep_stopped=keep)
+            and not keep
+        ):
             for file in files:
                 if read_note(file) == address:
                     file.unlink(missing_ok=True)
@@ -36,7 +55,7 @@ async def remove_exited_containers(directory: Path, cluster_id: str, service: st
     """Of one service, while the rest of a cluster shuts down. Whatever goes wrong is left to `remove_all_containers`."""
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 
-    for address in node_engines(directory):
+    for address in () if keeps_stopped_containers(directory) else node_engines(directory):
         with suppress(EngineAway, EngineRefused):
             async with aclosing(Engine(address)) as engine:
                 for container in await engine.list_containers(
@@ -47,7 +66,13 @@ async def remove_exited_containers(directory: Path, cluster_id: str, service: st
 
 
 async def _remove(
-    cluster: Path, address: str, labels: dict[str, str], tell: Callable[[str], object], *, with_networks: bool
+    cluster: Path,
+    address: str,
+    labels: dict[str, str],
+    tell: Callable[[str], object],
+    *,
+    with_networks: bool,
+    keep_stopped: bool = False,
 ) -> bool:
     """False if some may be left: the next one tries again."""
     left = f"containers may be left at {address} (removal is retried at the next start)"
@@ -59,7 +84,7 @@ async def _remove(
     try:
         async with aclosing(Engine(address)) as engine:
             await adopt_volumes(engine, cluster, labels)
-        count = await remove_containers(address, labels, with_networks=with_networks)
+        count = await remove_containers(address, labels, with_networks=with_networks, keep_stopped=keep_stopped)
     except (EngineAway, EngineRefused, OSError) as error:
         tell(f"{left}: {error}")
         return False

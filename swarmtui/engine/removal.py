@@ -15,7 +15,9 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, TASK
 
 
-async def remove_containers(address: str, labels: Mapping[str, str], *, with_networks: bool = False) -> int:
+async def remove_containers(
+    address: str, labels: Mapping[str, str], *, with_networks: bool = False, keep_stopped: bool = False
+) -> int:
     """All at once, with SIGKILL where they run. Says how many. Raises EngineAway or EngineRefused, when the others are gone."""
     if not labels.get(CLUSTER):
         raise ValueError("the cluster label is required")
@@ -30,7 +32,8 @@ async def remove_containers(address: str, labels: Mapping[str, str], *, with_net
     try:
         # Only `run` selects its container by task, and its anonymous volumes belong to no slot.
         remove_container = partial(engine.remove, with_volumes=TASK in labels)
-        found = await engine.containers(labels)
+        listed = await engine.list_containers(labels)
+        found = [one["Id"] for one in listed if not (keep_stopped and one["State"] == "exited")]
         async with trio.open_nursery() as nursery:
             for id in found:
                 nursery.start_soon(remove, remove_container, id)

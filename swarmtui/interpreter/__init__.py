@@ -3,7 +3,9 @@
 grammar, help_text            parse a command line; format `--help`
 completion, completion_names  Tab completion
 execution                     runs a command against a connected cluster
+stopped_cluster               runs the commands that also work without one
 captured_run, answer          run a command for the console and capture its output
 formats, terminal, streams    render output and write it
+progress                      draws progress lines
 exit_codes                    the exit codes
 """

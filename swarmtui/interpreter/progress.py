@@ -22,7 +22,8 @@ SLOTS_SHOWN_MAX = 20  # a line each, as docker: beyond, only the sum
 DEFAULT_COLUMNS, DEFAULT_ROWS = 80, 24  # if the terminal does not say
 SPINNER_STEP_S = 0.1
 
-_UP_AND_CLEAR = "\x1b[{count}F\x1b[J"
+_UP = "\x1b[{count}F"
+_CLEAR_LINE, _CLEAR_BELOW = "\x1b[K", "\x1b[J"
 _RESET = "\x1b[0m"
 _COLOURS: Mapping[SlotMark, str] = {
     SlotMark.RUNNING: "\x1b[32m",
@@ -93,13 +94,17 @@ class LiveProgress:
         else:
             rows = _slot_rows(progress, size.lines)
         rows = [(_cut(text, size.columns - 1), mark) for text, mark in rows]
-        if rows != self._drawn:
-            self._write(self._eraser() + "".join(map(self._painted, rows)))  # one write, or it would flicker
+        if not self._drawn:
+            self._write("".join(f"{self._painted(row)}\n" for row in rows))
+        elif rows != self._drawn:
+            # Clearing first would flicker, and in the top row tmux would copy each frame to its history.
+            lines = "".join(f"{self._painted(row)}{_CLEAR_LINE}\n" for row in rows)
+            self._write(f"{self._to_top()}{lines}{_CLEAR_BELOW}")
         self._drawn = [] if progress.done else rows
 
     def erase(self) -> None:
         if self._drawn:
-            self._write(self._eraser())
+            self._write(self._to_top() + _CLEAR_BELOW)
             self._drawn = []
 
     def redraw(self) -> None:
@@ -141,13 +146,13 @@ class LiveProgress:
     def _painted(self, row: _Row) -> str:
         text, mark = row
         colour = _COLOURS.get(mark, "") if self._colours and mark is not None else ""
-        return f"{colour}{text}{_RESET}\n" if colour else f"{text}\n"
+        return f"{colour}{text}{_RESET}" if colour else text
 
-    def _eraser(self) -> str:
+    def _to_top(self) -> str:
         """If the terminal has become narrower, it has wrapped the lines that no longer fit."""
         columns = self._size().columns
         count = sum(max(1, -(-sum(map(_cells, text)) // columns)) for text, _ in self._drawn)
-        return _UP_AND_CLEAR.format(count=count) if count else ""
+        return _UP.format(count=count)
 
     def _size(self) -> os.terminal_size:
         with suppress(OSError, ValueError):

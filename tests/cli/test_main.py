@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import os
+import re
 import subprocess
 import sys
 import threading
@@ -215,7 +216,8 @@ def test_progress_redraws_on_a_terminal_and_is_said_once_elsewhere():
     text = drawn.error.getvalue()
     assert "overall progress: 1 out of 2 tasks\n" in text
     assert "\x1b[31m2:        no suitable node\x1b[0m\n" in text
-    assert "\x1b[3F\x1b[J" in text
+    assert "\x1b[3Foverall progress: 2 out of 2 tasks\x1b[K\n" in text
+    assert text.endswith("\x1b[K\n\x1b[J")
     assert drawn.out.getvalue() == ""
     piped = terminal()
     for _ in range(3):
@@ -250,7 +252,7 @@ def test_what_a_task_said_last_sends_nothing_to_a_terminal_of_its_own():
         shown.show(Note(words))
         shown.show(Failure(words))
         shown.fail(words)
-        said = shown.error.getvalue().replace("\x1b[2F\x1b[J", "").replace("\x1b[1F\x1b[J", "")
+        said = re.sub(r"\x1b\[([12]F|J|K)", "", shown.error.getvalue())
         assert said.count("non-zero exit (3): red a") == 5, said
         assert all(letter.isprintable() or letter == "\n" for letter in said)
 

@@ -21,7 +21,7 @@ from swarmtui.interpreter.help_text import command_help, group_help
     [
         ("up -d --wait-timeout 1m", "up", {"detach": True, "wait_timeout": 60.0}),
         ("up -f x.toml --managers 5 --workers 2", "up", {"file": ("x.toml",), "managers": 5, "workers": 2}),
-        ("up", "up", {"wait_timeout": 30.0, "foreground": False}),
+        ("up", "up", {"wait_timeout": None, "foreground": False}),
         ("down --volumes", "down", {"volumes": True}),
         ("ls -q", "ls", {"quiet": True}),
         ("console --watch", "console", {"watch": True}),

@@ -18,7 +18,7 @@ from swarmtui.agent.containers.naming import take_name
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task.ports import is_free
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.engine.labels import CLUSTER, SLOT
+from swarmtui.engine.labels import CLUSTER, SLOT, slot_key
 from swarmtui.engine.recreate import recreate_token
 from swarmtui.engine.responses import Json
 from swarmtui.objects.compose_containers import keeps_container
@@ -96,7 +96,7 @@ class StoppedContainers:
 
     async def _in_slot(self, engine: Engine, task: Task) -> list[Json]:
         """The slot's containers on all nodes, newest first."""
-        return await engine.list_containers({CLUSTER: self._around.manifest.id, SLOT: _slot_key(task)})
+        return await engine.list_containers({CLUSTER: self._around.manifest.id, SLOT: slot_key(task)})
 
     def _settings(self, made: Made) -> object:
         """Everything whose change needs a new container."""
@@ -111,10 +111,6 @@ class StoppedContainers:
             templated,
             token,
         )
-
-
-def _slot_key(task: Task) -> str:
-    return f"{task.service_id}.{task.slot or task.node_id}"
 
 
 async def _reusable(engine: Engine, last: _Started) -> Reused | None:
@@ -150,7 +146,7 @@ def _linked(made: Made, link: Path) -> Made:
     ]
     config = {
         **made.config,
-        "Labels": {**made.config["Labels"], SLOT: _slot_key(made.task)},
+        "Labels": {**made.config["Labels"], SLOT: slot_key(made.task)},
         "HostConfig": {**made.config["HostConfig"], "Mounts": mounts},
     }
     return attrs.evolve(made, directory=link, config=config)

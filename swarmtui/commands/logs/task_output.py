@@ -34,6 +34,9 @@ FOLLOWED_PATIENCE_S = 0.5  # the same where it is shown later if it comes later
 LATE_S = 0.25  # for a line that was written before --until to arrive
 RETRY_S = 0.5  # after the connection to a node has ended
 
+Stream = Callable[[str, TaskOutput], AsyncIterator[OutputLines]]
+"""Reads a task's output on the node with this name."""
+
 
 def parse_tail(text: str) -> int:
     if text == "all":
@@ -88,15 +91,23 @@ async def show_logs(
         view = await fetch_view(context, "node", "service", "task")
         await _follow(context, wanted, view, find(view), find, lines)
     elif words:
-        await _show_once(context, wanted, find(await fetch_view(context, "node", "service", "task")), lines.show)
+        await _ask_once(context, wanted, find(await fetch_view(context, "node", "service", "task")), lines.show)
     else:  # no word is to be understood, for which every node would be asked
         tables = await fetch(context, "node", "task")
-        await _show_once(
-            context, wanted, as_sources(tables.tasks, tables.node_names, arguments, started_at), lines.show
-        )
+        await _ask_once(context, wanted, as_sources(tables.tasks, tables.node_names, arguments, started_at), lines.show)
     lines.finish()
     if started_at and wanted.tail and not lines.any:
         context.out.show(Note("no output since the cluster started; for earlier output, use: logs --all"))
+
+
+async def show_stored_logs(context: Context, arguments: Arguments, stream: Stream, started_at: float) -> None:
+    """`logs` for a cluster that is not running, where there is nothing to follow."""
+    wanted = attrs.evolve(LogRequest.of(arguments, context.wall(), apart=False), follow=False)
+    lines, view = LinePrinter(context, wanted), await fetch_view(context, "node", "service", "task")
+    since = 0.0 if arguments.flag("all") or wanted.span.since is not None else started_at
+    sources = sources_of(arguments.texts("targets"), view, arguments, since=since)
+    await _show_once(context, wanted, sources, lines.show, stream, math.inf)
+    lines.finish()
 
 
 async def _started_at(context: Context) -> float:
@@ -110,31 +121,37 @@ async def _started_at(context: Context) -> float:
     return started_at if started_at <= context.wall() else 0.0
 
 
-async def _show_once(context: Context, wanted: LogRequest, sources: Sequence[Source], show: Show) -> None:
+async def _ask_once(context: Context, wanted: LogRequest, sources: Sequence[Source], show: Show) -> None:
     paused = await paused_nodes(context.cluster)
     skipped = {source.prefix: source.node_name for source in sources if source.task.node_id in paused}
     sources = [source for source in sources if source.task.node_id not in paused]
+    await _show_once(context, wanted, sources, show, context.cluster.stream, PAST_PATIENCE_S)
+    for prefix, node in skipped.items():
+        context.out.show(Note(f"{prefix}: {node} is paused, so its output is not shown"))
+
+
+async def _show_once(
+    context: Context, wanted: LogRequest, sources: Sequence[Source], show: Show, stream: Stream, patience_s: float
+) -> None:
     past, notes = Past(show, sources), _Notes(context)
 
     async def read(source: Source) -> None:
         if wanted.last_before_end:
             last: deque[OutputLine] = deque(maxlen=wanted.tail)
-            async for said in _answers(context, notes, wanted, source):
+            async for said in _answers(context, notes, wanted, source, stream):
                 last.extend(said.lines)
             await past.hold(source, last)
         else:
-            async for said in _answers(context, notes, wanted, source):
+            async for said in _answers(context, notes, wanted, source, stream):
                 await past.hold(source, said.lines)
         past.is_here(source)
 
     async with trio.open_nursery() as nursery:
         for source in sources:
             nursery.start_soon(read, source)
-        for source in await past.show_all(PAST_PATIENCE_S):
+        for source in await past.show_all(patience_s):
             text = f"{source.node_name} is not responding, so its logs are not shown"
             context.out.show(Note(f"{source.prefix}: {text}"))
-        for prefix, node in skipped.items():
-            context.out.show(Note(f"{prefix}: {node} is paused, so its output is not shown"))
         await notes.past_is_over()
         nursery.cancel_scope.cancel()
 
@@ -152,7 +169,7 @@ async def _follow(
     limit_s = math.inf if wanted.span.until is None else wanted.span.until - context.wall() + LATE_S
 
     async def follow_one(source: Source) -> None:
-        async for said in _answers(context, notes, wanted, source):
+        async for said in _answers(context, notes, wanted, source, context.cluster.stream):
             if not past.holds_up(source):
                 live.hold(source, said.lines)
                 continue
@@ -249,7 +266,9 @@ class _Notes:
         return {task.id: task.status.error for task in tables.tasks}
 
 
-async def _answers(context: Context, notes: _Notes, wanted: LogRequest, source: Source) -> AsyncIterator[OutputLines]:
+async def _answers(
+    context: Context, notes: _Notes, wanted: LogRequest, source: Source, stream: Stream
+) -> AsyncIterator[OutputLines]:
     """What one task wrote, with the lines that are wanted; what is missing becomes one note. Where a connection ends while a
     task is followed, the next goes on behind the last line that came."""
     place = _Place(source.since if wanted.span.since is None else wanted.span.since)
@@ -258,7 +277,7 @@ async def _answers(context: Context, notes: _Notes, wanted: LogRequest, source: 
     while True:
         call = TaskOutput(source.task.id, follow=wanted.follow, tail=tail, since=place.time)
         try:
-            async for answer in context.cluster.stream(source.node_name, call):
+            async for answer in stream(source.node_name, call):
                 trouble = ""
                 lines = place.pass_over(answer.lines)
                 if lines:

@@ -7,23 +7,50 @@ from pathlib import Path
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.progress.stopping import DownProgress
+from swarmtui.engine.leftovers import forget_last_run
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 GONE_LIMIT_S = 90.0  # the host itself bounds a shutdown by the longest grace
 
 
-async def shut_down(context: Context, directory: Path, name: str) -> None:
-    """The order `down` of a cluster that runs; returns when its host has ended. One that does not answer is told otherwise."""
+async def shut_down(
+    context: Context, directory: Path, name: str, *, with_progress: bool = False, keep_run: bool = False
+) -> None:
+    """Returns when the host has exited. `keep_run` leaves the stopped containers, and what `logs` and `ps` need."""
+    if keep_run:
+        from swarmtui.commands.machine.last_run import save_run
+
+        await save_run(context, directory)
+    else:
+        forget_last_run(directory)
+    if with_progress:
+        progress = DownProgress(context.out, directory, name)
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(progress.keep_showing)
+            await _stop_host(context, directory, name, progress)
+            nursery.cancel_scope.cancel()
+        progress.finish()
+    else:
+        await _stop_host(context, directory, name)
+    context.out.show(Line(f"{name} is down"))
+
+
+async def _stop_host(context: Context, directory: Path, name: str, progress: DownProgress | None = None) -> None:
+    """A host that does not answer is sent a signal instead."""
     from swarmtui.commands.machine.held_volumes import hold_anonymous_volumes
 
     for warning in await hold_anonymous_volumes(directory):
         context.out.show(Note(warning))
     try:
-        async with context.machine.connect(directory) as cluster:
+        async with context.machine.connect(directory) as cluster, open_unwrapping_nursery() as nursery:
+            if progress is not None:
+                nursery.start_soon(progress.find_services, cluster)
             await cluster.host.shut_down()
+            nursery.cancel_scope.cancel()
     except Exception as error:
         if exit_code_of(error) in (None, CommandFailed.exit_code):
             raise  # it was refused, or nobody expected it
         context.machine.force_shutdown(directory)
     if not await context.machine.wait_gone(directory, GONE_LIMIT_S):
         raise CommandFailed(f"{name} did not stop within {GONE_LIMIT_S:g} s; see {directory / 'host.log'}")
-    context.out.show(Line(f"{name} is down"))

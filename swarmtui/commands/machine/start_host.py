@@ -14,6 +14,7 @@ from swarmtui.datadir.files import PRIVATE_FILE, last_line
 from swarmtui.datadir.host_info import HostInfo, is_held, is_same, read_info, running_host, served_directory
 from swarmtui.datadir.host_lock import LOCKED_STATUS
 from swarmtui.datadir.layout import Layout, locate
+from swarmtui.engine.leftovers import forget_last_run
 from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.program import command as program_command
 
@@ -46,6 +47,7 @@ async def ensure_host(
             if info is not None:
                 return info
             if started is None:
+                forget_last_run(directory)
                 started = _spawn(layout, command)
             elif (status := started.poll()) is not None:
                 if status != LOCKED_STATUS:

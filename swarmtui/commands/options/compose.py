@@ -34,6 +34,6 @@ TIMEOUT = option(
 )
 IMAGE_OPTIONS = (
     option("--pull", "Pull images first: always, missing or never", metavar="POLICY", reader=parse_pull_policy),
-    flag("--quiet-pull", "Hide the progress of --pull"),
+    flag("--quiet-pull", "Hide the progress of pulls"),
     flag("--quiet-build", "Hide the build output"),
 )

@@ -71,7 +71,7 @@ def service_line(
     wanted = [task for task in own if task.desired_state <= TaskState.RUNNING]
     if not quiet_pull and (pull := next(filter(_is_pulling, wanted), None)):
         return ProgressLine(name, SlotMark.MOVING, PULLING, pull.status.message.removeprefix(PULLING).strip())
-    waits = "" if waits.startswith(PULLING) else waits
+    waits = "" if waits.startswith(PULLING) or waits in ("preparing", "starting") else waits
     if waits and all(task.desired_state is TaskState.READY for task in wanted):
         return ProgressLine(name, SlotMark.WAITING, "waiting", waits.removeprefix("waits "))
     state = "updating" if standing.outdated else "starting"

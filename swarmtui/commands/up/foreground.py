@@ -115,7 +115,7 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
             await context.machine.ensure_host(directory)  # it may have been starting just now, and would be left behind
             seen.out.show(Note(f"stopping {name} …"))
             context.interrupted = f"{name} is still stopping"
-            await shut_down(seen, directory, name)
+            await shut_down(seen, directory, name, with_progress=True, keep_run=True)
             nursery.cancel_scope.cancel()
     if code:
         raise SomeFailed(code)

@@ -1,14 +1,21 @@
-"""`cp`: copies files to or from running tasks."""
+"""`cp`: copies files to or from tasks, running or stopped."""
 
 from __future__ import annotations
 
 import os
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
-from swarmtui.commands.framework.errors import SomeFailed, WrongUsage
+from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.machine.docker_command import docker_at
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.query.running_task import enter_task, replica_name, running_tasks
+from swarmtui.commands.query.targets import Kind, has_process, resolve, tasks_of
+from swarmtui.commands.query.views import fetch_view
+from swarmtui.objects.records import Task
+from swarmtui.objects.states import TaskState
 from swarmtui.wire.task_calls import TaskSurroundings
 
 GRACE_S = 1.0
@@ -22,21 +29,57 @@ def split_path(text: str) -> tuple[str, str]:
 
 
 async def run_cp(context: Context, arguments: Arguments) -> None:
+    await copy_files(context, arguments, context.cluster.directory)
+
+
+async def copy_files(context: Context, arguments: Arguments, directory: Path) -> None:
+    """`directory` is the cluster's, which need not run."""
     ends = [split_path(arguments.text(name)) for name in ("source", "destination")]
     (source, source_path), (destination, _) = ends
     if bool(source) == bool(destination) or not all(path for _, path in ends):
         raise WrongUsage("expected one local path and one SERVICE:PATH")
     word = replica_name(source or destination, arguments)
-    replicas = [task.id for task in await running_tasks(context, [word])] if destination else []
+    replicas = await running_tasks(context, [word]) or await _stopped_tasks(context, word)
+    replicas = replicas if destination else replicas[:1]
     if source_path == STREAM and len(replicas) > 1:
         raise WrongUsage("standard input can be copied to only one replica; select it with --index")
-    for replica in replicas or [word]:
-        _, _, found = await enter_task(context, replica, attach=False)
-        command = _copy_command(context, arguments, found, ends)
-        if await context.machine.run_program(command, context.place.environment, GRACE_S):
-            raise SomeFailed(1)
+    for replica in replicas:
+        async with _surroundings(context, directory, replica) as found:
+            command = _copy_command(context, arguments, found, ends)
+            if await context.machine.run_program(command, context.place.environment, GRACE_S):
+                raise SomeFailed(1)
         if not found.container:
             break  # processes share their working directory
+
+
+async def _stopped_tasks(context: Context, word: str) -> list[Task]:
+    """The last task that ran in each slot."""
+    view = await fetch_view(context, "node", "service", "task")
+    tasks = tasks_of(view, resolve(word, view, (Kind.TASK, Kind.SERVICE)))
+    ended = sorted(
+        (task for task in tasks if task.status.state > TaskState.RUNNING), key=lambda task: task.spec_version
+    )
+    if not ended:
+        raise CommandFailed(f"{word} has no running or stopped task; start it with: swarmtui up")
+    return sorted({task.name: task for task in ended}.values(), key=lambda task: task.slot)
+
+
+@asynccontextmanager
+async def _surroundings(context: Context, directory: Path, task: Task) -> AsyncIterator[TaskSurroundings]:
+    if has_process(task):
+        yield (await enter_task(context, task.id, attach=False))[2]
+    elif task.spec.is_container:
+        from swarmtui.commands.machine.stopped_containers import stopped_container  # loads an HTTP client
+
+        async with stopped_container(directory, context.machine.manifest(directory).id, task) as found:
+            yield found
+    elif "{{" in task.spec.container_spec.dir:
+        raise CommandFailed(f"{task.name} is not running, and its working directory is a template")
+    else:
+        from swarmtui.agent.task.stored_paths import locate
+
+        path = locate(task.spec.container_spec.dir, directory, context.machine.manifest(directory))
+        yield TaskSurroundings(directory=os.fsencode(path))
 
 
 def _copy_command(
@@ -56,7 +99,7 @@ def _copy_command(
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("cp",),
-        summary="Copy files to or from a running service",
+        summary="Copy files to or from a service",
         detail="One of the paths is SERVICE:PATH. Files are copied to every replica, or from the first. "
         "A process's paths are relative to its working directory.",
         parameters=(

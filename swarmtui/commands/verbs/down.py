@@ -19,6 +19,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.compose import REMOVE_ORPHANS, TIMEOUT
 from swarmtui.commands.selection.project import ProjectNotStarted, select
 from swarmtui.commands.selection.scopes import SCOPES
+from swarmtui.engine.leftovers import forget_last_run
 
 
 async def run_down(context: Context, arguments: Arguments) -> None:
@@ -53,7 +54,10 @@ async def run_down(context: Context, arguments: Arguments) -> None:
             from swarmtui.commands.deploy.down_options import before_shutdown
 
             await before_shutdown(context, arguments, directory)
-        await shut_down(context, directory, name)
+        await shut_down(context, directory, name, with_progress=True)
+    elif forget_last_run(directory):
+        await machine.end_leftovers(directory)
+        context.out.show(Line(f"{name} is down"))
     elif await machine.end_leftovers(directory):
         context.out.show(Line(f"{name} is down; its host had already exited"))
     else:

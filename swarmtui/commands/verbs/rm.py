@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from swarmtui.commands.deploy.apply_file import ended_services, orphans_of
 from swarmtui.commands.deploy.other_project import refuse_other_project
 from swarmtui.commands.deploy.stack_removal import remove_services
@@ -27,12 +29,17 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
         context.out.show(Note("no stopped services"))
         return
     refuse_other_project(context, arguments, context.cluster.directory, "to remove a service: swarmtui service rm NAME")
-    names = ", ".join(service.name for service in services)
-    if not arguments.flag("force") and not (context.confirm and context.confirm(f"Remove {names}?")):
-        raise CommandFailed(f"nothing was removed; use --force to remove {names} without confirmation")
+    agree_to_remove(context, arguments, (service.name for service in services))
     await remove_services(context, services)
     for service in services:
         await until_stopped(context, service, see="swarmtui ps")
+
+
+def agree_to_remove(context: Context, arguments: Arguments, services: Iterable[str]) -> None:
+    """Raises CommandFailed without --force or a confirmation."""
+    names = ", ".join(services)
+    if not arguments.flag("force") and not (context.confirm and context.confirm(f"Remove {names}?")):
+        raise CommandFailed(f"nothing was removed; use --force to remove {names} without confirmation")
 
 
 COMMANDS: tuple[Command, ...] = (

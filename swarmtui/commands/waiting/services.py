@@ -18,6 +18,7 @@ from swarmtui.commands.framework.output import Progress
 from swarmtui.commands.query.convergence import Convergence, convergence_of, ways_on
 from swarmtui.commands.query.port_notes import say_ports_in_trouble
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
 from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STILL_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, ends_of, where_to_look
@@ -43,6 +44,8 @@ async def wait_for_services(
     was rolled back, and when nothing moves any more."""
     for service_id in service_ids:
         await wait_for_service(context, service_id, UpdateVerdict(), quiet=quiet, until_updated=until_updated)
+    if len(service_ids) > 1:
+        await wait_for_one_shots(context, service_ids, quiet=quiet)
 
 
 async def wait_for_orders(context: Context, written: Sequence[Service], *, quiet: bool = False) -> None:
@@ -85,7 +88,7 @@ async def wait_for_service(
             _fail_for_result(service, standing, verdict)
             await say_ports_in_trouble(context, {port.published_port for port in service.spec.endpoint_spec.ports})
             return
-        wait.poller.observe(own, tables.stale, service.spec_version)
+        observe_with_dependencies(wait.poller, service, tables, known)
         wait.fail_if_stalled(service, standing, progress.text)
 
 

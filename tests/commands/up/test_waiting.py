@@ -37,12 +37,15 @@ APP = '[services.app]\ncommand = "app"\n'
 class Plan:
     """What a service's task does after its dependencies are met."""
 
+    pulls_for_s: float = 0.0
     healthy_after_s: float = 0.0
     exits_after_s: float = math.inf
     exit_code: int = 0
     unhealthy_after_s: float = math.inf
 
     def status(self, age_s: float) -> TaskStatus:
+        if age_s < self.pulls_for_s:
+            return TaskStatus(TaskState.PREPARING, NOW - 5, "pulling postgres: 1 of 90 MB")
         if age_s >= self.exits_after_s:
             state = TaskState.FAILED if self.exit_code else TaskState.COMPLETE
             error = f"task: non-zero exit ({self.exit_code})" if self.exit_code else ""
@@ -87,7 +90,7 @@ class Tasks:
                 node_id=cluster.manifest.nodes[0].id,
                 spec=service.spec.task_template,
                 desired_state=TaskState.READY,
-                status=TaskStatus(TaskState.READY),
+                status=TaskStatus(TaskState.READY if service.spec.depends_on else TaskState.ASSIGNED),
             )
             cluster.write(Create(new))
         (task,) = store.tasks(service_id=service.id)
@@ -198,7 +201,7 @@ async def test_up_waits_for_a_chain_of_slow_dependencies(order, tasks, autojump_
     assert states(order, "migrate") == ["waiting", "running", "completed"]
 
 
-@pytest.mark.parametrize("command", ["up -d"])
+@pytest.mark.parametrize("command", ["up -d", "stack deploy --detach=false"])
 @pytest.mark.parametrize("exit_code", [0, 2])
 async def test_a_migration_that_runs_again_is_waited_for(order, tasks, autojump_clock, tmp_path, command, exit_code):
     (tmp_path / "cluster.toml").write_text(MIGRATION + APP + AFTER_MIGRATION)
@@ -211,10 +214,31 @@ async def test_a_migration_that_runs_again_is_waited_for(order, tasks, autojump_
     assert not (exit_code and "is up" in text)
 
 
+@pytest.mark.parametrize(("flag", "shown"), [("", ["pulling", "running"]), ("--quiet-pull", ["starting", "running"])])
+async def test_a_pull_is_shown_unless_it_is_quiet(order, tasks, autojump_clock, tmp_path, flag, shown):
+    (tmp_path / "compose.yaml").write_text("services: {db: {image: postgres}}")
+    tasks.plans = {"db": Plan(pulls_for_s=3)}
+    await order(f"up -d {flag}")
+    assert states(order, "db") == shown
+
+
 async def test_a_one_shot_that_nothing_depends_on_is_not_waited_for(order, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(MIGRATION + APP)
     code, took_s, _ = await timed(order, "up -d")
     assert (code, took_s < 5) == (0, True)
+
+
+@pytest.mark.parametrize("exit_code", [0, 2])
+async def test_start_waits_for_a_slow_migration_and_fails_with_it(order, tasks, autojump_clock, tmp_path, exit_code):
+    (tmp_path / "cluster.toml").write_text(MIGRATION + APP + AFTER_MIGRATION)
+    tasks.plans = {"migrate": Plan(exits_after_s=1)}
+    await order("up -d")
+    await order("stop")
+    tasks.plans = {"migrate": Plan(exits_after_s=65, exit_code=exit_code)}
+    code, took_s, text = await timed(order, "start")
+    assert code == (1 if exit_code else 0)
+    assert 65 <= took_s < 70
+    assert ("non-zero exit (2)" in text) == bool(exit_code)
 
 
 async def test_up_does_not_say_is_up_when_a_change_was_refused(order, tasks, autojump_clock, tmp_path):

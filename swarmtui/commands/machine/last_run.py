@@ -1,0 +1,110 @@
+"""Saves and reads the records of a run that `up` has stopped.
+
+The file is written before the cluster shuts down, because its presence tells the nodes and the host to keep stopped containers.
+How each task ended is therefore read from the task's own directory. The next start and `down` delete the file.
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.agent.task.directory import TaskDirectory
+from swarmtui.agent.task.output import read_output
+from swarmtui.client.status import ClusterStatus
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.output import Note
+from swarmtui.datadir.layout import Layout
+from swarmtui.engine.leftovers import EXITED_NAME
+from swarmtui.objects.codec import MalformedObject, decode, encode
+from swarmtui.objects.records import AnyRecord, Node, Task, TaskStatus
+from swarmtui.objects.states import TaskState
+from swarmtui.storage.files import replace_file
+from swarmtui.wire.node_calls import Consistency, Records
+from swarmtui.wire.task_calls import OutputLines, TaskOutput
+
+SAVE_LIMIT_S = 5.0
+
+
+@attrs.frozen
+class SavedRun:
+    started_at: float  # seconds since the epoch
+    status: ClusterStatus
+    records: Records
+
+
+async def save_run(context: Context, directory: Path) -> None:
+    """A failure is only reported: the cluster must still be stopped."""
+    why = "the cluster does not respond"
+    try:
+        with trio.move_on_after(SAVE_LIMIT_S):
+            async with context.machine.connect(directory) as cluster:
+                status, records, host = await cluster.status_with_sources()
+            if records is None or host is None:
+                return  # it was stopped while it started, and nothing has run
+            _write(directory, SavedRun(host.started_at, status, records))
+            return
+    except Exception as error:
+        if exit_code_of(error) is None:
+            raise
+        why = str(error)
+    context.out.show(Note(f"logs and containers will not be kept: {why}"))
+
+
+def _write(directory: Path, saved: SavedRun) -> None:
+    try:
+        replace_file(directory / EXITED_NAME, encode(saved), durable=False)
+    except OSError as error:
+        raise CommandFailed(f"cannot write to {directory}: {error.strerror}") from None
+
+
+class LastRun:
+    """Implements `framework.command.StateReader` from the saved records. Every task in them has ended."""
+
+    def __init__(self, directory: Path, saved: SavedRun) -> None:
+        self.directory, self.started_at = directory, saved.started_at
+        self._saved = saved
+        self._node_names = {one.id: one.name for one in saved.records.records if isinstance(one, Node)}
+
+    @classmethod
+    def load(cls, directory: Path) -> LastRun | None:
+        try:
+            return cls(directory, decode((directory / EXITED_NAME).read_bytes(), SavedRun))
+        except (OSError, MalformedObject):
+            return None
+
+    async def status(self) -> ClusterStatus:
+        return self._saved.status
+
+    async def records(self, *tables: str, consistency: Consistency, service_id: str, node_id: str) -> Records:
+        found: list[AnyRecord] = []
+        for record in (one for one in self._saved.records.records if one.TABLE in tables):
+            if not isinstance(record, Task):
+                found.append(record)
+            elif service_id in ("", record.service_id) and node_id in ("", record.node_id):
+                found.append(attrs.evolve(record, desired_state=TaskState.SHUTDOWN, status=self._end_of(record)))
+        return attrs.evolve(self._saved.records, stale=False, records=tuple(found))
+
+    def output(self, node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
+        directory = TaskDirectory(Layout(self.directory).node(node).tasks, call.task_id).output
+        return read_output(call.task_id, directory, call.tail, False, lambda: False, call.since)
+
+    def remove_tasks(self, service_ids: set[str]) -> None:
+        """Raises CommandFailed."""
+        records = self._saved.records
+        kept = tuple(one for one in records.records if not (isinstance(one, Task) and one.service_id in service_ids))
+        self._saved = attrs.evolve(self._saved, records=attrs.evolve(records, records=kept))
+        _write(self.directory, self._saved)
+
+    def _end_of(self, task: Task) -> TaskStatus:
+        if task.status.state.is_terminal:
+            return task.status
+        node = self._node_names.get(task.node_id)
+        stored = TaskDirectory(Layout(self.directory).node(node).tasks, task.id).load_status() if node else None
+        if stored is not None and stored.state.is_terminal:
+            return attrs.evolve(stored, pid=0, image_id=task.status.image_id, container_id=task.status.container_id)
+        return TaskStatus(TaskState.SHUTDOWN, task.status.timestamp)  # it never started, or was killed with its node

@@ -1,0 +1,66 @@
+"""Finds and removes the stopped containers of a Compose project. Other containers are removed as soon as they exit."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Iterable, Iterator
+from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
+from pathlib import Path
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.containers import engine_at
+from swarmtui.engine.api import Engine
+from swarmtui.engine.labels import CLUSTER, SERVICE, SLOT, slot_key
+from swarmtui.engine.leftovers import node_engines
+from swarmtui.objects.records import Task
+from swarmtui.wire.task_calls import TaskSurroundings
+
+
+@asynccontextmanager
+async def stopped_container(directory: Path, cluster_id: str, task: Task) -> AsyncIterator[TaskSurroundings]:
+    """The container of this task's slot, ready for `docker cp`. Raises CommandFailed if it is gone."""
+    for address in node_engines(directory):
+        async with _engine(address) as engine:
+            found = await engine.containers({CLUSTER: cluster_id, SLOT: slot_key(task)})
+            mounts = (await engine.inspect(found[0])).get("Mounts") or () if found else ()
+        if found:
+            with _placeholders(directory, (Path(one["Source"]) for one in mounts if one.get("Type") == "bind")):
+                yield TaskSurroundings(engine=address, container=found[0])
+            return
+    raise CommandFailed(f"{task.name} is not running, and its container was removed")
+
+
+@contextmanager
+def _placeholders(directory: Path, sources: Iterable[Path]) -> Iterator[None]:
+    """A task's secrets are deleted when it ends, and the engine refuses to copy while the source of a mount is missing."""
+    with ExitStack() as created:
+        for path in (one.resolve() for one in sources if one.is_relative_to(directory.resolve())):
+            with suppress(OSError):  # the engine will name it
+                for missing in (one for one in (*reversed(path.parents), path) if not one.exists()):
+                    missing.touch() if missing == path else missing.mkdir()
+                    created.callback(_remove, missing)
+        yield
+
+
+def _remove(path: Path) -> None:
+    with suppress(OSError):
+        path.rmdir() if path.is_dir() else path.unlink()
+
+
+async def remove_stopped_containers(directory: Path, cluster_id: str, services: Iterable[str]) -> None:
+    """Raises CommandFailed."""
+    names = set(services)
+    for address in node_engines(directory):
+        async with _engine(address) as engine:
+            for container in await engine.list_containers({CLUSTER: cluster_id}):
+                if container["Labels"].get(SLOT) and container["Labels"].get(SERVICE) in names:
+                    await engine.remove(container["Id"])
+
+
+@asynccontextmanager
+async def _engine(address: str) -> AsyncIterator[Engine]:
+    try:
+        async with engine_at(address) as engine:
+            yield engine
+    except NotReached as error:
+        raise CommandFailed(str(error)) from None

@@ -1,0 +1,78 @@
+"""The progress of `down`: one line for each service that runs, and one for the cluster.
+
+The managers stop along with the tasks, so they are asked only once. After that, each task's own directory says when it has ended.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import trio
+
+from swarmtui.commands.framework.errors import exit_code_of
+from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress, SlotMark
+from swarmtui.datadir.layout import Layout
+
+if TYPE_CHECKING:
+    from swarmtui.agent.task.directory import TaskDirectory
+    from swarmtui.client.cluster import Cluster
+
+REFRESH_S = 0.1
+
+
+class DownProgress:
+    def __init__(self, out: Output, directory: Path, cluster_name: str) -> None:
+        self._out, self._layout, self._name = out, Layout(directory), f"cluster {cluster_name}"
+        self._running: dict[str, list[TaskDirectory]] = {}  # by service
+
+    async def find_services(self, cluster: Cluster) -> None:
+        """Finds none if no manager answers."""
+        try:
+            records = (await cluster.records("task")).records
+        except Exception as error:
+            if exit_code_of(error) is None:
+                raise
+            return
+        # Imported only now, so that the order to shut down is not delayed.
+        from swarmtui.agent.task.directory import TaskDirectory
+        from swarmtui.objects.records import Task
+        from swarmtui.objects.states import TaskState
+
+        nodes = {node.id: self._layout.node(node.name) for node in cluster.manifest.nodes}
+        for task in records:
+            if (
+                isinstance(task, Task)
+                and task.node_id in nodes
+                and TaskState.STARTING <= task.status.state <= TaskState.RUNNING
+            ):
+                self._running.setdefault(task.service_name, []).append(
+                    TaskDirectory(nodes[task.node_id].tasks, task.id)
+                )
+
+    async def keep_showing(self) -> None:
+        while True:
+            await trio.sleep(REFRESH_S)
+            self._running = {name: list(filter(_runs, tasks)) for name, tasks in self._running.items()}
+            self._show(is_down=False)
+
+    def finish(self) -> None:
+        self._running = {name: [] for name in self._running}
+        self._show(is_down=True)
+
+    def _show(self, is_down: bool) -> None:
+        lines = [_line(name, is_stopped=not tasks) for name, tasks in sorted(self._running.items())]
+        self._out.show(ProjectProgress("down", (*lines, _line(self._name, is_down)), done=is_down))
+
+
+def _runs(task: TaskDirectory) -> bool:
+    status = task.load_status()
+    return status is not None and not status.state.is_terminal
+
+
+def _line(name: str, is_stopped: bool) -> ProgressLine:
+    return (
+        ProgressLine(name, SlotMark.RUNNING, "stopped")
+        if is_stopped
+        else ProgressLine(name, SlotMark.MOVING, "stopping")
+    )

@@ -1,0 +1,115 @@
+"""Runs `ps`, `logs`, `cp`, `stop` and `rm` while the project's cluster is not running.
+
+`up` in the foreground ends by stopping the cluster. As with Compose, its stopped containers and their output remain until `down`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.framework.command import Arguments, Command, Context
+from swarmtui.commands.framework.output import Item, Line, Note, Output
+from swarmtui.commands.logs.task_output import show_stored_logs
+from swarmtui.commands.machine.last_run import LastRun
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.query.targets import find_service
+from swarmtui.commands.query.views import fetch
+from swarmtui.datadir.host_info import is_held
+from swarmtui.engine.leftovers import node_engines
+
+_TEARDOWN = ("stop", "rm")
+
+
+async def run_without_cluster(context: Context, command: Command, arguments: Arguments, directory: Path) -> bool:
+    """Returns False, having done nothing, if the command needs the cluster to run."""
+    if command.words not in _HANDLERS or is_held(directory):
+        return False
+    if (run := LastRun.load(directory)) is not None:
+        await _HANDLERS[command.words](attrs.evolve(context, swarm_reader=run), arguments, run)
+        return True
+    manifest = context.machine.manifest(directory)
+    may_have_containers = bool(node_engines(directory))  # after a crash
+    if not manifest.compose_project or may_have_containers:
+        return False
+    in_project = attrs.evolve(context, place=attrs.evolve(context.place, selector=str(directory)))
+    return tear_down_nothing(in_project, command, arguments, f"{manifest.name} is not running")
+
+
+def tear_down_nothing(context: Context, command: Command, arguments: Arguments, why: str) -> bool:
+    """As in Compose, `stop` and `rm` succeed in a project that is down. Returns False for any other command."""
+    if command.words not in _TEARDOWN:
+        return False
+    if names := (*arguments.texts("targets"), *arguments.texts("names")):
+        from swarmtui.commands.deploy.plan import read_project  # slow to import
+
+        file, _ = read_project(context, UpOptions())
+        if not {*file.services, *file.others}.issuperset(names):
+            return False
+    context.out.show(Note(why))
+    return True
+
+
+@attrs.frozen
+class _WithoutNotes:
+    """The advice of `ps` is meant for a cluster that runs."""
+
+    _out: Output
+
+    def show(self, item: Item) -> None:
+        if not isinstance(item, Note):
+            self._out.show(item)
+
+
+async def _ps(context: Context, arguments: Arguments, run: LastRun) -> None:
+    from swarmtui.commands.verbs.ps import run_ps
+
+    await run_ps(attrs.evolve(context, out=_WithoutNotes(context.out)), arguments)
+    if not arguments.flag("quiet"):
+        context.out.show(Note(f"{(await run.status()).name} is not running"))
+
+
+async def _logs(context: Context, arguments: Arguments, run: LastRun) -> None:
+    await show_stored_logs(context, arguments, run.output, run.started_at)
+
+
+async def _cp(context: Context, arguments: Arguments, run: LastRun) -> None:
+    from swarmtui.commands.verbs.cp import copy_files
+
+    await copy_files(context, arguments, run.directory)
+
+
+async def _stop(context: Context, arguments: Arguments, run: LastRun) -> None:
+    services = (await fetch(context, "service")).services
+    for word in arguments.texts("targets"):
+        find_service(word, services)
+    context.out.show(Note(f"{(await run.status()).name} is not running"))
+
+
+async def _rm(context: Context, arguments: Arguments, run: LastRun) -> None:
+    from swarmtui.commands.machine.stopped_containers import remove_stopped_containers  # loads an HTTP client
+    from swarmtui.commands.verbs.rm import agree_to_remove
+
+    tables = await fetch(context, "service", "task")
+    named = [find_service(word, tables.services) for word in arguments.texts("names")]
+    tasks = tables.tasks_by_service()
+    services = {one.name: one.id for one in named or tables.services if tasks[one.id]}
+    if not services:
+        context.out.show(Note("no stopped services"))
+        return
+    agree_to_remove(context, arguments, services)
+    await remove_stopped_containers(run.directory, context.machine.manifest(run.directory).id, services)
+    run.remove_tasks(set(services.values()))
+    for name in services:
+        context.out.show(Line(f"removed {name}"))
+
+
+_HANDLERS: Mapping[str, Callable[[Context, Arguments, LastRun], Awaitable[None]]] = {
+    "ps": _ps,
+    "logs": _logs,
+    "cp": _cp,
+    "stop": _stop,
+    "rm": _rm,
+}
