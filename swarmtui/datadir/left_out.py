@@ -2,7 +2,8 @@
 the project's files. The host stops them before the managers start any task.
 
 `up` cannot read the state of a stopped cluster. So it lists the services that the files have, and the host works out
-which of the project's services are missing from that list.
+which of the project's services are missing from that list. A service that the files have changed is held until `up` has
+applied them, so that its old version does not start.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.objects.file_labels import is_from_project
+from swarmtui.objects.file_labels import FILE_LABEL, is_from_project
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service
 from swarmtui.objects.updates import stopped
@@ -21,6 +22,7 @@ from swarmtui.storage.files import replace_file
 
 # In the cluster's directory, with a name on each line.
 LEFT_OUT_NAME, IN_PROJECT_NAME = "left-out", "in-project"
+DIGESTS_NAME = "file-digests"
 
 
 def leave_out(directory: Path, names: Collection[str], in_project: Collection[str] | None = None) -> None:
@@ -34,6 +36,23 @@ def stops_of_left_out(directory: Path, services: Collection[Service]) -> list[Tr
         Transaction((Update(left_out(service), version=service.version),))
         for service in unwanted_services(directory, services)
         if not service.stopped
+    ]
+
+
+def expect_digests(directory: Path, digests: Collection[str] | None) -> None:
+    """Record the file labels that `up` is about to apply, or None if no service has to wait for it."""
+    _write(directory / DIGESTS_NAME, digests)
+
+
+def holds_of_outdated(directory: Path, services: Collection[Service]) -> list[Transaction]:
+    if (digests := _read(directory / DIGESTS_NAME)) is None:
+        return []
+    unwanted = {one.id for one in unwanted_services(directory, services)}
+    starting = (one for one in services if not (one.stopped or one.held or one.id in unwanted))
+    return [
+        Transaction((Update(attrs.evolve(one, held=True), version=one.version),))
+        for one in starting
+        if is_from_project(one) and one.spec.labels[FILE_LABEL] not in digests
     ]
 
 

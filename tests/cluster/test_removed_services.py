@@ -77,3 +77,13 @@ def test_a_service_that_has_left_the_file_is_stopped_after_a_crash_too(cluster: 
     describe(cluster, new=service("new", ports=ports))
     cluster.run("up", "-d")
     wait_for("only the new service", lambda: running(cluster) == ["new"])
+
+
+def test_the_old_version_of_an_edited_service_does_not_start_after_down(cluster: RealCluster) -> None:
+    describe(cluster, web=service("v1"))
+    cluster.run("up", "-d")
+    cluster.run("down")
+    describe(cluster, web=service("v2"))
+    cluster.run("up", "-d")
+    assert (cluster.directory / "begun").read_text().split() == ["v1", "v2"]
+    assert len(cluster.tasks("web")) == 2

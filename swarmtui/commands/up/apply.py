@@ -108,9 +108,8 @@ async def _apply(context: Context, deployment: Deployment, file: ClusterFile, mi
     if options.remove_orphans and plan.paths:
         await remove_orphans(context, file, options)
     existing = (options.names or file.services) if options.force_recreate else file.services
-    marked = (
-        await mark_for_recreation(context, existing, force=options.force_recreate) if deployment.was_running else []
-    )
+    force = options.force_recreate and deployment.was_running
+    marked = [] if plan.is_restore else await mark_for_recreation(context, existing, force=force)
     if plan.is_packaged:
         refused = await apply_with_free_port(context, file.services, options.reset)
     else:

@@ -19,7 +19,8 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.prepare import is_running
 from swarmtui.commands.up.shell_change import bring_shell
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.left_out import leave_out
+from swarmtui.datadir.left_out import expect_digests, leave_out
+from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.manifest import Manifest
 
 
@@ -39,17 +40,23 @@ def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Dep
     is_new = not plan.is_there or plan.copied is not None
     manifest = _manifest(context, plan)
     keep_files(context, options, plan, is_new=is_new)
-    _note_left_out(options, plan, running)
+    _note_left_out(options, plan, running, existed=not is_new)
     _note_purpose(plan.directory, options.for_run, is_new=not running)
     return Deployment(options, plan, manifest, running, bring_shell(context, plan))
 
 
-def _note_left_out(options: UpOptions, plan: UpPlan, running: bool) -> None:
+def _note_left_out(options: UpOptions, plan: UpPlan, running: bool, *, existed: bool) -> None:
     """A running cluster keeps the services that have left the file, even if an upgrade restarts it. So does a backup."""
     file = plan.file
     others = file.others if file is not None and (options.names or not running) else ()
     is_whole = file is not None and bool(plan.paths) and not running and not plan.is_restore
     leave_out(plan.directory, others, (*plan.services, *others) if is_whole else None)
+    if is_whole and existed:
+        from swarmtui.commands.deploy.apply_file import labelled  # slow to import, and a new cluster does not need it
+
+        expect_digests(plan.directory, [labelled(spec).labels[FILE_LABEL] for spec in plan.services.values()])
+    else:
+        expect_digests(plan.directory, None)
 
 
 def _note_purpose(directory: Path, for_run: bool, is_new: bool) -> None:

@@ -35,6 +35,7 @@ from swarmtui.objects.quantities import SECOND_NS
 
 if TYPE_CHECKING:
     from swarmtui.commands.deploy.plan import UpPlan
+    from swarmtui.objects.records import Service
     from swarmtui.objects.specs import ServiceSpec
 
 
@@ -88,7 +89,8 @@ async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
     file = str(plan.path.relative_to(plan.base)) if plan.path is not None else ""
     manifest = context.machine.manifest(plan.directory) if plan.is_there else None
     files = local_files(context, service, plan.file.sources if plan.file is not None else ())
-    project = Project(plan.base, file, manifest, addresses_of({**described, **there}.values()), files)
+    specs = described | {one.name: one.spec for one in there.values()}
+    project = Project(plan.base, file, manifest, addresses_of(specs.values()), files)
     if service.task_template.is_container:
         from swarmtui.commands.interactive.one_off_container import Request
         from swarmtui.commands.machine.container_commands import run_container
@@ -133,7 +135,7 @@ def _plan(context: Context, options: UpOptions, name: str) -> UpPlan:
     return plan
 
 
-async def _running(context: Context, directory: Path) -> dict[str, ServiceSpec]:
+async def _running(context: Context, directory: Path) -> dict[str, Service]:
     """What runs there, by name; nothing where no cluster runs or answers."""
     from swarmtui.commands.query.views import fetch
 
@@ -142,21 +144,22 @@ async def _running(context: Context, directory: Path) -> dict[str, ServiceSpec]:
     try:
         async with context.machine.connect(directory) as cluster:
             context.found = cluster
-            return {service.name: service.spec for service in (await fetch(context, "service")).services}
+            return {service.name: service for service in (await fetch(context, "service")).services}
     except Exception as error:
         if exit_code_of(error) is None:
             raise
         return {}
 
 
-def _service(name: str, described: dict[str, ServiceSpec], there: dict[str, ServiceSpec]) -> ServiceSpec:
-    """As its tasks have it, unless the file says something else by now."""
+def _service(name: str, described: dict[str, ServiceSpec], there: dict[str, Service]) -> ServiceSpec:
+    """The spec that `up` would give the service: the file's, with the manual changes that the file has not overridden."""
     wanted, stands = described.get(name), there.get(name)
     if wanted is not None and stands is not None:
-        from swarmtui.commands.deploy.apply_file import is_applied
+        from swarmtui.commands.deploy.apply_file import change_of
 
-        return stands if is_applied(wanted, stands) else wanted
-    found = wanted or stands
+        change = change_of(stands, wanted)
+        return change.wanted if change is not None else stands.spec
+    found = stands.spec if stands is not None else wanted
     if found is None:
         from swarmtui.parsing.tables import nearest
 

@@ -112,7 +112,7 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
 
 
 async def release_held(context: Context) -> None:
-    """Let the services of a restored or copied cluster run, also those that an interrupted `up` left waiting."""
+    """Let the services that waited for the file run, also those that an interrupted `up` left waiting."""
     for service in (await fetch(context, "service")).services:
         if service.held:
             await _change(context, service, lambda now: attrs.evolve(now, held=False))

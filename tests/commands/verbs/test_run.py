@@ -86,6 +86,9 @@ async def test_a_running_service_is_taken_as_it_was_changed_by_hand_unless_the_f
     command = "-- sh -c 'echo $COLOR > said'"
     await order(f"run web {command}")
     assert said.read_text() == "red\n"
+    describe(tmp_path, free_port())
+    await order(f"run web {command}")
+    assert said.read_text() == "red\n"
     describe(tmp_path, port, "yellow")
     await order(f"run web {command}")
     assert said.read_text() == "yellow\n"
