@@ -21,7 +21,8 @@ SERVICE = "swarmtui.service"  # for people
 
 COMPOSE_PROJECT = "com.docker.compose.project"
 COMPOSE_VOLUME, COMPOSE_NETWORK = "com.docker.compose.volume", "com.docker.compose.network"  # the key in the file
-COMPOSE_HASH = "com.docker.compose.config-hash"  # of a container that Compose itself created
+# One of these is on a container that Docker Compose or podman-compose itself created.
+COMPOSE_HASHES = frozenset({"com.docker.compose.config-hash", "io.podman.compose.config-hash"})
 
 
 class Owner(enum.Enum):

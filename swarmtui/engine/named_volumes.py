@@ -21,7 +21,7 @@ import attrs
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import (
     CLUSTER,
-    COMPOSE_HASH,
+    COMPOSE_HASHES,
     COMPOSE_PROJECT,
     COMPOSE_VOLUME,
     Owner,
@@ -97,7 +97,7 @@ async def refuse_if_in_use(engine: Engine, manifest: Manifest, volumes: Iterable
             if user["State"] not in ("running", "paused", "restarting") or labels.get(CLUSTER) == manifest.id:
                 continue
             # An image that Compose built passes the project's label on to every container.
-            project = labels.get(COMPOSE_PROJECT) if COMPOSE_HASH in labels else None
+            project = labels.get(COMPOSE_PROJECT) if COMPOSE_HASHES.intersection(labels) else None
             if is_composes or project == manifest.compose_project:
                 stop = f"docker compose -p {project} down" if project else f"docker stop {container}"
                 raise EngineRefused(
