@@ -54,11 +54,16 @@ def test_stopped_containers_stay_until_rm_or_down(cluster: RealCluster, engine: 
 
     cluster.environment["DOCKER_HOST"] = engine.address
     (cluster.directory / "token").write_text("secret")
-    tests = box("echo report > /tmp/junit.xml; exit 3", secrets=["token"], depends_on=["db"])
-    compose(cluster, {"db": box(), "tests": tests}, secrets={"token": {"file": "token"}})
+    tests = box("echo report > /tmp/junit.xml; exit 3", secrets=["token"], depends_on=["web"])
+    compose(cluster, {"db": box(), "web": box(depends_on=["db"]), "tests": tests}, secrets={"token": {"file": "token"}})
     cluster.run("stop", "db")
     cluster.run("up", "--exit-code-from", "tests", expect=3)
-    assert (containers(), containers("-a"), is_held(cluster.data)) == (0, 2, False)
+    assert (containers(), containers("-a"), is_held(cluster.data)) == (0, 3, False)
+    states = {
+        row["Service"]: row["CurrentState"].split()[0] for row in cluster.run("ps", "-a", "--format", "json").json
+    }
+    assert states == {"db": "Shutdown", "web": "Shutdown", "tests": "Failed"}
+    cluster.run("rm", "-f", "web")
     cluster.run("cp", "tests:/tmp/junit.xml", ".")
     assert (cluster.directory / "junit.xml").read_text() == "report\n"
     assert not list(cluster.data.glob("nodes/*/tasks/*/secrets"))

@@ -106,5 +106,13 @@ class LastRun:
         node = self._node_names.get(task.node_id)
         stored = TaskDirectory(Layout(self.directory).node(node).tasks, task.id).load_status() if node else None
         if stored is not None and stored.state.is_terminal:
-            return attrs.evolve(stored, pid=0, image_id=task.status.image_id, container_id=task.status.container_id)
+            # The shutdown stopped it, so its exit is no failure. The managers record it in the same way.
+            return attrs.evolve(
+                stored,
+                state=TaskState.SHUTDOWN,
+                error="",
+                pid=0,
+                image_id=task.status.image_id,
+                container_id=task.status.container_id,
+            )
         return TaskStatus(TaskState.SHUTDOWN, task.status.timestamp)  # it never started, or was killed with its node
