@@ -206,7 +206,9 @@ class Project:
         service = self._service(name)
         require(service.previous and self.wanted(name))
         assert service.previous
+        undone = service.spec
         self._change(name, service.previous, service.applied)
+        service.previous = undone
         service.fallback = None  # A rollback that fails pauses.
         return OK if self._launch(name) else FAILED
 
@@ -340,11 +342,12 @@ class Project:
 
     def _change(self, name: str, spec: Spec, applied: Spec) -> None:
         service = self.services[name]
+        # A rollback skips a version whose update did not complete. The model does not follow it further back.
+        previous = None if service.fallback or service.broken else service.spec
         if service.is_server:
-            # The manual does not say which version a rollback restores after two updates without a verdict.
             require(not (service.fallback and service.definition.rolls_back and spec.bad))
             service.fallback = (service.spec, service.applied)
-        service.previous, service.spec, service.applied = service.spec, spec, applied
+        service.previous, service.spec, service.applied = previous, spec, applied
         self.promise.touched.add(name)
 
     def _launch(self, name: str) -> bool:

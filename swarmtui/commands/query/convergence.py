@@ -32,7 +32,7 @@ class Convergence:
     slots: tuple[SlotProgress, ...]
     running: int
     wanted: int
-    surplus: int  # tasks that still run and are wanted no more
+    surplus: int  # tasks that still start or run, and are wanted no more
     unplaceable: int = 0
     stuck: tuple[str, ...] = ()
     ended: int = 0
@@ -93,7 +93,7 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
     for name in sorted(by_slot, key=natural):
         wanted_here = [task for task in by_slot[name] if task.desired_state <= TaskState.RUNNING]
         surplus += sum(
-            task.status.state is TaskState.RUNNING and task.desired_state > TaskState.RUNNING for task in by_slot[name]
+            TaskState.STARTING <= task.status.state <= TaskState.RUNNING < task.desired_state for task in by_slot[name]
         )
         if not wanted_here:
             newest = max(by_slot[name], key=lambda task: task.spec_version)  # the log's order, not a clock's

@@ -248,3 +248,12 @@ def test_a_global_task_that_waits_for_its_own_node_is_not_stuck():
     stopping = attrs.evolve(NODES[0], status=NodeStatus(NodeState.DISCONNECTED))
     assert convergence_of(agent, [waiting], [stopping]).stuck == ()
     assert convergence_of(agent, [waiting], NODES).stuck == ("no suitable node",)
+
+
+def test_a_task_that_is_still_starting_must_stop_before_a_scale_down_is_over():
+    tasks = [
+        task(1, TaskState.RUNNING),
+        task(2, TaskState.RUNNING),
+        task(3, TaskState.STARTING, desired=TaskState.REMOVE),
+    ]
+    assert not convergence_of(WEB, tasks, NODES).is_reached
