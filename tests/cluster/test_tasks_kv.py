@@ -24,6 +24,7 @@ SCRIPT = f"""
 {SWARMTUI} kv put from-task hello
 {SWARMTUI} lock mine -- {SWARMTUI} kv put under-lock hello
 {SWARMTUI} service ls 2> refused; echo $$? >> refused
+{SWARMTUI} service create --name more -- true 2>> refused; echo $$? >> refused
 {SWARMTUI} node update --availability drain n1 2>> refused; echo $$? >> refused
 {SWARMTUI} kv put finished yes
 sleep 300
@@ -36,8 +37,10 @@ def test_a_task_reads_and_writes_kv_and_nothing_else(cluster: RealCluster):
     assert cluster.run("kv", "get", "from-task").stdout.strip() == "hello"
     assert cluster.run("kv", "get", "under-lock").stdout.strip() == "hello"
     refused = (cluster.directory / "refused").read_text()
-    assert refused.count("a task can only read kv, not ") == 2
-    assert refused.splitlines()[1::2] == ["1", "1"]
+    assert "a task can only read kv, not service" in refused
+    assert "a task can only write kv, not service" in refused
+    assert refused.splitlines()[1::2] == ["1", "1", "1"]
+    assert "a task may only use the keys and locks of its cluster" in refused
     events = [json.loads(line) for line in cluster.run("events", "--no-follow", "--format", "json").stdout.splitlines()]
     assert any(event["kind"] == "refused" and "a task on n" in event["text"] for event in events)
     assert {row["Availability"] for row in cluster.run("node", "ls", "--format", "json").json} == {"Active"}

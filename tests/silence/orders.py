@@ -39,6 +39,8 @@ class Names:
         """Words for a parameter that must be given. What would be destroyed is not there."""
         if command.risk is Risk.DESTROYS and parameter.completes in (Completes.NODE, Completes.SERVICE):
             return ["nobody"]
+        if command.name == ("restart",):  # of a real task, it waits for the replacement
+            return ["nobody"]
         if parameter.completes is Completes.NODE:
             return [self.worker] if parameter.name != "target" else ["leader"]
         match parameter.completes, parameter.name:

@@ -8,13 +8,14 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.listings import number_words
-from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import slot_ports
 from swarmtui.wire.host_calls import HostReport, PublishedPort
 
 
 async def say_assigned_ports(context: Context) -> None:
     """Names the `PORT` of each Procfile line, which no file of the project shows."""
+    from swarmtui.commands.query.views import fetch  # loads trio, which the console's first frame does without
+
     services = (await fetch(context, "service")).services
     assigned = sorted((slot_ports(service.spec), service.name) for service in services if not service.stopped)
     if words := [f"{name} {number_words(ports)}" for ports, name in assigned if ports]:
