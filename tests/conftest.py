@@ -21,7 +21,7 @@ from hypothesis.internal.conjecture import providers
 
 pytest_plugins = ["tests.required", "tests.docker_swarm.fake_engine", "tests.docker_swarm.real_swarm"]
 
-WAITING = ("machines", "promises", "host", "console", "agent", "commands", "cli", "cluster", "client")
+WAITING = ("sequences", "machines", "promises", "host", "console", "agent", "commands", "cli", "cluster", "client")
 COMPUTING = ("sim", "manager", "fuzz", "store", "objects")
 YOUNG_OBJECTS_MAX = 50_000  # with Python's 700 a tenth of a worker's time is the search for garbage
 

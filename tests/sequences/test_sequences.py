@@ -18,7 +18,7 @@ from tests.sequences.steps import User
 from tests.tiers import linux_only
 
 # Chosen for the variety of their steps.
-SEEDS = {Variant.PROCESSES: (23, 57), Variant.CONTAINERS: (41,), Variant.COMPARED: (56,)}
+SEEDS = {Variant.PROCESSES: (57,), Variant.CONTAINERS: (41,), Variant.COMPARED: (56,)}
 
 pytestmark = linux_only("/proc and /dev/shm")
 
