@@ -27,7 +27,7 @@ SPAWN = {"n": 1, "do": "spawn", "task": "t", "argv": ["/bin/ls", "/proc/self/fd"
 @linux_only("/proc")
 def test_a_launcher_starts_from_memory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, has_memfd: bool) -> None:
     if not has_memfd:
-        monkeypatch.delattr(os, "memfd_create")
+        monkeypatch.delattr(os, "memfd_create", raising=False)  # some builds of Python lack it
     launcher_program.compiled()
     monkeypatch.setattr(launcher_program, "PACKAGE_PARENT", tmp_path)
     ours, theirs = socket.socketpair()
