@@ -73,6 +73,9 @@ def _warm_sockets() -> list[str]:
 
 def _is_watched() -> bool:
     """By a debugger, a profiler or whoever uses `python -i` or `-X`: they are to see the command, not us."""
+    monitoring = getattr(sys, "monitoring", None)  # from Python 3.12 on, cProfile and debuggers use this instead
+    if monitoring and (monitoring.get_tool(monitoring.PROFILER_ID) or monitoring.get_tool(monitoring.DEBUGGER_ID)):
+        return True
     return bool(sys.flags.inspect or sys._xoptions or sys.gettrace() or sys.getprofile())
 
 

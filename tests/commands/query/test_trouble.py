@@ -106,7 +106,7 @@ def at_each_look(cluster: FakeCluster, play: Callable[[FakeCluster], None]) -> N
 async def test_up_fails_at_once_where_a_service_crashes_again_and_again(order, empty, tmp_path, autojump_clock):
     """It said that all is up: at any moment a task that has just been started runs."""
     (tmp_path / "cluster.toml").write_text(FILE)
-    empty.after_connect = lambda cluster: crash_after(cluster, 8, times=4)
+    empty.after_connect = lambda cluster: crash_after(cluster, 9, times=4)
     with pytest.raises(SomeFailed):
         await order("up -d")
     assert texts(order.out)[-2:] == [
