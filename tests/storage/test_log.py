@@ -27,7 +27,6 @@ from swarmtui.storage.errors import (
 )
 from swarmtui.storage.files import REAL
 from swarmtui.storage.log import RaftStorage
-from tests.tiers import linux_only
 
 if TYPE_CHECKING:
     from .conftest import Node
@@ -445,7 +444,7 @@ def test_a_real_disk(tmp_path: Path, node: Node) -> None:
 
 
 @pytest.mark.parametrize("answer", ["all", "some", "none", errno.EOPNOTSUPP, errno.EINVAL, errno.ENOSYS])
-@linux_only("RWF_DSYNC")
+@pytest.mark.skipif(not hasattr(os, "RWF_DSYNC"), reason="this system or build of Python has no RWF_DSYNC")
 def test_a_frame_is_durable_whether_or_not_the_system_can_write_and_sync_in_one(
     tmp_path: Path, node: Node, monkeypatch: pytest.MonkeyPatch, answer: str | int
 ) -> None:
@@ -475,7 +474,7 @@ def test_a_frame_is_durable_whether_or_not_the_system_can_write_and_sync_in_one(
     again.close()
 
 
-@linux_only("RWF_DSYNC")
+@pytest.mark.skipif(not hasattr(os, "RWF_DSYNC"), reason="this system or build of Python has no RWF_DSYNC")
 def test_an_error_of_the_one_call_is_the_disks(tmp_path: Path, node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     def pwritev(*arguments: object) -> int:
         raise OSError(errno.EIO, os.strerror(errno.EIO))
