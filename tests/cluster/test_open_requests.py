@@ -53,7 +53,7 @@ def is_drained(real: RealCluster, port: int) -> bool:
 @pytest.mark.parametrize(
     ("stop", "undo"),
     [
-        ("service update -d --env-add V=2 web", ""),
+        ("service update --env-add V=2 web", ""),
         ("restart -y web.1", ""),
         ("service scale -d web=0", "service scale -d web=1"),
         ("stop -y web", "start web"),
@@ -85,3 +85,13 @@ def test_a_connection_that_stays_open_does_not_keep_a_task_running(cluster: Real
         assert client.recv(100) == b"ready"
         cluster.run("stop", "-y", "web")
         assert client.recv(100) == b""
+
+
+def test_one_task_is_not_restarted_while_an_update_monitors_it(cluster: RealCluster) -> None:
+    (cluster.directory / "server.py").write_text(SERVER)
+    cluster.up(FILE.format(port=free_port()))
+    old = cluster.running("web")
+    cluster.run("service", "update", "-d", "--env-add", "V=2", "--update-monitor", "10m", "web")
+    new = wait_for("the new task", lambda: (now := cluster.running("web")) != old and now)
+    assert "web is being updated" in cluster.run("restart", "-y", "web.1", expect=1).stderr
+    assert cluster.running("web") == new

@@ -65,6 +65,12 @@ def _scale_only(call: Call) -> None:
         call.comparable = call.after.services["web"].spec == call.after.in_file("web", "dev")
 
 
+def _scale_waits(call: Call) -> None:
+    """Compose's `scale` has no --wait, and succeeds with a version that crashes."""
+    if call.verb == "scale" and call.after.wanted("web") and call.after.services["web"].broken:
+        call.same_code = False
+
+
 def _keep_files(call: Call) -> None:
     if call.verb == "up" and call.after.production:
         call.files = list(WITH_PRODUCTION)
@@ -101,6 +107,7 @@ DIFFERENCES = (
     Difference(COMMANDS, "can leave old replicas running", _nothing),
     Difference(COMMANDS, "The next `up` keeps this number", _keep_scale),
     Difference(COMMANDS, "Does not apply changes to the file", _scale_only),
+    Difference(COMMANDS, "exits with 1 if they fail", _scale_waits),
     Difference(COMMANDS, "keeps the files of its first `up`", _keep_files),
     Difference(COMMANDS, "apply to the whole cluster", _whole_cluster),
     Difference(COMMANDS, "exit with code 4", _need_cluster),

@@ -49,6 +49,7 @@ from swarmtui.commands.waiting.all_services import for_all_services
 from swarmtui.commands.waiting.stop_start import start_ended, start_service, stop_service, until_replaced
 from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.updates import Phase, phase_of
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.task_calls import SignalTask
 
@@ -147,6 +148,8 @@ async def _signal(context: Context, view: View | None, target: TaskTarget | Serv
         tasks = current_tasks(view, target.service) if action == "start" else live_tasks(view, target)
     else:
         tasks = [target.task if action == "start" else live_task(view, target)]
+        if action == "restart":
+            _refuse_during_update(view, tasks[0])
     names = node_names(view)
     if action == "start":
         _check_started(target, tasks)
@@ -157,6 +160,15 @@ async def _signal(context: Context, view: View | None, target: TaskTarget | Serv
         await _signal_task(context, task, names, "stop" if action == "restart" else action)
         if action == "restart":
             await until_replaced(context, task)
+
+
+def _refuse_during_update(view: View, task: Task) -> None:
+    """One task is restarted by a signal. An update would count that exit as a failure, and pause or roll back."""
+    for service in view.services:
+        if service.id == task.service_id and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK):
+            raise CommandFailed(
+                f"{service.name} is being updated; wait for that, or restart all its tasks with: swarmtui restart {service.name}"
+            )
 
 
 async def _changes_service(context: Context, view: View, service: Service, action: str) -> bool:
