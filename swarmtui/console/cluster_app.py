@@ -16,6 +16,7 @@ from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.backend import Backend
 from swarmtui.console.clock import Clock
 from swarmtui.console.cluster_screen import ClusterScreen
+from swarmtui.console.drawing.ink import needs_ascii, one_line, shorten, to_ascii
 from swarmtui.console.feed import Buffer
 from swarmtui.console.history.recorder import Recorder, log_ends
 from swarmtui.console.history.travel import Travel
@@ -25,7 +26,6 @@ from swarmtui.console.listener import EVERYTHING, Listener
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation
 from swarmtui.console.model.picture import Picture
-from swarmtui.console.panes.ink import needs_ascii, one_line, shorten, to_ascii
 from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_diff import ScreenDiff

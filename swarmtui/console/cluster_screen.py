@@ -19,7 +19,6 @@ from swarmtui.console.model.picture import Connection
 from swarmtui.console.panes.banner import BannerLine
 from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.event_stream import EventStream
-from swarmtui.console.panes.ink import INKS
 from swarmtui.console.panes.key_bar import KeyBar
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.log_grid import LogGrid
@@ -48,7 +47,6 @@ class ClusterScreen(Screen[None]):
         # With priority, as the orders: K behind an arrow key is meant for the row that the arrow leads to.
         *(Binding(key, action, show=False, priority=True) for key, action in MOVE_KEYS),
     ]
-    COMPONENT_CLASSES: ClassVar[set[str]] = {f"ink--{name}" for name in INKS}
 
     def __init__(self, layout: Layout = Layout.RAFT) -> None:
         super().__init__()

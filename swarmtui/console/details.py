@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from textwrap import TextWrapper
 
+from swarmtui.console.drawing.ink import one_line
 from swarmtui.console.keys.commands import Target
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.panes.columns import usage_values
-from swarmtui.console.panes.ink import one_line
 from swarmtui.console.panes.task_list import task_look
 from swarmtui.objects.records import Service
 from swarmtui.util.durations import clock_text, elapsed

@@ -10,8 +10,9 @@ from pathlib import Path
 
 import platformdirs
 from textual.app import App
+from textual.theme import Theme
 
-from swarmtui.console.theming import DEFAULT_THEME, Themes, load_themes
+from swarmtui.console.theming import DEFAULT_THEME, Themes, has_256_colours, in_256_colours, load_themes
 
 
 class ThemeSwitcher:
@@ -33,7 +34,7 @@ class ThemeSwitcher:
         app = self._app
         self._themes = load_themes()
         for theme in self._themes.themes:
-            app.register_theme(theme)
+            self._register(theme)
         for name in (_remembered(), DEFAULT_THEME):
             if name in self._themes.names:
                 app.set_reactive(App.theme, name)  # without watchers: there are none yet
@@ -58,6 +59,9 @@ class ThemeSwitcher:
         else:
             self._app.notify(f"unknown theme {name!r}; available: {', '.join(self._themes.names)}", severity="warning")
 
+    def _register(self, theme: Theme) -> None:
+        self._app.register_theme(in_256_colours(theme) if has_256_colours(self._app) else theme)
+
     def _read(self) -> None:
         self._themes = load_themes()
         self.warn_of_bad_files()
@@ -68,7 +72,7 @@ class ThemeSwitcher:
             self._app.notify("\n".join(self._themes.problems), severity="warning", title="Ignored theme")
 
     def _apply(self, name: str) -> None:
-        self._app.register_theme(next(theme for theme in self._themes.themes if theme.name == name))
+        self._register(next(theme for theme in self._themes.themes if theme.name == name))
         if self._app.theme == name:
             self._app.refresh_css(animate=False)
         self._app.theme = name

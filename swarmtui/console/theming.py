@@ -6,15 +6,19 @@ In a wheel the files lie beside this module; in a checkout they are the reposito
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Iterable, Iterator, Mapping
 from importlib import resources
 from pathlib import Path
+from typing import Any
 
 import attrs
 import platformdirs
+from textual.app import App
 from textual.color import Color, ColorParseError
 from textual.theme import Theme
 
+from swarmtui.console.drawing.styles import nearest_of_256
 from swarmtui.parsing.suggestions import did_you_mean
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.parsing.text_files import decode_text, foreign_byte
@@ -24,25 +28,25 @@ from swarmtui.parsing.user_files import read_user_file
 DEFAULT_THEME = "dark"
 REQUIRED_COLOURS = ("primary", "foreground", "background", "surface", "panel", "warning", "error", "success", "accent")
 VARIABLE_DEFAULTS: Mapping[str, str] = {
-    "role-leader": "#f2e9d0",
+    "role-leader": "#7fd99a",
     "role-follower": "#aab3bd",
     "role-candidate": "#e6b455",
     "role-down": "#ec7a84",
     "role-paused": "#e6b455",
     "role-unsure": "#e6b455",
-    "quiet": "#8e99a5",
+    "quiet": "#96a1ad",
     "faint": "#39424c",
     "chip": "#262e37",
     "chip-ink": "#c6ced8",
     "alert-ink": "#0d1014",
-    "cursor": "#222b36",
+    "cursor": "#1c3050",
     "term-ink": "#0d1014",
-    "term-0": "#aa8def",
-    "term-1": "#47baca",
-    "term-2": "#dca3dc",
-    "term-3": "#aec1ce",
-    "term-4": "#dc86c2",
-    "term-5": "#2da5e1",
+    "term-0": "#dd6bf5",
+    "term-1": "#d5e0ea",
+    "term-2": "#3fd0d4",
+    "term-3": "#a08cff",
+    "term-4": "#ff94cc",
+    "term-5": "#4aa8ff",
     **{
         f"service-{number}": colour
         for number, colour in enumerate(
@@ -148,3 +152,15 @@ def load_themes(files: Iterable[tuple[str, str | OSError]] | None = None) -> The
             themes[theme.name] = theme
     order = sorted(themes, key=lambda name: (name != DEFAULT_THEME, name))
     return Themes(tuple(themes[name] for name in order), tuple(problems))
+
+
+def has_256_colours(app: App[Any]) -> bool:
+    return app.console.color_system == "256"
+
+
+def in_256_colours(theme: Theme) -> Theme:
+    """The theme with grounds that such a terminal shows as they are meant."""
+    grounds: dict[str, Any] = {
+        name: nearest_of_256(Color.parse(getattr(theme, name))).hex for name in ("background", "surface", "panel")
+    }
+    return dataclasses.replace(theme, **grounds)

@@ -10,13 +10,13 @@ from hypothesis import strategies as st
 
 from swarmtui.commands.framework.quorum import Health, Quorum
 from swarmtui.console.actions.risk import judge
+from swarmtui.console.drawing.ink import Pen, fit
 from swarmtui.console.keys.commands import Order
 from swarmtui.console.model.faults import largest_side
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.lanes import Lane, lane_cells
 from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.panes.ink import Pen, fit
 from swarmtui.objects.membership import majority
 from swarmtui.wire.node_calls import LogLine, LogLines
 from tests.console.fake_cluster import FakeCluster

@@ -10,12 +10,12 @@ from rich.cells import cell_len
 from textual.events import Key
 
 from swarmtui.commands.framework.effects import Effect, Ending, Voters
+from swarmtui.console.drawing.ink import fit_name, one_line
 from swarmtui.console.keys.commands import Order, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_book import Cell, LogRow
 from swarmtui.console.model.picture import FaultRow
-from swarmtui.console.panes.ink import fit_name, one_line
 from swarmtui.console.panes.log_grid import ENTRY_WIDTH_FAIR, LogGrid, log_line
 from swarmtui.console.panes.status_line import together
 from swarmtui.interpreter.answer import Answer

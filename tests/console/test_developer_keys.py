@@ -8,11 +8,11 @@ import pytest
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.console.actions import programs
 from swarmtui.console.actions.answers import sentences
+from swarmtui.console.drawing.ink import needs_ascii
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.keys.user_keys import parse_own_keys
 from swarmtui.console.layouts import Layout, first_layout
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
-from swarmtui.console.panes.ink import needs_ascii
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer

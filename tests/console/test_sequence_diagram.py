@@ -1,6 +1,6 @@
 """The sequence diagram's arrows, events and labels."""
 
-from swarmtui.console.panes.ink import to_ascii
+from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram
 
 

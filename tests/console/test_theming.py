@@ -2,14 +2,25 @@
 
 from __future__ import annotations
 
+import itertools
+import math
 import os
 from pathlib import Path
 
 import pytest
-from textual.color import Color
+from textual.color import Color, rgb_to_lab
 
-from swarmtui.console.panes.ink import INKS
-from swarmtui.console.theming import DEFAULT_THEME, BrokenTheme, load_themes, parse_theme, theme_files
+from swarmtui.console.drawing.styles import CELL_STRENGTH, INKS, nearest_of_256, style_of
+from swarmtui.console.theming import (
+    DEFAULT_THEME,
+    REQUIRED_COLOURS,
+    VARIABLE_DEFAULTS,
+    BrokenTheme,
+    in_256_colours,
+    load_themes,
+    parse_theme,
+    theme_files,
+)
 
 SHIPPED = {"dark", "light", "paper", "high-contrast", "colour-blind", "mono"}
 READ_AT_ONCE = ("role-leader", "role-follower", "role-candidate", "role-down", "role-paused", "role-unsure")
@@ -75,7 +86,7 @@ def test_what_is_read_has_contrast_on_every_ground_that_it_stands_on(name: str) 
         for number in range(8):
             assert contrast(values[f"service-{number}"], ground) >= 4.5, (number, ground)
     for number in range(6):
-        cell = Color.parse(theme.background).blend(Color.parse(values[f"term-{number}"]), cell_strength()).hex
+        cell = Color.parse(theme.background).blend(Color.parse(values[f"term-{number}"]), CELL_STRENGTH).hex
         assert contrast(theme.foreground, cell) >= wanted, number
         assert contrast(cell, theme.background) >= 1.4, number  # filled is told from bare
 
@@ -89,12 +100,6 @@ def test_red_yellow_and_green_mean_states_and_nothing_else(name: str) -> None:
         colour = Color.parse(value)
         hue, saturation = colour.hsl.h * 360, colour.hsv.s
         assert saturation < 0.2 or 170 <= hue <= 330, (name, key, value)
-
-
-def cell_strength() -> float:
-    """How much of a term's colour a committed cell of the log carries."""
-    sheet = (Path(__file__).parents[2] / "swarmtui/console/console.tcss").read_text()
-    return int(sheet.split(".ink--term-0-cell { background: $term-0 ")[1].split("%")[0]) / 100
 
 
 @pytest.mark.parametrize(
@@ -178,10 +183,26 @@ def test_a_users_theme_is_found_and_replaces_one_of_the_same_name(
     assert "broken" in themes.problems[0]
 
 
-def test_every_ink_has_a_rule_and_no_rule_has_a_colour_of_its_own() -> None:
+def test_every_ink_is_derived_from_the_colours_that_a_theme_must_have() -> None:
+    variables = {**VARIABLE_DEFAULTS, **dict.fromkeys(REQUIRED_COLOURS, "#123456")}
+    assert all(style_of(ink, variables) for ink in INKS)
+
+
+@pytest.mark.parametrize("name", sorted(SHIPPED - {"mono"}))
+@pytest.mark.parametrize("shown", [lambda colour: colour, nearest_of_256], ids=["true colour", "256 colours"])
+def test_all_terms_have_clearly_different_colours(name: str, shown) -> None:
+    values = next(theme for theme in load_themes().themes if theme.name == name).variables
+    colours = {number: rgb_to_lab(shown(Color.parse(values[f"term-{number}"]))) for number in range(6)}
+    for one, other in itertools.combinations(colours, 2):
+        assert math.dist(colours[one], colours[other]) >= 20, (one, other)
+
+
+def test_a_dark_grey_ground_stays_grey_in_256_colours() -> None:
+    assert in_256_colours(load_themes().themes[0]).panel == "#1C1C1C"
+
+
+def test_the_style_sheet_has_no_colour_of_its_own() -> None:
     sheet = (Path(__file__).parents[2] / "swarmtui/console/console.tcss").read_text()
-    for ink in INKS:
-        assert f".ink--{ink} " in sheet, ink
     assert "#" not in "".join(line.split("color:")[1] for line in sheet.splitlines() if "color:" in line)
 
 

@@ -7,9 +7,9 @@ from collections.abc import Callable
 
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.console.cluster_app import ClusterApp
+from swarmtui.console.drawing.ink import one_line
 from swarmtui.console.model.node_condition import LOOKS
 from swarmtui.console.model.row_filter import row_filter
-from swarmtui.console.panes.ink import one_line
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.terminal.clipboard import copy_text

@@ -13,10 +13,11 @@ from textual.binding import Binding, BindingType
 from textual.events import Mount, Resize
 from textual.widgets import Static
 
+from swarmtui.console.drawing.ink import Line, to_ascii
+from swarmtui.console.drawing.styles import style_of
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import FRAME
 from swarmtui.console.panes.election_rows import election_rows, participants
-from swarmtui.console.panes.ink import Line, to_ascii
 from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
@@ -57,7 +58,7 @@ class ElectionPage(TextPage):
     def _styled(self, line: Line) -> Text:
         styled = Text()
         for text, ink in line:
-            style = self.app.screen_stack[0].get_component_rich_style(f"ink--{ink}", partial=True) if ink else None
+            style = style_of(ink, self.app.theme_variables) if ink else None
             styled.append(to_ascii(text) if self.ascii_only else text, style)
         return styled
 

@@ -11,8 +11,8 @@ from textual.containers import VerticalScroll
 from textual.markup import escape
 from textual.widgets import Static
 
+from swarmtui.console.drawing.ink import one_line, to_ascii
 from swarmtui.console.modals.dialog import Dialog
-from swarmtui.console.panes.ink import one_line, to_ascii
 from swarmtui.console.terminal.clipboard import copy_text
 
 TEXT_LINES_MAX = 2000

@@ -68,7 +68,7 @@ CONDITION_OF_RAFT_ROLE: Mapping[str, NodeCondition] = {
 
 @attrs.frozen
 class Look:
-    """How a state is shown: a glyph of one cell, a word and the name of an ink (see panes/ink.py)."""
+    """How a state is shown: a glyph of one cell, a word and the name of an ink (see drawing/ink.py)."""
 
     glyph: str
     word: str

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from swarmtui.commands.framework.quorum import Health
 from swarmtui.commands.query.headline import Cause
+from swarmtui.console.drawing.ink import Span, shorten
 from swarmtui.console.model.picture import Connection, Picture
-from swarmtui.console.panes.ink import Span, shorten
 
 HEALTH_LOOKS = {
     Health.UNKNOWN: ("?", "quiet-fill"),

@@ -6,8 +6,8 @@ import re
 import textwrap
 from collections.abc import Sequence
 
+from swarmtui.console.drawing.ink import Line, Pen, one_line, shorten
 from swarmtui.console.model.picture import Connection
-from swarmtui.console.panes.ink import Line, Pen, one_line, shorten
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 from swarmtui.util.durations import clock_text

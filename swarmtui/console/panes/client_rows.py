@@ -8,7 +8,7 @@ from rich.cells import cell_len
 
 from swarmtui.commands.framework.request_log import Request, RequestState
 from swarmtui.commands.teaching.node_values import NodeValues
-from swarmtui.console.panes.ink import Line, Pen, Span, one_line, shorten
+from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, shorten
 
 TALL_ROWS = 3
 KEY_LETTERS_MAX = 16

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import attrs
 
+from swarmtui.console.drawing.ink import Pen, Span
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import TaskRow
-from swarmtui.console.panes.ink import Pen, Span
 
 LOCAL_ONLY = ("cpu", "memory", "restarts", "pid", "port", "address", "path")  # a Docker manager does not report these
 NOT_MEASURED = {"cpu": -1.0, "memory": -1.0}  # sorts below every measured value

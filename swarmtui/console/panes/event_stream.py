@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from swarmtui.console.drawing.ink import Line, Pen
 from swarmtui.console.model.event_book import EVENTS_MAX, event_columns, matching, seen_text
-from swarmtui.console.panes.ink import Line, Pen
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event

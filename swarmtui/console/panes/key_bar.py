@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from textual import events
 
+from swarmtui.console.drawing.ink import Line, Pen, one_line, shorten
 from swarmtui.console.keys.commands import Target
 from swarmtui.console.keys.table import (
     CHANGE_KEYS,
@@ -20,7 +21,6 @@ from swarmtui.console.keys.table import (
 from swarmtui.console.keys.user_keys import OwnKey, shown_key
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.services import ServiceState
-from swarmtui.console.panes.ink import Line, Pen, one_line, shorten
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.list_pane import LEFT_BUTTON
 from swarmtui.console.view import View

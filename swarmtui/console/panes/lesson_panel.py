@@ -9,9 +9,9 @@ from textual.containers import Vertical
 from textual.widgets import Input
 
 from swarmtui.commands.teaching.player import Player
+from swarmtui.console.drawing.ink import Line, Pen, one_line, rule
 from swarmtui.console.layouts import TALL
 from swarmtui.console.panes.client_rows import client_rows
-from swarmtui.console.panes.ink import Line, Pen, one_line, rule
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 from swarmtui.lessons.course import Course

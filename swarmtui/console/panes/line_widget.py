@@ -8,7 +8,9 @@ from textual.geometry import Region, Size
 from textual.strip import Strip
 from textual.widget import Widget
 
-from swarmtui.console.panes.ink import LITERAL_INK, Line, spans_up_to, to_ascii
+from swarmtui.console.drawing.ink import LITERAL_INK, Line, spans_up_to, to_ascii
+from swarmtui.console.drawing.styles import style_of
+from swarmtui.console.theming import has_256_colours
 from swarmtui.console.view import View
 
 
@@ -16,8 +18,7 @@ class LineWidget(Widget):
     """A widget whose content is `draw(view, width, height)`.
 
     `show(view)` is called by the one paint timer. It draws anew (cheap: text and names of inks), compares line by line
-    and asks Textual to paint only what differs. Inks are looked up at the screen, which alone carries their component
-    classes: on every widget they made each change of styles eleven times as dear.
+    and asks Textual to paint only what differs.
     """
 
     ALLOW_SELECT = False
@@ -98,26 +99,19 @@ class LineWidget(Widget):
         ground = self._ground(cursor, style)
         segments = []
         for text, ink in line:
-            if self.ascii:
-                text = to_ascii(text)
-            segments.append(Segment(text, ground + self._ink(ink) if ink else ground))
+            base = style if ink.startswith("frame") else ground  # the cursor ends at the frame
+            segments.append(Segment(to_ascii(text) if self.ascii else text, base + self._ink(ink) if ink else base))
         return Strip(segments)
 
     def _ground(self, cursor: bool, style: Style) -> Style:
-        if not cursor:
-            return style
-        return style + self._ink("cursor" if self.is_place else "cursor-idle")
+        return style + self._ink("cursor") if cursor and self.is_place else style
 
     def _ink(self, name: str) -> Style:
-        if name.startswith(LITERAL_INK):
-            return Style.parse(name.removeprefix(LITERAL_INK))
         style = self._inks.get(name)
         if style is None:
-            style = self.screen.get_component_rich_style(f"ink--{name}", partial=True)
-            ground = self.screen.get_component_styles(f"ink--{name}").background
-            if 0 < ground.a < 1:  # a partial style leaves the mixing to us
-                style += Style(bgcolor=(self.background_colors[1] + ground).rich_color)
-            self._inks[name] = style
+            style = style_of(name, self.app.theme_variables, has_256_colours=has_256_colours(self.app))
+            if not name.startswith(LITERAL_INK):  # programs can print millions of colours
+                self._inks[name] = style
         return style
 
     def notify_style_update(self) -> None:

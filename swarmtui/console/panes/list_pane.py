@@ -8,9 +8,9 @@ from typing import ClassVar
 
 from textual import events
 
+from swarmtui.console.drawing.ink import LITERAL_INK, Line, Pen, Span, one_line, rule, shorten
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.model.row_filter import row_filter
-from swarmtui.console.panes.ink import LITERAL_INK, Line, Pen, Span, one_line, rule, shorten
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.sorting import Sorting
 from swarmtui.console.view import View

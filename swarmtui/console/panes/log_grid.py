@@ -12,10 +12,10 @@ from typing import ClassVar
 
 import attrs
 
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit, one_line, term_ink
 from swarmtui.console.model.log_book import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.row_filter import row_filter
-from swarmtui.console.panes.ink import Line, Pen, Span, fit, one_line, term_ink
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
 

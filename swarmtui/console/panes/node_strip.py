@@ -8,11 +8,11 @@ from collections.abc import Sequence
 import attrs
 from textual.message import Message
 
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit, one_line, rule_stroke, service_ink, shorten, term_ink
 from swarmtui.console.model.lanes import LaneCell, lane_cells
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import TaskRow
-from swarmtui.console.panes.ink import Line, Pen, Span, fit, one_line, rule_stroke, service_ink, shorten, term_ink
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 from swarmtui.objects.states import Availability
@@ -280,7 +280,7 @@ def blocks(tasks: Sequence[TaskRow], width: int) -> list[Span]:
             text = f"{letter}{count}"
             if len(text) > room:
                 break
-            spans.append((text, service_ink(ink, fill=True)))
+            spans.append((text, service_ink(ink)))
             room -= len(text)
             if room:
                 spans.append((" ", ""))
@@ -292,7 +292,7 @@ def blocks(tasks: Sequence[TaskRow], width: int) -> list[Span]:
 def block(task: TaskRow) -> Span:
     if task.lost:
         return "✗", "down"
-    return task.letter, service_ink(task.ink, fill=True) if task.is_running else "quiet"
+    return task.letter, service_ink(task.ink) if task.is_running else "quiet"
 
 
 LANE_GLYPHS = {

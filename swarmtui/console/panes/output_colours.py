@@ -6,8 +6,8 @@ from functools import lru_cache
 
 from rich.text import Text
 
+from swarmtui.console.drawing.ink import LITERAL_INK, PLAIN, Span
 from swarmtui.console.model.output_book import OutputRow
-from swarmtui.console.panes.ink import LITERAL_INK, PLAIN, Span
 
 LINES_CACHED = 256  # more than a screen shows
 

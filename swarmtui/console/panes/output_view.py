@@ -11,9 +11,9 @@ from typing import ClassVar
 from rich.cells import chop_cells
 
 from swarmtui.commands.framework.docker_text import counted
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputRow
 from swarmtui.console.model.row_filter import row_filter
-from swarmtui.console.panes.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.panes.list_pane import MARGIN, SHIFT_LETTERS
 from swarmtui.console.panes.output_colours import coloured
 from swarmtui.console.panes.stream_pane import StreamPane

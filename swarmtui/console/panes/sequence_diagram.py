@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from swarmtui.console.panes.ink import PLAIN, Line, Pen, fit, one_line
+from swarmtui.console.drawing.ink import PLAIN, Line, Pen, fit, one_line
 
 LANE_WIDTH_MIN, LANE_WIDTH_MAX = 4, 14
 

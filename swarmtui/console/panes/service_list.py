@@ -5,11 +5,11 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import ClassVar
 
+from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, service_ink
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting, usage_of, usage_values, write_columns
-from swarmtui.console.panes.ink import Line, Pen, Span, one_line, service_ink
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
@@ -105,9 +105,7 @@ class ServiceList(ListPane):
     def row(self, position: int, width: int) -> Line:
         service = self.services[position]
         glyph, ink = look_of(service)
-        pen = (
-            Pen(width).write(*self.pointer(position)).write(service.letter, service_ink(service.ink, fill=True)).skip()
-        )
+        pen = Pen(width).write(*self.pointer(position)).write(service.letter, service_ink(service.ink)).skip()
         continues = position > self.top and self.services[position - 1].stack == service.stack
         stack = ("│" if service.stack else "", "faint") if continues else (service.stack or "–", "title")
         self._write_names(pen, stack, (service.short_name, "strong"))

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import TypeVar
 
 from swarmtui.commands.query.listings import natural
-from swarmtui.console.panes.ink import Span
+from swarmtui.console.drawing.ink import Span
 
 Row = TypeVar("Row")
 SortValues = Mapping[str, str | float]

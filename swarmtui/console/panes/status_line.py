@@ -8,10 +8,10 @@ import attrs
 
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.quorum import Health
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit, one_line, shorten, term_ink
 from swarmtui.console.model.picture import Connection, FaultRow, Picture
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.panes.badge import badge
-from swarmtui.console.panes.ink import Line, Pen, Span, fit, one_line, shorten, term_ink
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.service_list import look_of
 from swarmtui.console.panes.time_bar import past_span

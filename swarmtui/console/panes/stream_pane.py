@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from swarmtui.console.panes.ink import Span
+from swarmtui.console.drawing.ink import Span
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.view import View
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, rule_stroke
 from swarmtui.console.model.lanes import lane_cells
 from swarmtui.console.model.node_condition import LOOKS
 from swarmtui.console.model.picture import NodeRow, Picture
-from swarmtui.console.panes.ink import Line, Pen, Span, one_line, rule_stroke
 from swarmtui.console.panes.node_strip import NodeStrip, blocks, lane, strip_name
 from swarmtui.objects.states import Availability, NodeState
 

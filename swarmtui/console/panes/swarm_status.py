@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from swarmtui.console.drawing.ink import Line, Pen, one_line
 from swarmtui.console.model.picture import Connection
-from swarmtui.console.panes.ink import Line, Pen, one_line
 from swarmtui.console.panes.status_line import StatusLine, health_line, service_spans
 from swarmtui.console.view import View
 

@@ -6,7 +6,7 @@ from rich.cells import cell_len
 from textual import events
 from textual.message import Message
 
-from swarmtui.console.panes.ink import Line, Pen, Span, fit
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 
@@ -47,7 +47,7 @@ class TabRow(LineWidget):
         pen = Pen(width)
         for number, name in enumerate(self._names, 1):
             active = number == self.active
-            ink = ("title-focus" if self.is_pane_place else "tab-shown") if active else "tab"
+            ink = ("title-focus" if self.is_pane_place else "strong") if active else ""
             pen.write(f" {number}", ink if active else "key").write(f" {name} ", ink)
         return [pen.right(_fitted(right, pen.room - 1)).line()]
 

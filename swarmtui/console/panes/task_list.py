@@ -5,11 +5,11 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import ClassVar
 
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import Override, TaskRow, brief
 from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting, usage_of, usage_values, write_columns
-from swarmtui.console.panes.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
@@ -134,7 +134,7 @@ class TaskList(ListPane):
         if task.past:
             pen.write("  ")
         else:
-            pen.write(task.letter, service_ink(task.ink, fill=task.is_running)).skip()
+            pen.write(task.letter, service_ink(task.ink)).skip()
         is_under_its_slot = task.past and position > 0 and self.tasks[position - 1].name == task.name
         name = f"└ {task.name}" if is_under_its_slot else task.name
         pen.write(fit_name(one_line(name), self._name_width(width)), quiet or "strong").skip().field(

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from swarmtui.console.drawing.ink import Line, Pen, fit
 from swarmtui.console.panes.badge import badge
-from swarmtui.console.panes.ink import Line, Pen, fit
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 

@@ -14,8 +14,8 @@ from textual.app import ComposeResult
 from textual.binding import Binding, BindingType
 from textual.screen import Screen
 
+from swarmtui.console.drawing.ink import needs_ascii
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.panes.ink import INKS, needs_ascii
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.terminal.hangup import leave_on_signals
@@ -62,7 +62,6 @@ class Canvas(LineWidget):
 
 
 class LabScreen(Screen[None]):
-    COMPONENT_CLASSES: ClassVar[set[str]] = {f"ink--{name}" for name in INKS}
     BINDINGS: ClassVar[list[BindingType]] = [
         *(Binding(key.keys, f"app.{key.action}") for key in KEYS),
         *(Binding(digit, f"app.select_node('n{digit}')") for digit in "12345"),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from swarmtui.console.panes.ink import Pen
+from swarmtui.console.drawing.ink import Pen
 from swarmtui.lab.screen.view import Block, View
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.console.panes.ink import PLAIN, Pen, one_line, rule, shorten
+from swarmtui.console.drawing.ink import PLAIN, Pen, one_line, rule, shorten
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.screen.keys import draw_keys
 from swarmtui.lab.screen.messages import draw_client, draw_diagram, draw_in_flight

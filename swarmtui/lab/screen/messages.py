@@ -5,7 +5,7 @@ from __future__ import annotations
 import textwrap
 from itertools import islice
 
-from swarmtui.console.panes.ink import PLAIN, Pen, rule, term_ink
+from swarmtui.console.drawing.ink import PLAIN, Pen, rule, term_ink
 from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram
 from swarmtui.lab.client import Outcome
 from swarmtui.lab.narration import Event, Kind, describe

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.console.panes.ink import PLAIN, Pen, Span, term_ink
+from swarmtui.console.drawing.ink import PLAIN, Pen, Span, term_ink
 from swarmtui.lab.node import Node
 from swarmtui.lab.screen.view import Block, View
 from swarmtui.raft.entries import Entry, EntryKind

@@ -6,7 +6,7 @@ import textwrap
 
 import attrs
 
-from swarmtui.console.panes.ink import PLAIN, Line, Pen, one_line, rule
+from swarmtui.console.drawing.ink import PLAIN, Line, Pen, one_line, rule
 from swarmtui.lab.run import Run
 
 

@@ -1,7 +1,6 @@
 """Defines the panes' drawing primitives: lines, spans and inks (named styles).
 
-An ink is a name for a meaning (`leader`, `down`, `term-3-fill`), never a colour: console.tcss gives each its colours from the
-theme's variables through the component class `ink--NAME`.
+An ink names a meaning (`leader`, `down`, `term-3-fill`), never a colour. `styles` gives it the theme's colours.
 """
 
 from __future__ import annotations
@@ -9,10 +8,11 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterable
+from itertools import groupby
+from operator import itemgetter
 
 from rich.cells import cell_len, set_cell_size
 
-from swarmtui.console.model.service_book import SERVICE_INKS
 from swarmtui.util import screen_text
 
 Span = tuple[str, str]
@@ -21,41 +21,6 @@ Line = tuple[Span, ...]
 TERM_INKS = 6
 PLAIN = ""
 LITERAL_INK = "style:"  # prefix of a Rich style that a program chose for its output; no theme defines it
-INKS: tuple[str, ...] = (
-    "quiet",  # said, but not to be read first
-    "faint",  # structure: rules, dots, empty bars
-    "strong",
-    "struck",
-    "title",
-    "title-focus",
-    "key",
-    "name",  # the cluster's name
-    "leader",
-    "follower",
-    "candidate",
-    "unsure",
-    "paused",
-    "down",
-    "good",
-    "warn",
-    "bad",
-    "good-fill",
-    "warn-fill",
-    "bad-fill",
-    "quiet-fill",
-    "held-fill",
-    "tab",
-    "tab-shown",
-    "cursor",
-    "cursor-idle",
-    "echo",
-    "error",
-    *(f"term-{number}" for number in range(TERM_INKS)),
-    *(f"term-{number}-fill" for number in range(TERM_INKS)),
-    *(f"term-{number}-cell" for number in range(TERM_INKS)),
-    *(f"service-{number}" for number in range(SERVICE_INKS)),
-    *(f"service-{number}-fill" for number in range(SERVICE_INKS)),
-)
 
 
 def term_ink(term: int, *, fill: bool = False, cell: bool = False) -> str:
@@ -63,8 +28,24 @@ def term_ink(term: int, *, fill: bool = False, cell: bool = False) -> str:
     return f"term-{term % TERM_INKS}{'-fill' if fill else '-cell' if cell else ''}"
 
 
-def service_ink(ink: int, *, fill: bool = False) -> str:
-    return f"service-{ink}{'-fill' if fill else ''}"
+def service_ink(ink: int) -> str:
+    return f"service-{ink}"
+
+
+def length_of(spans: Iterable[Span]) -> int:
+    """The cells that these spans take."""
+    return sum([len(text) if text.isascii() else cell_len(text) for text, _ in spans])
+
+
+def merged(cells: Iterable[Span]) -> Line:
+    """Joins neighbouring spans of the same ink."""
+    return tuple(("".join(text for text, _ in run), ink) for ink, run in groupby(cells, itemgetter(1)))
+
+
+def last_digits(number: int, width: int) -> str:
+    """The number, or as much of its end as there is room for."""
+    text = str(number)
+    return text if len(text) <= width else f"…{text[1 - width :]}"
 
 
 def fit(text: str, width: int) -> str:
@@ -186,6 +167,8 @@ ASCII_GLYPHS = str.maketrans(
         "◐": "%", "◔": "!", "─": "-", "━": "=", "╍": "~", "┄": ".", "█": "#", "▇": "#", "▒": "+", "·": ".", "▮": "|", "▯": ".",
         "→": ">", "▸": ">", "▹": "-", "…": "~", "│": "|", "└": "`", "├": "|", "↻": "@", "✓": "+", "▤": "#", "←": "<", "↑": "^",
         "↓": "v", "–": "-", "“": '"', "”": '"', "┌": "+", "┐": "+", "┘": "+", "▪": "#", "▫": ".", "⏎": "<", "◂": "<", "┤": "|",
+        **dict.fromkeys("╭╮╰╯┴┖┸┚", "+"), **dict.fromkeys("┏┓┗┛┃", "#"), **dict.fromkeys("╔╗╚╝║", "*"), "═": "*", "╌": ".",
+        "╎": ":", "×": "x", "▁": "_", "▂": ".", "▃": ":", "▄": ":", "▅": "|", "▆": "|",
     }
 )  # fmt: skip
 """What stands for each glyph where the terminal cannot show it: one cell for one cell."""

@@ -1,0 +1,76 @@
+"""Draws a row of cards, with a wall between the sides of a partition and the links from each leader below them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import chain
+
+from swarmtui.console.drawing.ink import Line, Pen, Span, merged
+from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, Card, Standing, node_card
+
+CARD_WIDTH_MAX = 26
+ROOMY_CARD_WIDTH = 18
+WALL = "╳"
+
+Sides = Sequence[Sequence[Card]]
+
+
+def card_places(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
+    """Returns the width of a card and the column of each, for sides with these numbers of cards. If the width is below
+    `CARD_WIDTH_MIN`, they do not fit."""
+    count, walls = max(1, sum(sides)), len(sides) - 1
+    for gap, wall, least in ((2, 6, ROOMY_CARD_WIDTH), (1, 3, CARD_WIDTH_MIN + 1), (0, 1, 0)):
+        between = gap * (count - 1 - walls) + wall * walls
+        card = min(CARD_WIDTH_MAX, (width - between) // count)
+        if card >= least:
+            break
+    column, columns = max(0, width - between - card * count) // 2, []
+    for size in sides:
+        columns += [column + position * (card + gap) for position in range(size)]
+        column += size * (card + gap) - gap + wall
+    return card, columns
+
+
+def cluster_rows(sides: Sides, width: int, task_rows: int = 0) -> list[Line]:
+    """Returns `CARD_ROWS + task_rows + 1` lines: the cards and a row for their links."""
+    card_width, columns = card_places([len(side) for side in sides], width)
+    pens = [Pen(width) for _ in range(CARD_ROWS + task_rows + 1)]
+    first = 0
+    for side in sides:
+        own = columns[first : first + len(side)]
+        if first:
+            space = own[0] - columns[first - 1] - card_width
+            wall = WALL * (2 - space % 2)
+            for pen in pens:
+                pen.to(own[0] - (space + len(wall)) // 2).write(wall, "bad")
+        for card, column in zip(side, own, strict=True):
+            for pen, line in zip(pens, node_card(card, card_width, task_rows), strict=False):
+                pen.to(column).spans(line)
+        if side:
+            pens[-1].to(own[0]).spans(_links(side, [column - own[0] for column in own], card_width))
+        first += len(side)
+    return [pen.line() for pen in pens]
+
+
+def _links(cards: Sequence[Card], columns: Sequence[int], card_width: int) -> Line:
+    """Arrows point the way that entries and vote requests go."""
+    cells: list[Span] = [(" ", "")] * (columns[-1] + card_width)
+    middles = {card.name: column + card_width // 2 for card, column in zip(cards, columns, strict=True)}
+    for source in sorted(cards, key=lambda card: card.standing is Standing.LEADER):
+        linked = [card for card in cards if card.follows == source.name and card is not source]
+        if not linked:
+            continue
+        leads, origin = source.standing is Standing.LEADER, middles[source.name]
+        ink = "link" if leads else "warn"
+        ends = sorted(chain([origin], (middles[card.name] for card in linked)))
+        cells[ends[0] : ends[-1]] = [("─" if leads else "╌", ink)] * (ends[-1] - ends[0])
+        for end in ends:
+            corners = "┖┸┚" if end == origin else "╰┴╯"
+            cells[end] = corners[0 if end == ends[0] else 2 if end == ends[-1] else 1], ink
+        for card in linked:
+            middle = middles[card.name]
+            label = f" {card.link_label} " if 0 < len(card.link_label) <= card_width - 5 else ""
+            text = f"◂{label}" if middle < origin else f"{label}▸"
+            start = middle + 1 if middle < origin else middle - len(text)
+            cells[start : start + len(text)] = [(letter, ink) for letter in text]
+    return merged(cells)

@@ -1,0 +1,50 @@
+"""Draws a border around lines, with titles in its top and bottom edges."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from swarmtui.console.drawing.ink import Line, Pen, Span, length_of
+
+ROUND, HEAVY, DOUBLE, DASHED = "╭╮╰╯─│", "┏┓┗┛━┃", "╔╗╚╝═║", "╭╮╰╯╌╎"
+"""The four corners, the horizontal stroke and the vertical stroke."""
+
+FRAME_CELLS = 2  # that a frame takes in each direction
+
+
+def framed(
+    rows: Sequence[Line],
+    width: int,
+    height: int,
+    title: Sequence[Span] = (),
+    detail: Sequence[Span] = (),
+    *,
+    footer: Sequence[Span] = (),
+    footer_detail: Sequence[Span] = (),
+    strokes: str = ROUND,
+    ink: str = "frame",
+) -> list[Line]:
+    """Returns exactly `height` lines of `width` cells. Details stand at the right and are dropped if they do not fit."""
+    top_left, top_right, bottom_left, bottom_right, across, down = strokes
+    inner, side = max(0, width - FRAME_CELLS), (down, ink)
+    lines = [((top_left, ink), *_edge(title, detail, inner, across, ink), (top_right, ink))]
+    for position in range(height - FRAME_CELLS):
+        row = rows[position] if position < len(rows) else ()
+        lines.append((side, *padded(row, inner), side))
+    return [*lines, ((bottom_left, ink), *_edge(footer, footer_detail, inner, across, ink), (bottom_right, ink))]
+
+
+def padded(line: Line, width: int) -> Line:
+    """Returns the line in exactly `width` cells."""
+    spare = width - length_of(line)
+    if spare < 0:
+        return Pen(width).spans(line).line()
+    return (*line, (" " * spare, "")) if spare else line
+
+
+def _edge(title: Sequence[Span], detail: Sequence[Span], width: int, stroke: str, ink: str) -> Line:
+    pen = Pen(width).write(stroke if length_of(title) < width else "", ink).spans(title)
+    kept = list(detail)
+    while kept and length_of(kept) + 2 > pen.room:
+        kept.pop()
+    return pen.write(stroke * (pen.room - length_of(kept) - 1), ink).spans(kept).write(stroke * pen.room, ink).line()

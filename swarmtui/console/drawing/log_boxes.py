@@ -1,0 +1,87 @@
+"""Draws replicated logs as the Raft paper does: a row per node, a box per entry and a colour per term.
+
+A committed entry is a filled `[3]` and an uncommitted one a hollow `(3)`, so that the two differ without colours too.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Sequence
+
+import attrs
+
+from swarmtui.console.drawing.ink import Line, Pen, Span, last_digits, length_of, term_ink
+
+TERM_DIGITS_MAX = 4  # in a new epoch terms have many digits, of which the last ones tell them apart
+ELISION = "… "
+LEGEND: tuple[Span, ...] = ((" [term] committed ", "quiet"), (" (term) not yet ", "quiet"))
+
+
+class Entry(enum.Enum):
+    """What one node has at one index."""
+
+    COMMITTED = enum.auto()
+    UNCOMMITTED = enum.auto()
+    CONFLICTING = enum.auto()  # another entry is committed at this index, so this one will be overwritten
+    MISSING = enum.auto()
+    UNKNOWN = enum.auto()  # the node has not reported it
+    COMPACTED = enum.auto()  # in a snapshot
+
+
+SIGNS = {Entry.MISSING: ("·", "frame"), Entry.UNKNOWN: ("?", "quiet"), Entry.COMPACTED: ("▤", "quiet")}
+
+
+@attrs.frozen
+class Box:
+    entry: Entry
+    term: int = 0
+    is_changed: bool = False  # marked with an arrow
+
+
+@attrs.frozen
+class BoxRow:
+    """One node's log, with a box for each index that is shown. `is_faded`: the node is down, or the row is not current."""
+
+    label: Line
+    boxes: tuple[Box, ...]
+    note: Line = ()
+    is_faded: bool = False
+
+
+def box_width(highest_term: int) -> int:
+    """The cells that a box takes, with the space before it."""
+    return min(TERM_DIGITS_MAX, len(str(highest_term))) + 3
+
+
+def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spaced: bool = False) -> list[Line]:
+    """Returns a line of indexes and a line for each row; `spaced` puts an empty line between the rows.
+
+    `indexes` ascend, and `…` stands where some are left out.
+    """
+    cell = box_width(max((box.term for row in rows for box in row.boxes), default=0))
+    labels = max([len("index"), *(length_of(row.label) for row in rows)])
+    skips = [position > 0 and index > indexes[position - 1] + 1 for position, index in enumerate(indexes)]
+    header = Pen(width).field("index", labels, "quiet")
+    for index, skip in zip(indexes, skips, strict=True):
+        number = last_digits(index, cell - 1).center(cell - 1)
+        header.write(f"{' ' * len(ELISION) * skip} {number}", "quiet")
+    lines = [header.line()]
+    for row in rows:
+        pen = Pen(width).spans(row.label).to(labels)
+        for box, skip in zip(row.boxes, skips, strict=True):
+            if skip:
+                pen.write(ELISION[::-1], "quiet")
+            pen.write(*(("▸", "key") if box.is_changed else (" ", ""))).write(*box_span(box, cell - 1, row.is_faded))
+        lines += [()] * (spaced and len(lines) > 1)
+        lines.append(pen.skip(2).spans(row.note).line())
+    return lines
+
+
+def box_span(box: Box, width: int, is_faded: bool = False) -> Span:
+    if box.entry in SIGNS:
+        sign, ink = SIGNS[box.entry]
+        return sign.center(width), ink
+    term = last_digits(box.term, width - 2).rjust(width - 2)
+    if box.entry is Entry.COMMITTED:
+        return f"[{term}]", term_ink(box.term, fill=not is_faded, cell=is_faded)
+    return (f"!{term}!", "bad") if box.entry is Entry.CONFLICTING else (f"({term})", term_ink(box.term))

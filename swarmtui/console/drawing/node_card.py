@@ -1,0 +1,107 @@
+"""Draws one node as a card: its name, role, election timer or votes, tasks and term.
+
+The shape of the border repeats what its colour says, so that a card can be read without colours.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Sequence
+
+import attrs
+
+from swarmtui.console.drawing.frame import DASHED, DOUBLE, FRAME_CELLS, HEAVY, ROUND, framed
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit, length_of, shorten, term_ink
+
+CARD_WIDTH_MIN = 11
+CARD_ROWS = 4  # without tasks
+PADDED_WIDTH_MIN = 14
+GAUGE_CELLS_MAX = 10
+
+
+class Standing(enum.Enum):
+    """How a card looks: the strokes and ink of its border, and the ink of its role."""
+
+    LEADER = HEAVY, "leader", "leader-fill"
+    FOLLOWER = ROUND, "frame", ""
+    CANDIDATE = DOUBLE, "candidate", "warn-fill"  # also a leader without a majority
+    UNKNOWN = DASHED, "unsure", "unsure"  # silent or paused
+    DEAD = DASHED, "down", "bad-fill"
+
+
+@attrs.frozen
+class Card:
+    """`timer` is the share of the election timeout that is left. `votes` has one item per voter, true for a vote
+    received. The second row shows the `note`, or else the votes, or else the timer. `follows` names the node that this
+    one is linked to: its leader, or the candidate that it voted for. `link_label` is written on that link."""
+
+    name: str
+    standing: Standing
+    role: str
+    term: int = 0
+    timer: float | None = None
+    votes: tuple[bool, ...] = ()
+    note: Span | None = None
+    tasks: tuple[Span, ...] = ()
+    follows: str = ""
+    link_label: str = ""
+    is_selected: bool = False
+
+
+def node_card(card: Card, width: int, task_rows: int = 0) -> list[Line]:
+    """Returns `CARD_ROWS + task_rows` lines of `width` cells."""
+    strokes, ink, role_ink = card.standing.value
+    margin = " " if width >= PADDED_WIDTH_MIN else ""
+    room = width - FRAME_CELLS - 2 * len(margin)
+    role = card.role if len(card.role) <= room else card.role.split(" ", 1)[-1]
+    rows: list[Line] = [((margin + fit(role, room) + margin, role_ink),)]
+    rows += [((margin, ""), *row) for row in (_second_row(card, room), *word_rows(card.tasks, room, task_rows))]
+    name = shorten(card.name, width - 6)
+    title = (f" ▸ {name} ", "title-focus") if card.is_selected else (f" {name} ", "strong" if ink == "frame" else ink)
+    term = f" term {card.term} " if len(str(card.term)) + 11 <= width else f" t{card.term} "
+    term_span = term, "quiet" if card.standing is Standing.DEAD else term_ink(card.term)
+    height = CARD_ROWS + task_rows
+    return framed(
+        rows, width, height, [title], footer_detail=[term_span] if card.term else [], strokes=strokes, ink=ink
+    )
+
+
+def _second_row(card: Card, room: int) -> Line:
+    pen = Pen(room)
+    if card.note is not None:
+        return pen.write(*card.note).line()
+    if card.votes:
+        marks = [("●", card.standing.value[1]) if vote else ("○", "quiet") for vote in card.votes]
+        if len(marks) + len("votes ") > room:
+            return pen.write(f"{sum(card.votes)}/{len(marks)} votes").line()
+        return pen.write("votes ", "quiet").spans(marks).line()
+    if card.timer is None:
+        return ()
+    cells = min(GAUGE_CELLS_MAX, pen.write("timer ", "quiet").room)
+    full = max(0, min(cells, round(card.timer * cells)))
+    return pen.write("▮" * full, "follower").write("▯" * (cells - full), "frame").line()
+
+
+def word_rows(words: Sequence[Span], width: int, rows: int) -> list[Line]:
+    """Wraps words into at most `rows` lines. Those that do not fit are counted at the end, as `+2`."""
+    if not rows:
+        return []
+    lines: list[list[Span]] = [[]]
+
+    def used() -> int:
+        return length_of(lines[-1]) + len(lines[-1])
+
+    for position, word in enumerate(words):
+        if lines[-1] and used() + length_of([word]) > width:
+            if len(lines) == rows:
+                left = len(words) - position
+                while len(lines[-1]) > 1 and used() + len(f"+{left}") > width:
+                    lines[-1].pop()
+                    left += 1
+                text, ink = lines[-1][0]
+                lines[-1][0] = shorten(text, max(1, width - len(f" +{left}"))), ink
+                lines[-1].append((f"+{left}", "quiet"))
+                break
+            lines.append([])
+        lines[-1].append(word)
+    return [Pen(width).spans([span for word in line for span in ((" ", ""), word)][1:]).line() for line in lines]

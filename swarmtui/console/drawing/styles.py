@@ -1,0 +1,93 @@
+"""Gives each ink its style, from the variables of a theme.
+
+Every ink is derived from variables that all themes have, so a theme needs no change when an ink is added.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import attrs
+from rich.style import Style
+from textual.color import Color
+
+from swarmtui.console.drawing.ink import LITERAL_INK, TERM_INKS
+from swarmtui.console.model.service_book import SERVICE_INKS
+
+CELL_STRENGTH = 0.36  # of a term's colour in a faded box
+
+
+@attrs.frozen
+class Ink:
+    """`text` and `ground` name theme variables. A `strength` below 1 mixes the ground, or else the text, with the
+    background."""
+
+    text: str = ""
+    ground: str = ""
+    bold: bool = False
+    strike: bool = False
+    strength: float = 1.0
+
+
+INKS: Mapping[str, Ink] = {
+    "quiet": Ink("quiet"),
+    "faint": Ink("faint"),
+    "frame": Ink("quiet", strength=0.6),
+    "frame-focus": Ink("primary"),
+    "strong": Ink(bold=True),
+    "struck": Ink("quiet", strike=True),
+    "title": Ink("foreground", bold=True),
+    "title-focus": Ink("background", "primary", bold=True),
+    "key": Ink("primary", bold=True),
+    "name": Ink("foreground", "chip", bold=True),
+    "leader": Ink("role-leader", bold=True),
+    "leader-fill": Ink("alert-ink", "role-leader", bold=True),
+    "link": Ink("role-leader"),
+    "follower": Ink("role-follower"),
+    **{role: Ink(f"role-{role}", bold=True) for role in ("candidate", "unsure", "paused", "down")},
+    "good": Ink("success"),
+    "warn": Ink("warning"),
+    "bad": Ink("error", bold=True),
+    "error": Ink("error"),
+    "echo": Ink("quiet"),
+    "good-fill": Ink("alert-ink", "success", bold=True),
+    "warn-fill": Ink("alert-ink", "warning", bold=True),
+    "bad-fill": Ink("alert-ink", "error", bold=True),
+    "held-fill": Ink("alert-ink", "accent", bold=True),
+    "quiet-fill": Ink("chip-ink", "chip"),
+    "cursor": Ink(ground="cursor", bold=True),
+    **{f"term-{number}": Ink(f"term-{number}") for number in range(TERM_INKS)},
+    **{f"term-{number}-fill": Ink("term-ink", f"term-{number}", bold=True) for number in range(TERM_INKS)},
+    **{
+        f"term-{number}-cell": Ink("foreground", f"term-{number}", strength=CELL_STRENGTH)
+        for number in range(TERM_INKS)
+    },
+    **{f"service-{number}": Ink(f"service-{number}") for number in range(SERVICE_INKS)},
+}
+
+
+def style_of(name: str, variables: Mapping[str, str], *, has_256_colours: bool = False) -> Style:
+    if name.startswith(LITERAL_INK):
+        return Style.parse(name.removeprefix(LITERAL_INK))
+    ink = INKS[name]
+
+    def colour(variable: str, strength: float) -> Color:
+        mixed = Color.parse(variables["background"]).blend(Color.parse(variables[variable]), strength)
+        return nearest_of_256(mixed) if has_256_colours else mixed
+
+    return Style(
+        color=colour(ink.text, 1.0 if ink.ground else ink.strength).rich_color if ink.text else None,
+        bgcolor=colour(ink.ground, ink.strength).rich_color if ink.ground else None,
+        bold=ink.bold or None,
+        strike=ink.strike or None,
+    )
+
+
+def nearest_of_256(colour: Color) -> Color:
+    """The closest colour of xterm's palette. Rich's own choice turns a dark grey with a trace of blue into navy."""
+    cube = [min((0, 95, 135, 175, 215, 255), key=lambda level: abs(level - part)) for part in colour.rgb]
+    grey = min(range(8, 239, 10), key=lambda level: abs(level - sum(colour.rgb) / 3))
+    red, green, blue = min(
+        (cube, [grey] * 3), key=lambda rgb: sum((one - other) ** 2 for one, other in zip(rgb, colour.rgb, strict=True))
+    )
+    return Color(red, green, blue)
