@@ -31,6 +31,7 @@ OPTIONAL = frozenset(
     {
         "Service.file_spec",  # bookkeeping that the user did not ask for
         "Service.update_status",
+        "PowerNode.order",  # only groups faults in the console
         "TaskOutput.since",  # the client filters the answer too
         "WatchRecords.after",  # the client compares snapshots instead
         "WatchRecords.each",

@@ -66,9 +66,10 @@ class HostClient:
         assert isinstance(answer, HostReport)
         return answer
 
-    async def power(self, node: str, action: str, for_s: float | None = None) -> str:
-        """Kill, stop, start, restart, pause or resume a node, by name."""
-        return await self._order(PowerNode(node, action, for_s))
+    async def power(self, node: str, action: str, for_s: float | None = None, *, order: str = "") -> str:
+        """Kill, stop, start, restart, pause or resume a node, by name. The console shows calls with the same `order`
+        as one incident."""
+        return await self._order(PowerNode(node, action, for_s, order))
 
     async def partition(self, groups: Sequence[Sequence[str]], for_s: float | None = None) -> str:
         """Split the network into isolated groups of nodes. Unlisted nodes join the last group, or form a second group

@@ -22,7 +22,7 @@ from swarmtui.console.details import detail_lines
 from swarmtui.console.explaining import explanation_of, subjects
 from swarmtui.console.help_text import help_lines
 from swarmtui.console.keys.commands import NoOrder, Order, Target, in_full, order_for
-from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, LOCAL_ONLY_ACTIONS
+from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, unavailable_actions
 from swarmtui.console.keys.user_keys import load_own_keys
 from swarmtui.console.layouts import OUTPUT
 from swarmtui.console.listener import EVERYTHING
@@ -35,6 +35,7 @@ from swarmtui.console.panes.election_rows import elections_in
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.terminal.screen_files import free_names, save_screen
+from swarmtui.console.terminal.textual_internals import has_notifications, rebind
 from swarmtui.interpreter.grammar import UsageProblem, split_line
 from swarmtui.objects.manifest import Manifest
 
@@ -71,8 +72,9 @@ class ConsoleApp(ClusterApp):
         )
         self.own_keys, self._key_problems = load_own_keys()
         self.cluster.key_bar.own_keys = self.own_keys
+        self.cluster.gives_hint = not (self.IS_LESSON or self.IS_REPLAY)
         for number, own in enumerate(self.own_keys):
-            self._bindings.key_to_bindings[own.key] = [Binding(own.key, f"own({number})", show=False, priority=True)]
+            rebind(self, own.key, f"own({number})")
 
     def make_orders(self) -> OrderDispatch:
         return OrderDispatch(self)
@@ -90,7 +92,7 @@ class ConsoleApp(ClusterApp):
 
     async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
         """Every key comes through here, including aliases and custom keys."""
-        if self.model.swarm and action in LOCAL_ONLY_ACTIONS and self.check_action("order", ()):
+        if action in unavailable_actions(self.model.can) and self.check_action("order", ()):
             self.notify("this key is not available on a Docker swarm; ? lists the keys")
             return True
         return await super().run_action(action, *args, **options)
@@ -212,6 +214,13 @@ class ConsoleApp(ClusterApp):
         else:
             self.cluster.task_list.toggle_past()
 
+    def action_sort(self, step: int) -> None:
+        pane = self.cluster.active_pane
+        if pane.SORTS and pane.has_header:
+            pane.sort_by_next(step)
+        else:
+            self.notify("only the tables of services and tasks can be sorted; f shows the services as a table")
+
     def action_save(self, name: str = "") -> None:
         """Save the screen under this name, or as both picture and text under the cluster's."""
         try:
@@ -234,7 +243,8 @@ class ConsoleApp(ClusterApp):
                     watch=self.watch_only,
                     replay=self.IS_REPLAY,
                     lesson=self.IS_LESSON,
-                    swarm=bool(self.model.swarm),
+                    can=self.model.can,
+                    shows_raft=self.cluster.status.shows_raft,
                     own_keys=self.own_keys,
                 ),
                 ascii_only=self.speaks_ascii,
@@ -264,8 +274,8 @@ class ConsoleApp(ClusterApp):
             pane.set_filter("")
         elif self.cluster.is_full:
             self.developer_keys.full_screen()
-        elif not self._notifications:
-            self.cluster.banner.dismiss()
+        elif not has_notifications(self):
+            self.cluster.story.dismiss()
         self.clear_notifications()
         self.paint()
 
@@ -296,27 +306,29 @@ class ConsoleApp(ClusterApp):
         self.cluster.command_line.open(sign, "", hint)
 
     def action_command(self, begun: str = "") -> None:
-        from swarmtui.console.actions.completion import Completer  # no frame waits for it
+        from swarmtui.console.actions.completion import Completer, described  # no frame waits for it
 
         self._typed_from = self.cluster.place
-        local = () if self.model.swarm else ("up", *ON_TERMINAL)
+        local = ("up", *ON_TERMINAL) if self.model.can.is_local else ()
         own = dict.fromkeys((*local, "save", "record", "help", "quit"), ())
         completer = Completer(self.backend, self.live_picture(), {**own, "theme": self.theme_switcher.names})
-        hint = (
-            "read-only: status, ps, service ls, theme …"
-            if self.watch_only
-            else f"status, {'drain' if self.model.swarm else 'kill'} n1, scale web=3, logs web api …"
-        )
-        self.cluster.command_line.open(":", begun, hint, completer)
+        self.cluster.menu.commands = described([*self.backend.suggestions(), *own], is_read_only=self.watch_only)
+        self.cluster.menu.narrow_to(begun)
+        self.cluster.command_line.open(":", begun, "type a command", completer)
 
     def action_filter(self) -> None:
         self._typed_from = self.cluster.place
         self.cluster.command_line.open("/", self.cluster.active_pane.filter, f"filter by {PATTERN_HINT}")
 
+    def on_command_line_typed(self, message: CommandLine.Typed) -> None:
+        if self.cluster.command_line.display:
+            self.cluster.menu.narrow_to(message.text)
+
     def on_command_line_filtered(self, message: CommandLine.Filtered) -> None:
         self.cluster.panes[self.cluster.active].set_filter(message.words)
 
     def on_command_line_left(self, message: CommandLine.Left) -> None:
+        self.cluster.menu.narrow_to(None)
         if message.sign == "/" and message.done:  # to the rows that were looked for
             self.cluster.set_focus(self.cluster.panes[self.cluster.active])
         elif not isinstance(self.cluster.focused, ListPane):  # unless the command led to a pane, back to where one was
@@ -370,6 +382,6 @@ _CLUSTER_ACTIONS = frozenset(
     {
         "work", "own", "order", "pace", "partition", "pane", "detail", "hold", "output", "past", "filter", "command", "step_back",
         "step", "leap", "go_to", "marker", "record",
-        "text", "help", "leave", "theme", "explain", "election",
+        "sort", "text", "help", "leave", "theme", "explain", "election",
     }
 )  # fmt: skip

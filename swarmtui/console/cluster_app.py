@@ -10,7 +10,6 @@ from typing import Any, ClassVar
 
 from rich.console import RenderableType
 from textual.binding import Binding, BindingType
-from textual.screen import Screen
 
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.backend import Backend
@@ -21,7 +20,7 @@ from swarmtui.console.feed import Buffer
 from swarmtui.console.history.recorder import Recorder, log_ends
 from swarmtui.console.history.travel import Travel
 from swarmtui.console.keys.commands import Order
-from swarmtui.console.layouts import WIDE, Layout, first_layout
+from swarmtui.console.layouts import Layout, first_layout
 from swarmtui.console.listener import EVERYTHING, Listener
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation
@@ -55,7 +54,6 @@ class ClusterApp(ShareableApp):
     TITLE = "swarmtui"
     BINDINGS: ClassVar[list[BindingType]] = [Binding("ctrl+l", "redraw", show=False, priority=True)]
     ENABLE_COMMAND_PALETTE = False
-    HORIZONTAL_BREAKPOINTS = [(0, "-narrow"), (120, "-normal"), (WIDE, "-wide")]  # noqa: RUF012  (typed so by Textual)
     VERTICAL_BREAKPOINTS = [(0, "-low"), (22, "-high")]  # noqa: RUF012
 
     def __init__(
@@ -81,7 +79,7 @@ class ClusterApp(ShareableApp):
         self.speaks_ascii = ascii_only if ascii_only is not None else needs_ascii()
         self.buffer = Buffer()
         self.listener = Listener(backend, self.model.output)
-        self.cluster = ClusterScreen(Layout.SWARM if self.model.swarm else first_layout(manifest, directory))
+        self.cluster = ClusterScreen(first_layout(manifest, directory) if self.model.can.shows_raft else Layout.SWARM)
         self.directory = directory  # its `.swarmtui/`; None where no living cluster is shown
         self._paint_interval_s = paint_interval_s
         self._on_first_frame = on_first_frame
@@ -198,9 +196,8 @@ class ClusterApp(ShareableApp):
             self.listener.begin(EVERYTHING, self.live_picture())
             self.travel.output = self.model.output
 
-    def _display(self, screen: Screen[Any], renderable: RenderableType | None) -> None:
-        """Textual's one way to the terminal; it has no public hook there."""
-        super()._display(screen, None if renderable is None else self.screen_diff.reduce(renderable))
+    def filter_update(self, update: RenderableType) -> RenderableType:
+        return self.screen_diff.reduce(update)
 
     def view(self) -> View:
         """The moment to show: now, or the one that is held."""

@@ -1,4 +1,4 @@
-"""Lays out the main screen: status line, nodes, banner, panes and key bar."""
+"""Holds the main screen: the header, the panes and the key bar, and knows where keys act."""
 
 from __future__ import annotations
 
@@ -7,36 +7,51 @@ from typing import ClassVar
 from textual import events
 from textual.app import ComposeResult
 from textual.binding import Binding, BindingType
-from textual.containers import Horizontal, Vertical
+from textual.containers import Container
 from textual.content import Content
+from textual.geometry import Region
+from textual.message import Message
 from textual.screen import Screen
 from textual.widgets import Input
 
+from swarmtui.console.arrangement import NODES, STORY, WRITES, Needs, arrange
+from swarmtui.console.drawing.ink import Line
 from swarmtui.console.keys.commands import Target
-from swarmtui.console.keys.table import MOVE_KEYS
-from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, RAFT, SERVICES, TASKS, WIDE, Layout, panes_shown
-from swarmtui.console.model.picture import Connection
-from swarmtui.console.panes.banner import BannerLine
+from swarmtui.console.keys.table import KEY_BY_ID, MOVE_KEYS
+from swarmtui.console.keys.user_keys import shown_key
+from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, Layout
+from swarmtui.console.model.picture import Connection, Picture
 from swarmtui.console.panes.command_line import CommandLine
+from swarmtui.console.panes.command_menu import CommandMenu
 from swarmtui.console.panes.event_stream import EventStream
+from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.key_bar import KeyBar
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.log_grid import LogGrid
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.panes.output_view import OutputView
+from swarmtui.console.panes.program_list import programs_width
 from swarmtui.console.panes.service_list import ServiceList
-from swarmtui.console.panes.status_line import StatusLine
-from swarmtui.console.panes.swarm_nodes import SwarmNodes
-from swarmtui.console.panes.swarm_status import SwarmStatus
-from swarmtui.console.panes.tab_row import TabRow
+from swarmtui.console.panes.status_line import StatusLine, whole_trouble
+from swarmtui.console.panes.story import NOTICE_ROWS_MAX, Story
 from swarmtui.console.panes.task_list import TaskList
 from swarmtui.console.panes.time_bar import TimeBar, frame_title
 from swarmtui.console.panes.too_small import HEIGHT_MIN, WIDTH_MIN, TooSmall
+from swarmtui.console.panes.write_pane import WritePane
+from swarmtui.console.terminal.textual_internals import remove_empty_toasts
 from swarmtui.console.view import View
 
-SERVICES_SHOWN_MAX = 10  # rows, where other panes stand below
-ROWS_BESIDE_NODES_MIN = 14  # with fewer, the nodes fold into a line while keys act in a pane
 MOVES = frozenset(("move", "page", "across", "home", "end", "next_pane", "previous_pane"))
+
+
+class _Body(Container):
+    """The room for the panes, which shrinks when a lesson or the bar of `--share` is mounted beside it."""
+
+    class Resized(Message, namespace="body"):
+        pass
+
+    def on_resize(self) -> None:
+        self.post_message(self.Resized())
 
 
 class ClusterScreen(Screen[None]):
@@ -57,10 +72,12 @@ class ClusterScreen(Screen[None]):
         self.active = RAFT
         self._turned_to = ""  # the service whose tasks were brought into sight
         self._banner_since = 0.0
-        self.status = (SwarmStatus if self.is_swarm else StatusLine)(id="status")
-        self.nodes: NodeStrip = (SwarmNodes if self.is_swarm else NodeStrip)(id="nodes")
-        self.banner = BannerLine(id="banner")
-        self.tabs = TabRow(id="tabs")
+        self.gives_hint = False
+        self.status = StatusLine(id="status")
+        self.nodes = NodeStrip(id="nodes")
+        self.story = Story(id="story")
+        self.writes = WritePane(id="writes")
+        self.menu = CommandMenu(id="menu")
         self.log_grid = LogGrid(id="raft")
         self.service_list = ServiceList(id="services")
         self.task_list = TaskList(id="tasks")
@@ -82,71 +99,65 @@ class ClusterScreen(Screen[None]):
         self._place: ListPane | NodeStrip = self.nodes
         self._lower = EVENTS  # which of output and events is shown below other panes
         self._view: View | None = None
-        self._services_rows = -1
-        self._is_stacked = False
+        self._wants_nodes = False  # the user went to them
+        self._arranged: Needs | None = None
+        self._placed: dict[int, FramedPane] = {NODES: self.nodes, **self.panes, WRITES: self.writes, STORY: self.story}
+        self._body = _Body(*self._placed.values(), id="panes")
 
     def compose(self) -> ComposeResult:
-        yield self.status
-        yield self.nodes
-        yield self.banner
-        yield self.tabs
-        with Horizontal(id="panes"):
-            with Vertical(id="left"):
-                yield self.log_grid
-            with Vertical(id="right"):
-                yield self.service_list
-                yield self.task_list
-                yield self.output_view
-                yield self.event_stream
-        yield self.too_small
-        yield self.key_bar
-        yield self.time_bar
-        yield self.command_line
+        yield from (self.status, self._body, self.too_small, self.key_bar, self.time_bar, self.menu, self.command_line)
 
     # ------------------------------------------------------------------------------------------------------ showing
 
     def show(self, view: View) -> None:
         """Paint this view: every widget in sight once, and of it only the lines that changed."""
-        self._view = view
-        self._fit_services()
-        self.set_class(view.picture.connection is Connection.STALE, "-stale")
+        self._view, picture = view, view.picture
+        self.set_class(picture.connection is Connection.STALE, "-stale")
         place = self.place
         for pane in (self.nodes, *self.panes.values()):
             pane.is_place = pane is place
-        self.tabs.is_pane_place = place is self.panes[self.active]
-        is_cramped = self.app.size.height - len(view.picture.nodes) < ROWS_BESIDE_NODES_MIN and place is not self.nodes
-        self.nodes.folded = self.pane_layout is Layout.SERVICES or (is_cramped and not self.is_swarm)
+        self._wants_nodes = place is self.nodes
+        self.status.shows_raft = self.pane_layout is not Layout.SERVICES or len(picture.managers) > 1 or self.is_swarm
+        self.story.tells_trouble = self.status.shows_raft or not whole_trouble(view, self.size.width)
         service, task = self.service_list.chosen(), self.task_list.chosen()
         if task is None or task.past:
             self._turned_to = ""
-        self.banner.service = service.name if service is not None else ""
-        if self.banner.service != self._turned_to and place is self.service_list and self.task_list.display:
-            self._turned_to = self.banner.service
+        self.story.service = service.name if service is not None else ""
+        if self.story.service != self._turned_to and place is self.service_list and self.task_list.display:
+            self._turned_to = self.story.service
             self.task_list.turn_to(self._turned_to)
-        for widget in (self.status, self.nodes, self.banner, *self.panes.values(), self.too_small):
+        self._arrange()
+        for widget in (self.status, self.nodes, *self.panes.values(), self.writes, self.too_small, self.menu):
             widget.show(view)
-        self._place_answers(view)
+        self.story.hint = self._hint(picture) if self.gives_hint and not view.watch else ()
+        self.story.show(view)
+        self._tidy_answers(view)
         self.key_bar.is_output = place is self.output_view
         self.key_bar.target = self.target  # what is chosen now that the panes have seen what there is
         self.key_bar.is_searching = bool(self.active_pane.search)
         self.key_bar.has_choice = self._has_choice
-        self.tabs.details = self.panes[self.active].detail()
-        self.tabs.show(view)
         self.key_bar.show(view)
         self._show_time(view)
 
-    def _place_answers(self, view: View) -> None:
-        """Answers stand on the banner's rows, and give way to the news of a fault."""
+    def _hint(self, picture: Picture) -> Line:
+        """An invitation to the first fault."""
+        key = shown_key(KEY_BY_ID["target.kill"], self.key_bar.own_keys)
+        if picture.faults or picture.earlier or not picture.quorum.held or not picture.quorum.may_fail or not key:
+            return ()
+        if self.target != Target("node", picture.leadership.name):
+            return ()
+        return (
+            (" Try it: press ", ""),
+            (f" {key} ", "title-focus"),
+            (" to kill the leader, and watch the election.", ""),
+        )
+
+    def _tidy_answers(self, view: View) -> None:
+        """Answers give way to the news of a fault."""
         if (banner := view.picture.banner) is not None and banner.since > self._banner_since:
             self._banner_since = banner.since
             self.app.clear_notifications()
-        above = self.status.size.height + (self.nodes.size.height if self.nodes.display else 0)
-        for rack in self.children:
-            if rack.id == "textual-toastrack":
-                rack.styles.offset = (0, above)
-                for holder in rack.children:  # Textual leaves an empty row where a toast was cleared
-                    if holder.is_mounted and not holder.children:
-                        holder.remove()
+        remove_empty_toasts(self)
 
     def _show_time(self, view: View) -> None:
         self.set_class(view.time is not None, "-held")
@@ -175,45 +186,42 @@ class ClusterScreen(Screen[None]):
         self.call_after_refresh(self.show_again)
 
     def _arrange(self) -> None:
-        """Show the panes that belong on a screen of this size."""
-        width, height = self.app.size
+        """Shows the panes that belong on a screen of this size, each in its place."""
         if self.active in (OUTPUT, EVENTS):
             self._lower = self.active
-        for_raft = self.pane_layout is Layout.RAFT
-        shown = (
-            (self.active,) if self.is_full else panes_shown(self.pane_layout, width, height, self.active, self._lower)
-        )
-        log_on_top = for_raft and self.hides_services and len(shown) > 1 and self.active not in (SERVICES, TASKS)
-        if log_on_top:
-            shown = (RAFT, self._lower)
-        self.set_class(log_on_top, "-log-on-top")
-        has_tabs = for_raft and width < WIDE and not self.is_full
-        hidden = tuple(
-            self.panes[number] for number in PANES if number not in shown and not (self.is_swarm and number == RAFT)
-        )
-        for number, pane in self.panes.items():
-            pane.display = number in shown
-            pane.titled = not has_tabs
-            pane.behind = hidden if number == shown[-1] and not self.is_full else ()
-        left, right = self.query_one("#left"), self.query_one("#right")
-        left.display, right.display = RAFT in shown, shown != (RAFT,)
-        side_by_side = left.display and right.display and not log_on_top
-        right.styles.width = width * 12 // 25 if side_by_side else "1fr"
-        self.update_classes({"-untabbed": not has_tabs, "-full": self.is_full, "-services": not for_raft})
-        self._is_stacked = len(shown) > 1
-        self._fit_services()
-        self.key_bar.shows_echo = side_by_side or self.is_full or self.pane_layout is Layout.SWARM
-        self.tabs.active = self.active
+        if self._view is None or (needs := self._needs(self._view)) == self._arranged:
+            return
+        self._arranged, regions = needs, arrange(needs)
+        offered = [number for number in self.panes if number not in regions and not self.is_full]
+        behind = tuple((at, self.panes[at].TITLE) for at in offered if at != RAFT or self.pane_layout is Layout.RAFT)
+        framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]
+        corner = max(framed, key=lambda number: (regions[number].bottom, regions[number].x), default=None)
+        for number, pane in self._placed.items():
+            region = regions.get(number, Region())
+            pane.display = number in regions
+            pane.styles.offset, pane.styles.width, pane.styles.height = region.offset, region.width, region.height
+            pane.behind, pane.shows_echo = behind if number == corner else (), number == corner
 
-    def _fit_services(self) -> None:
-        """Above other panes the list of services is as high as it needs to be."""
-        services = len(self._view.picture.services) if self._view is not None else 0
-        height = self.app.size.height
-        most = height // 4 if self.is_swarm else min(SERVICES_SHOWN_MAX, height // 5)
-        rows = min(most, max(1, services)) + 2 if self._is_stacked else 0
-        if rows != self._services_rows:
-            self._services_rows = rows
-            self.service_list.styles.height = rows or "1fr"
+    def _needs(self, view: View) -> Needs:
+        picture, screen = view.picture, self.app.size
+        width, height = self._body.size if self._body.size else (screen.width, screen.height - 2)
+        is_raft = self.pane_layout is Layout.RAFT
+        return Needs(
+            layout=self.pane_layout,
+            width=width,
+            height=height,
+            active=self.active,
+            lower=self._lower,
+            is_full=self.is_full,
+            nodes=self.nodes.rows_wanted(picture, width, screen.height),
+            shows_nodes=len(picture.nodes) > 1 and self.status.shows_raft,
+            is_at_nodes=self._wants_nodes,
+            managers=len(picture.managers),
+            lists_entries=self.log_grid.shows_list,
+            services=None if self.hides_services else len(picture.services),
+            programs_width=programs_width(picture, width),
+            notice=0 if is_raft else len(self.story.rows(view, width, NOTICE_ROWS_MAX)),
+        )
 
     def pick(self, number: int, *, focus: bool = True) -> None:
         """Show this pane and go there; 0 is the node strip."""
@@ -221,7 +229,10 @@ class ClusterScreen(Screen[None]):
             self.active = number
         else:
             self.is_full = False
+        if focus:
+            self._wants_nodes = not number
         self._arrange()
+        self._placed[number].display = True  # before the first view too, so that it can take the focus
         if number and self._view is not None:
             self.panes[number].take(self._view)
         if focus:  # now, not soon: the next key may be an order for what is chosen there
@@ -282,11 +293,11 @@ class ClusterScreen(Screen[None]):
         self.place.action_page(pages)
 
     def action_across(self, steps: int) -> None:
-        if self.place is self.nodes and self.nodes.folded:
+        if self.place is self.nodes:
             self.nodes.action_move(steps)
             return
         self.active_pane.action_across(steps)
-        self.show_again()  # how far is told beside the tabs
+        self.show_again()  # how far is told in the frame
 
     def action_home(self) -> None:
         self.place.action_home()
@@ -304,11 +315,13 @@ class ClusterScreen(Screen[None]):
         for number, pane in self.panes.items():
             if pane is self.focused and number != self.active:
                 self.active = number
-                self.tabs.active = number
         self.call_after_refresh(self.show_again)
+
+    def on_body_resized(self) -> None:
+        self._arrange()
 
     def on_node_strip_chosen(self) -> None:
         self.show_again()
 
-    def on_tab_row_picked(self, message: TabRow.Picked) -> None:
+    def on_framed_pane_picked(self, message: FramedPane.Picked) -> None:
         self.pick(message.number)

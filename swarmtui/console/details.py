@@ -23,7 +23,7 @@ def detail_lines(target: Target, picture: Picture, *, utc: bool = False, is_shar
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
         return _node(node, picture)
     if target.kind == "service" and (service := picture.service(target.name)) is not None:
-        return _service(service, picture, is_shared or bool(picture.swarm))
+        return _service(service, picture, is_shared or not picture.can.is_local)
     if target.kind == "task" and (task := picture.task(target.id)) is not None:
         return _fields(_task_fields(task, picture, utc))
     return [f"{target.name} no longer exists"]
@@ -40,7 +40,7 @@ def _node(node: NodeRow, picture: Picture) -> list[str]:
         ("pid", str(node.pid) if node.pid and node.condition.answers else ""),
         ("availability", node.availability.value),
     ]
-    if picture.swarm and (record := node.record) is not None:
+    if not picture.can.is_local and (record := node.record) is not None:
         about = record.description
         fields += [
             ("status", f"{record.status.state}: {record.status.message}".removesuffix(": ")),
@@ -76,7 +76,7 @@ def _service(service: ServiceRow, picture: Picture, hides_values: bool) -> list[
             ("address", service.address),
             ("ports", service.ports),
             *_usage(tasks, picture),
-            ("restarts", "" if picture.swarm else str(service.restarts)),
+            ("restarts", str(service.restarts) if picture.can.is_local else ""),
             ("id", service.id),
         ]
     )
@@ -111,7 +111,7 @@ def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, 
         ("desired", task.desired.word.lower()),
         ("why", task.why),
         ("exit code", "" if task.exit_code is None else str(task.exit_code)),
-        ("restarts", "" if picture.swarm else str(task.restarts)),
+        ("restarts", str(task.restarts) if picture.can.is_local else ""),
         ("version", task.version),
         *_usage([task], picture),
         ("node", task.node or "none yet"),

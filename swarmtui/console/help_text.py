@@ -1,4 +1,4 @@
-"""Builds the help page from the key table and the panes' symbols."""
+"""Builds the help page from the legend and the key table."""
 
 from __future__ import annotations
 
@@ -20,23 +20,32 @@ from swarmtui.console.keys.table import (
 )
 from swarmtui.console.keys.user_keys import OwnKey, shown_key
 from swarmtui.console.listener import SWARM_SERVICES_MAX
-from swarmtui.console.model.node_condition import LOOKS, NodeCondition
+from swarmtui.console.model.capabilities import LOCAL_CLUSTER, Capabilities
 
-SIGNS_OF_NODES = (
-    (
-        NodeCondition.LEADER,
-        NodeCondition.FOLLOWER,
-        NodeCondition.CANDIDATE,
-        NodeCondition.PRE_CANDIDATE,
-        NodeCondition.WORKER,
-    ),
-    (
-        NodeCondition.DOUBTED,
-        NodeCondition.KILLED,
-        NodeCondition.STOPPED,
-        NodeCondition.PAUSED,
-        NodeCondition.SILENT,
-    ),
+LEGEND = (
+    "NODES",
+    "  ┏━┓ ◆ LEADER    accepts writes; its line leads to the followers it reaches",
+    "  ╭─╮ follower    starts an election when its timer ▮▮▮▯▯ runs out",
+    "  ╔═╗ ▲ candidate asks for votes ●●○○○;  △ pre-vote  asks if it could win",
+    "      ◆ LEADER?   claims to lead, but has no quorum or a stale term",
+    "  ╭╌╮ ✗ KILLED  ■ STOPPED  ‖ PAUSED  ? silent (may still be running)",
+    "  ╳   a partition     web×2  two tasks     web?  may still be running",
+    "",
+    "REPLICATED LOG: a row per manager, a box per entry, a colour per term",
+    "  [3] committed, from term 3     (3) stored, but not known to be committed",
+    "  !3! conflicts with a committed entry, and will be overwritten",
+    "   ·  missing    ?  not reported    ▤  in a snapshot    …  left out",
+    "  1 lists the entries; no change: the write was rejected or a duplicate",
+    "",
+)
+SERVICE_LEGEND = (
+    "SERVICES AND TASKS",
+    "  ● running   ◐ starting   ↻ restarting   ■ stopped   ✓ complete",
+    "  ✗ failed, or crashing: exited three times in a row within 30 s each",
+    "  ! in Output, a line on standard error",
+    "  path in Tasks: N new  A assigned  P preparing  S starting  R running",
+    "                 C complete  F failed  X shut down",
+    "",
 )
 SWARM_HELP = {
     "target.restart": "restart the service's tasks with a rolling update",
@@ -49,19 +58,26 @@ SWARM_SYMBOLS = (
     "NODES",
     "  ◆ LEADER   ○ reachable manager   ✗ UNREACHABLE or down   □ worker",
     "  LEADER?   was the leader when the swarm last responded",
-    "  tasks     one letter each, filled while running, or their number",
     "  lane      ━ leader   ─ up   ✗ unreachable or down   ? unknown",
     "",
     "EVENTS",
     "  They are the differences between polls, so a brief state can be missed.",
+    "",
 )
 
 
 def help_lines(
-    *, watch: bool, replay: bool = False, lesson: bool = False, swarm: bool = False, own_keys: Sequence[OwnKey] = ()
+    *,
+    watch: bool,
+    replay: bool = False,
+    lesson: bool = False,
+    can: Capabilities = LOCAL_CLUSTER,
+    shows_raft: bool = True,
+    own_keys: Sequence[OwnKey] = (),
 ) -> list[str]:
-    """Everything one needs to know on one page."""
-    lines: list[str] = []
+    """The legend of what is on the screen, then the keys."""
+    swarm = not can.is_local
+    lines = [*(SWARM_SYMBOLS if swarm else LEGEND if shows_raft else ()), *SERVICE_LEGEND]
     reworded = {"app.leave": "quit and delete the lesson's cluster" if lesson else "quit"} if lesson or replay else {}
     reworded |= SWARM_HELP if swarm else {}
     moves = [move for move in MOVES if not (lesson and "pgdn" in move[0])]
@@ -78,7 +94,7 @@ def help_lines(
         return [
             (shown_key(key, own_keys), reworded.get(key.id, key.help))
             for key in keys
-            if key.is_offered(watch=watch, swarm=swarm)
+            if key.is_offered(watch=watch, can=can)
         ]
 
     if lesson:
@@ -111,37 +127,4 @@ def help_lines(
     section("SEARCH AND COPY", rows_of(TEXT_KEYS))
     if not replay:
         section("HISTORY (space returns to the live view)", rows_of(TIME_KEYS))
-    if swarm:
-        return [*lines, *SWARM_SYMBOLS]
-    lines.append("NODES")
-    lines.extend("  " + "   ".join(f"{LOOKS[one].glyph} {LOOKS[one].word}" for one in row) for row in SIGNS_OF_NODES)
-    lines.extend(
-        [
-            "  LEADER?   claims to lead, but has no quorum or a stale term",
-            "  ? silent  not responding, but may still be running",
-            "  bar       ▇ committed   ▒ appended   · missing",
-            "  timer     ▮▮▮▯▯ time left until the election timeout",
-            "  tasks     one letter each, filled while running; ✗ lost with its node",
-            "  lane      ━ leader   ─ follower   ╍ leader without a quorum",
-            "            △ ▲ requesting votes   ✗ exited   ‖ paused",
-            "",
-            "SERVICES",
-            "  crashing  exited three times in a row; clears after a minute's uptime",
-            "",
-            "TASKS",
-            "  ? unknown should stop, but its node is unreachable (paused or",
-            "            partitioned), so it may still be running",
-            "  path      states seen: N new   A assigned   P preparing   S starting",
-            "            R running   C complete   F failed   X shut down",
-            "  output    ! a line on standard error",
-            "",
-            "RAFT LOG",
-            "  one column per manager, showing the entry's term in its log",
-            "  dim: all managers agree; where they differ,",
-            "  filled: committed   plain: appended but not committed",
-            "  ·: missing   ▤: in a snapshot   …: not reported yet",
-            "  two rows with one index: logs conflict; the loser is struck out",
-            "  no change: the write was rejected or already applied",
-        ]
-    )
-    return lines
+    return lines[:-1]

@@ -10,8 +10,7 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.parsing.user_files import read_user_file
 
 RAFT, SERVICES, TASKS, OUTPUT, EVENTS = PANES = (1, 2, 3, 4, 5)
-WIDE = 150  # columns from which the log stands beside the other panes
-TALL = 30  # rows from which services, tasks and output stand one above the other
+TALL = 30  # rows from which there is room for more panes
 FILE_NAME = "console-layout"
 
 
@@ -19,15 +18,6 @@ class Layout(enum.StrEnum):
     SERVICES = "services"
     RAFT = "raft"
     SWARM = "swarm"  # for Docker: the services layout with a row per node
-
-
-def panes_shown(layout: Layout, width: int, height: int, active: int, lower: int) -> tuple[int, ...]:
-    """`active` is the pane that was chosen last, `lower` which of output and events was."""
-    if layout is Layout.RAFT:
-        return (RAFT, SERVICES, TASKS, lower) if width >= WIDE else (active,)
-    if active == RAFT:
-        return (RAFT,)
-    return (SERVICES, TASKS, lower) if height >= TALL else (SERVICES, TASKS if active == TASKS else lower)
 
 
 def first_layout(manifest: Manifest, directory: Path | None) -> Layout:

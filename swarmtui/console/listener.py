@@ -41,7 +41,7 @@ class Listener:
     def _listen(self, target: Target, picture: Picture, *, anew: bool) -> None:
         self._tasks = picture.tasks
         tasks = meant = tasks_of((target, *self._more), picture)
-        if picture.swarm:
+        if not picture.can.is_local:
             services = list(dict.fromkeys(task.service for task in tasks))[:SWARM_SERVICES_MAX]
             tasks = [task for task in tasks if task.service in services]
         tasks = tasks[:LISTENED_MAX]
@@ -51,9 +51,15 @@ class Listener:
             return
         self._wanted = wanted
         for task in tasks:
-            label = task.name if task.name.endswith(f".{task.node}") else f"{task.name}@{task.node}"
-            self._book.label(task.id, label, task.letter, task.ink)
+            self._book.label(task.id, _label(task, picture), task.letter, task.ink)
         self._backend.listen(wanted, anew=anew)
+
+
+def _label(task: TaskRow, picture: Picture) -> str:
+    """Leaves out the slot and node where there is only one."""
+    if len(picture.nodes) > 1:
+        return task.name if task.name.endswith(f".{task.node}") else f"{task.name}@{task.node}"
+    return task.name if len({one.name for one in picture.tasks_by_service[task.service]}) > 1 else task.service
 
 
 def tasks_of(targets: Sequence[Target], picture: Picture) -> list[TaskRow]:

@@ -8,7 +8,9 @@ import select
 import signal
 import socket
 
-NAME = "{SWARMTUI_SERVICE}.{SWARMTUI_SLOT} on {SWARMTUI_NODE}".format_map(os.environ)
+NODE = os.environ["SWARMTUI_NODE"]
+SLOT = int(os.environ["SWARMTUI_SLOT"]) or NODE  # a task of a global service is named after its node
+NAME = f"{os.environ['SWARMTUI_SERVICE']}.{SLOT} on {NODE}"
 WAITING_MAX = 100  # idle connections: browsers open some in advance
 
 

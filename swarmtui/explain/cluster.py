@@ -7,6 +7,7 @@ import attrs
 from swarmtui.explain import rules
 from swarmtui.explain.elections import explain_term, role_of, sentence, win_of
 from swarmtui.explain.entries import explain_truncation, given_up, is_truncation
+from swarmtui.explain.event_fields import availability_of
 from swarmtui.explain.explanation import Explanation, listed
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import TOLD_LATE_S
@@ -38,7 +39,7 @@ def explain_cluster(facts: Facts) -> Explanation:
 
 
 def _is_drain(event: Event) -> bool:
-    return event.kind == "node" and event.text.endswith(f"→ {Availability.DRAIN}")
+    return availability_of(event) == Availability.DRAIN
 
 
 def _quorum(facts: Facts) -> str:

@@ -8,6 +8,7 @@ import attrs
 
 from swarmtui.explain import rules
 from swarmtui.explain.elections import win_of
+from swarmtui.explain.event_fields import changed_nothing
 from swarmtui.explain.explanation import Explanation, in_order, listed
 from swarmtui.explain.facts import Facts, Standing
 from swarmtui.objects.events import Event
@@ -127,9 +128,13 @@ def _uncommitted(entry: Copy, having: int, facts: Facts) -> tuple[str, list[rule
 def _changes(index: int, entry: Copy, facts: Facts) -> str:
     if entry.kind == "noop":
         return "It is empty and changed nothing."
-    if entry.text.startswith("no change: "):
+    if changed_nothing(entry.text):
         return "It changed nothing: when it was applied, it was a duplicate or its condition no longer held."
-    told = [event.text for event in facts.events if event.index == index and event.data.keys() == {"name"}]
+    told = [
+        event.text
+        for event in facts.events
+        if event.index == index and event.data.keys() - {"availability"} == {"name"}
+    ]
     more = f"; and {len(told) - CHANGES_SHOWN} more" if len(told) > CHANGES_SHOWN else ""
     return f"What it changed: {'; '.join(told[:CHANGES_SHOWN])}{more}." if told else ""
 

@@ -6,6 +6,7 @@ import attrs
 
 from swarmtui.explain import elections, rules
 from swarmtui.explain.entries import explain_truncation, given_up, is_truncation
+from swarmtui.explain.event_fields import availability_of, what_of
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import TOLD_LATE_S
@@ -27,16 +28,16 @@ OF_KIND = {
     "refused": rules.ADMISSION,
     "gap": rules.GAP,
 }
-OF_WORD = {
-    "snapshot": rules.SNAPSHOT,
-    "takes writes": rules.OWN_TERM,
-    "transfer": rules.TRANSFER,
-    "majority": rules.STEP_DOWN,
-    "members": rules.MEMBERS,
-    "promoted": rules.MEMBERS,
+OF_WHAT = {
+    **dict.fromkeys(("snapshot begun", "snapshot received", "snapshot refused"), rules.SNAPSHOT),
+    **dict.fromkeys(("snapshot taken", "snapshot installed"), rules.SNAPSHOT),
+    **dict.fromkeys(("transfer begun", "transfer given up"), rules.TRANSFER),
+    **dict.fromkeys(("hears no majority", "hears a majority again"), rules.STEP_DOWN),
+    **dict.fromkeys(("members", "promoted"), rules.MEMBERS),
+    "leading": rules.OWN_TERM,
     "gap": rules.GAP,
 }
-"""Rules for Raft events that carry no reason, by a keyword in their text."""
+"""Rules for Raft events that carry no reason."""
 
 
 def explain_event(event: Event, facts: Facts) -> Explanation:
@@ -97,11 +98,11 @@ def _said(event: Event) -> str:
 def _rule(event: Event) -> rules.Rule:
     if rule := rules.OF_REASON.get(str(event.data.get("rule"))):
         return rule
-    if event.kind == "raft" and (word := next((word for word in OF_WORD if word in event.text), "")):
-        return OF_WORD[word]
+    if event.kind == "raft" and (rule := OF_WHAT.get(what_of(event))):
+        return rule
     if event.kind == "node" and "member" in event.data:
         return rules.MEMBERS
-    if event.kind == "node" and " availability " in event.text:
+    if availability_of(event):
         return rules.DRAIN
     return OF_KIND.get(event.kind, rules.HOST)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from swarmtui.explain.event_fields import sides_of
 from swarmtui.objects.events import Event
 
 TOLD_LATE_S = 0.3  # nodes may notice a fault this long before the host reports it
@@ -32,8 +33,7 @@ def _separates(fault: Event, node: str, peer: str) -> bool:
     if peer == node or peer not in fault.data["nodes"]:
         return False
     if fault.data["kind"] == "partition":
-        sides = fault.text.partition(",")[0].split("/")  # only the text has them: `partition n1 / n2 n3, healed: n3`
-        return not any({node, peer} <= set(side.split()) for side in sides)
+        return not any({node, peer} <= side for side in sides_of(fault))
     return bool(fault.data["kind"] == "cut")
 
 

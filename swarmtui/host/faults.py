@@ -71,6 +71,7 @@ class Fault:
     groups: tuple[tuple[str, ...], ...] = ()
     """The sides of a partition, as far as they are not healed; on the last are all nodes that were not named."""
     pace: float = 1.0
+    order: str = ""
 
     @property
     def until(self) -> float | None:
@@ -113,7 +114,7 @@ class FaultTable:
 
     # ------------------------------------------------------------------------------------------------------- orders
 
-    def power(self, kind: FaultKind, node: str, now: float, for_s: float | None = None) -> FaultTable:
+    def power(self, kind: FaultKind, node: str, now: float, for_s: float | None = None, order: str = "") -> FaultTable:
         """The node was killed, paused or stopped. It replaces what had been done to its power before; the same again
         only sets a new limit."""
         self._known(node)
@@ -124,7 +125,8 @@ class FaultTable:
                 return self
             again = attrs.evolve(same, since=now, limit_s=for_s)
             return attrs.evolve(self, faults=tuple(again if fault is same else fault for fault in self.faults))
-        return self.restored(node)._with(kind, f"{kind} {node}", now, for_s, (node,))
+        table = self.restored(node)._with(kind, f"{kind} {node}", now, for_s, (node,))
+        return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], order=order)))
 
     def restored(self, node: str) -> FaultTable:
         """The node has its power again, by whatever order."""
@@ -264,7 +266,9 @@ class FaultTable:
         return [fault for fault in after.faults if fault.id in own and fault != own[fault.id]]
 
     def reports(self) -> tuple[FaultReport, ...]:
-        return tuple(FaultReport(f.id, f.kind.value, f.text, f.since, f.until, f.nodes) for f in self.faults)
+        return tuple(
+            FaultReport(f.id, f.kind.value, f.text, f.since, f.until, f.nodes, f.pace, f.order) for f in self.faults
+        )
 
     def links(self, ids: Mapping[str, str]) -> dict[str, tuple[LinkFault, ...]]:
         """What each node has to enforce, by node id, for every node. `ids`: node id by name. The sum of several faults has

@@ -150,7 +150,7 @@ class NodeControl:
                     return f"{name} is already {supervisor.power.value}"
             # In the table first: the event then precedes all that follows from the fault.
             now = self._now()
-            self._set(self._table.power(kind, name, now, order.for_s))
+            self._set(self._table.power(kind, name, now, order.for_s, order.order))
         match order.action:
             case "kill":
                 await supervisor.kill()
@@ -307,6 +307,7 @@ class NodeControl:
             "kind": fault.kind.value,
             "nodes": list(fault.nodes),
             "until": fault.until,
+            **({"sides": [list(group) for group in fault.groups]} if fault.groups else {}),
         }
         self._events.emit("fault", text, by=HOST_NAME if why else YOU, data=data)
 

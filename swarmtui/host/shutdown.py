@@ -68,7 +68,7 @@ class Shutdown:
 
     async def stop_all(self) -> None:
         limit_s = self._feed.longest_grace_s() + STOP_MARGIN_S
-        self._tell(f"shutting down (timeout {limit_s:g} s)")
+        self._events.emit("host", f"shutting down (timeout {limit_s:g} s)", data={"what": "shutdown"})
         supervisors = self._power.supervisors.values()
         self._power.end_slow_motion("shut down")
         if await self._commit_note():

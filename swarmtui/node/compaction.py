@@ -132,7 +132,7 @@ class Compaction:
             f"snapshot at {mark.index}, {mark.size_bytes} bytes",
             term=mark.term,
             index=mark.index,
-            data={"bytes": mark.size_bytes},
+            data={"what": "snapshot taken", "bytes": mark.size_bytes},
         )
 
 

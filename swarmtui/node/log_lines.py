@@ -43,7 +43,7 @@ def _commit_of(core: RaftCore, index: int) -> tuple[tuple[str, ...], int, int]:
 def entry_text(entry: Entry, store: Store) -> str:
     match entry.kind:
         case EntryKind.NOOP:
-            return f"new leader for term {entry.term}"
+            return f"no-op: new leader for term {entry.term}"
         case EntryKind.CONFIGURATION:
             try:
                 return str(decode_configuration(entry.data))

@@ -313,7 +313,11 @@ class ManagerSide:
         self.compaction.let_go(before)
         self.compaction.installed(effect.mark)
         self.events.tell(
-            "raft", f"snapshot {effect.mark.index} installed", term=effect.mark.term, index=effect.mark.index
+            "raft",
+            f"snapshot {effect.mark.index} installed",
+            term=effect.mark.term,
+            index=effect.mark.index,
+            data={"what": "snapshot installed"},
         )
 
     def _tell_of_disk(self, text: str) -> None:

@@ -50,7 +50,14 @@ def _tell(store: Store, events: Events, term: int, change: Change) -> None:
     text = teller(store, change.before, change.after) if teller else ""
     if text and record is not None:
         name = getattr(record, "name", record.id)
-        events.tell(record.TABLE, text, term=term, index=change.index, object=record.id, data={"name": name})
+        data = {"name": name, **_availability(change.before, change.after)}
+        events.tell(record.TABLE, text, term=term, index=change.index, object=record.id, data=data)
+
+
+def _availability(before: Record | None, after: Record | None) -> dict[str, str]:
+    if isinstance(before, Node) and isinstance(after, Node) and before.spec.availability is not after.spec.availability:
+        return {"availability": after.spec.availability.value}
+    return {}
 
 
 def _node(_store: Store, before: Record | None, after: Record | None) -> str:

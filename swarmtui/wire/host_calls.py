@@ -51,6 +51,8 @@ class FaultReport:
     since: float
     until: float | None
     nodes: tuple[str, ...]
+    pace: float | None = None  # of slow motion
+    order: str = ""  # the same for all faults that one command caused
 
 
 @attrs.frozen
@@ -89,6 +91,7 @@ class PowerNode:
     node: str
     action: str
     for_s: float | None = None
+    order: str = ""  # the same for all nodes of one command
 
 
 @attrs.frozen

@@ -15,9 +15,7 @@ from swarmtui.console.keys.commands import Order, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_book import Cell, LogRow
-from swarmtui.console.model.picture import FaultRow
 from swarmtui.console.panes.log_grid import ENTRY_WIDTH_FAIR, LogGrid, log_line
-from swarmtui.console.panes.status_line import together
 from swarmtui.interpreter.answer import Answer
 from tests.console.test_keys import asked, settle, shown, until
 
@@ -77,20 +75,6 @@ def test_three_broken_nodes_are_all_named_on_a_narrow_screen(ui) -> None:
         assert "".join(text for text, _ in line).startswith(" faults  ✗ n6 n5 n4 killed 1s  R on each")
 
     ui(scene, size=(80, 24))
-
-
-def test_faults_of_links_are_never_taken_together() -> None:
-    def row(number: int, kind: str, text: str, *nodes: str) -> FaultRow:
-        heals = {"kill": "R", "pause": "P"}.get(kind, "u")
-        return FaultRow(number, kind, "✗", text, 100.0 + number, None, nodes, heals)
-
-    rows = [
-        row(4, "kill", "n3 killed", "n3"),
-        row(3, "cut", "cut n1 n2", "n1", "n2"),
-        row(2, "cut", "cut n4 n5", "n4", "n5"),
-        row(1, "kill", "n1 killed", "n1"),
-    ]
-    assert [fault.text for fault in together(rows)] == ["n3 n1 killed", "cut n1 n2", "cut n4 n5"]
 
 
 def test_a_long_filter_is_cut_and_never_silent(ui) -> None:

@@ -5,6 +5,7 @@ The host switches a node, and a task's node signals it. Stopping a service chang
 
 from __future__ import annotations
 
+import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 
@@ -71,6 +72,8 @@ async def _switch(context: Context, arguments: Arguments, action: str) -> None:
     known = {node.name: node.id for node in context.cluster.manifest.nodes}
     view = await _view_if_any(context) if words and all(word in known for word in words) else await _view(context)
 
+    order = secrets.token_hex(4) if len(words) > 1 else ""
+
     async def act(word: str) -> None:
         target = NodeTarget(known[word], word) if view is None else resolve(word, view)
         if (timeout_s := arguments.get("timeout")) is not None and not isinstance(target, ServiceTarget):
@@ -78,7 +81,7 @@ async def _switch(context: Context, arguments: Arguments, action: str) -> None:
         if isinstance(target, NodeTarget) and action in _BEGIN:
             await _begin(context, target.name, action)
         elif isinstance(target, NodeTarget):
-            await context.cluster.host.power(target.name, action, for_s=arguments.get("for_s"))
+            await context.cluster.host.power(target.name, action, for_s=arguments.get("for_s"), order=order)
         else:
             _refuse_limit(arguments, target)
             await with_stop_timeout(context, timeout_s, partial(_signal, context, view, target, action), target.id)

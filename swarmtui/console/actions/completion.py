@@ -2,15 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from textual.suggester import Suggester
 
+from swarmtui.commands.index import INDEX
 from swarmtui.console.backend import Backend
 from swarmtui.console.keys.commands import SHORT_FORMS, in_full
 from swarmtui.console.model.picture import Picture
 from swarmtui.interpreter.completion import answers
 from swarmtui.interpreter.completion_names import ROLES, Answer
+
+FIRST = ("status", "kill", "partition", "heal", "drain", "service scale", "logs", "kv put")
+OWN_SUMMARIES = {
+    "theme": "Switch to the next theme, or to the named one",
+    "save": "Save the screen as SVG and text",
+    "record": "Start or stop recording",
+    "help": "Show the symbols and keys",
+    "quit": "Close the console",
+}
+
+
+def described(commands: Iterable[str], *, is_read_only: bool) -> dict[str, str]:
+    """The summary of each command by its words, with the most used ones first."""
+    entries = {entry.words: entry for entry in INDEX.values() if entry.risk == "read" or not is_read_only}
+    summaries = {words: entry.summary for words, entry in entries.items()} | OWN_SUMMARIES
+    ordered = sorted(commands, key=lambda words: FIRST.index(words) if words in FIRST else len(FIRST))
+    return {words: summaries[words] for words in ordered if words in summaries}
 
 
 class Completer(Suggester):

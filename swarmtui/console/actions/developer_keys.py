@@ -95,7 +95,7 @@ class DeveloperKeys:
             for task in tasks
             if task.state in (TaskState.STARTING, TaskState.RUNNING) and not task.past and not task.lost
         ]
-        if picture.swarm:
+        if not picture.can.is_local:
             hints = (f"on {task.node}, run: docker exec -it $(docker ps -qf name={task.id}) sh" for task in alive)
             self._app.notify(next(hints, f"{target.name} is not running"), timeout=HINT_SECONDS)
         elif word and alive:
@@ -125,7 +125,7 @@ class DeveloperKeys:
             await app.run_action(key.built_in.action)
         elif key.command:
             self._run_words([Template(word).safe_substitute(variables) for word in key.command])
-        elif key.shell and app.model.swarm:
+        elif key.shell and not app.model.can.is_local:
             app.notify("custom shell keys are not available on a Docker swarm")
         elif key.shell and not self._orders.is_read_only(key.shown) and app.directory is not None:
             variables["SWARMTUI_CLUSTER"] = str(app.directory.parent)

@@ -54,6 +54,9 @@ class OrderDispatch:
             answer = await self._run(order, typed)
             if waits:
                 self._app.clear_notifications()
+        except Exception as error:  # a defect must neither end the console nor go unnoticed
+            answer = Answer(1, error=f"internal error: {type(error).__name__}: {error}; try it in a shell")
+            began = self._app.now()
         finally:
             self._app.under_way.discard(order)
         self._tell(order, answer, typed, began)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import chain
+from itertools import chain, repeat
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, merged
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit, merged
 from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, Card, Standing, node_card
 
 CARD_WIDTH_MAX = 26
@@ -31,12 +31,13 @@ def card_places(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
     return card, columns
 
 
-def cluster_rows(sides: Sides, width: int, task_rows: int = 0) -> list[Line]:
-    """Returns `CARD_ROWS + task_rows + 1` lines: the cards and a row for their links."""
+def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequence[str] = ()) -> list[Line]:
+    """Returns `CARD_ROWS + task_rows + 1` lines: the cards and a row for their links. A side without links shows its
+    caption there."""
     card_width, columns = card_places([len(side) for side in sides], width)
     pens = [Pen(width) for _ in range(CARD_ROWS + task_rows + 1)]
     first = 0
-    for side in sides:
+    for side, caption in zip(sides, chain(captions, repeat("")), strict=False):
         own = columns[first : first + len(side)]
         if first:
             space = own[0] - columns[first - 1] - card_width
@@ -46,8 +47,11 @@ def cluster_rows(sides: Sides, width: int, task_rows: int = 0) -> list[Line]:
         for card, column in zip(side, own, strict=True):
             for pen, line in zip(pens, node_card(card, card_width, task_rows), strict=False):
                 pen.to(column).spans(line)
-        if side:
+        if any(card.follows for card in side):
             pens[-1].to(own[0]).spans(_links(side, [column - own[0] for column in own], card_width))
+        elif side:
+            room = own[-1] + card_width - own[0]
+            pens[-1].to(own[0]).write(fit(caption.center(room), room), "bad")
         first += len(side)
     return [pen.line() for pen in pens]
 
@@ -70,7 +74,7 @@ def _links(cards: Sequence[Card], columns: Sequence[int], card_width: int) -> Li
         for card in linked:
             middle = middles[card.name]
             label = f" {card.link_label} " if 0 < len(card.link_label) <= card_width - 5 else ""
-            text = f"◂{label}" if middle < origin else f"{label}▸"
+            text = label or ("◂" if middle < origin else "▸")
             start = middle + 1 if middle < origin else middle - len(text)
             cells[start : start + len(text)] = [(letter, ink) for letter in text]
     return merged(cells)

@@ -25,7 +25,7 @@ def framed(
     ink: str = "frame",
 ) -> list[Line]:
     """Returns exactly `height` lines of `width` cells. Details stand at the right and are dropped if they do not fit."""
-    top_left, top_right, bottom_left, bottom_right, across, down = strokes
+    top_left, top_right, bottom_left, bottom_right, across, down = tuple(strokes)
     inner, side = max(0, width - FRAME_CELLS), (down, ink)
     lines = [((top_left, ink), *_edge(title, detail, inner, across, ink), (top_right, ink))]
     for position in range(height - FRAME_CELLS):

@@ -46,6 +46,7 @@ class BoxRow:
     boxes: tuple[Box, ...]
     note: Line = ()
     is_faded: bool = False
+    is_behind_wall: bool = False  # a partition lies between this row and the one above
 
 
 def box_width(highest_term: int) -> int:
@@ -71,8 +72,11 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
         for box, skip in zip(row.boxes, skips, strict=True):
             if skip:
                 pen.write(ELISION[::-1], "quiet")
-            pen.write(*(("▸", "key") if box.is_changed else (" ", ""))).write(*box_span(box, cell - 1, row.is_faded))
-        lines += [()] * (spaced and len(lines) > 1)
+            pen.write(*(("▸", "key") if box.is_changed else (" ", "")))
+            text, ink = box_span(box, cell - 1, row.is_faded)
+            pen.write(text, f"{ink}-edge" if box.entry is Entry.COMMITTED and not spaced else ink)
+        if spaced and len(lines) > 1:
+            lines.append((("╳" * pen.column, "error"),) if row.is_behind_wall else ())
         lines.append(pen.skip(2).spans(row.note).line())
     return lines
 

@@ -14,7 +14,8 @@ from textual.color import Color
 from swarmtui.console.drawing.ink import LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_book import SERVICE_INKS
 
-CELL_STRENGTH = 0.36  # of a term's colour in a faded box
+EDGE = "-edge"  # after any ink, adds a line below: it parts boxes that lie directly on top of each other
+CELL_STRENGTH = 0.34  # of a term's colour in a faded box
 
 
 @attrs.frozen
@@ -69,6 +70,8 @@ INKS: Mapping[str, Ink] = {
 def style_of(name: str, variables: Mapping[str, str], *, has_256_colours: bool = False) -> Style:
     if name.startswith(LITERAL_INK):
         return Style.parse(name.removeprefix(LITERAL_INK))
+    if name.endswith(EDGE):
+        return style_of(name.removesuffix(EDGE), variables, has_256_colours=has_256_colours) + Style(underline=True)
     ink = INKS[name]
 
     def colour(variable: str, strength: float) -> Color:

@@ -14,16 +14,15 @@ SCALE_MIN = 3  # so that a single write does not fill the graph
 
 @attrs.frozen
 class Second:
-    """`writes` is None before the first report. `outage` is set in each second of one, and says how long it lasted."""
+    """`writes` is None before the first report."""
 
     writes: int | None = None
     leader: str = ""
     term: int = 0
-    outage: str = ""
+    is_outage: bool = False
 
 
 def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
-    """A single row also carries the length of each outage, which otherwise stands in `leader_row`."""
     columns, steps = _stretched(seconds, width), len(BARS) - 1
     scale = max(SCALE_MIN, *(second.writes or 0 for second in seconds))
     lines = []
@@ -31,37 +30,31 @@ def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
         cells: list[Span] = []
         for second in columns:
             height = max(1, round(second.writes * rows * steps / scale)) - row * steps if second.writes else 0
-            if second.outage:
+            if second.is_outage:
                 cells.append((" ", "") if row else ("╳", "bad"))
             elif height > 0:
                 cells.append((BARS[min(steps, height)], term_ink(second.term)))
             else:
                 cells.append((" ", "") if row else ("·" if second.writes is None else "_", "frame"))
-        lines.append(merged(_with_outages(cells, columns) if rows == 1 else cells))
+        lines.append(merged(cells))
     return lines
 
 
 def leader_row(seconds: Sequence[Second], width: int) -> Line:
     """Who led when."""
     columns = _stretched(seconds, width)
-    cells = [("━", term_ink(one.term)) if one.leader and not one.outage else (" ", "") for one in columns]
+    cells = [("━", term_ink(one.term)) if one.leader and not one.is_outage else (" ", "") for one in columns]
     for start, one in enumerate(columns):
-        if one.leader and not one.outage and (not start or cells[start - 1][1] != cells[start][1]):
+        if one.leader and not one.is_outage and (not start or cells[start - 1][1] != cells[start][1]):
             length = next((at for at in range(start, width) if cells[at] != cells[start]), width) - start
-            label = next((text for text in (f"{one.leader} term {one.term} ", one.leader) if len(text) <= length), "")
+            label = next(
+                (text for text in (f"{one.leader} leads term {one.term} ", f"{one.leader} ") if len(text) <= length), ""
+            )
             cells[start : start + len(label)] = [(letter, term_ink(one.term)) for letter in label]
-    return merged(_with_outages(cells, columns))
+    return merged(cells)
 
 
 def _stretched(seconds: Sequence[Second], width: int) -> list[Second]:
     """Every second gets the same number of cells, so that the graph moves without changing its shape."""
     cells = -(-width // len(seconds))
     return [second for second in seconds for _ in range(cells)][-width:] if width > 0 else []
-
-
-def _with_outages(cells: list[Span], columns: Sequence[Second]) -> list[Span]:
-    for end, one in enumerate(columns, 1):
-        if one.outage and (end == len(columns) or columns[end].outage != one.outage):
-            label = f" no writes for {one.outage} ╳"[-end:]
-            cells[end - len(label) : end] = [(letter, "bad") for letter in label]
-    return cells

@@ -82,7 +82,7 @@ class Recorder:
                 self.events += 1
             case RecordsSeen(node, change):
                 # A swarm's records arrive redacted, with tags that show which value an update changed.
-                for part in _parts(change if self._model.swarm else shown(PeerRole.OBSERVER, change)):
+                for part in _parts(shown(PeerRole.OBSERVER, change) if self._model.can.is_local else change):
                     self._writer.add(now, RecordsSeen(node, part))
                 return
             case HostSeen(report) if report is not None:

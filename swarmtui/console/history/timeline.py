@@ -109,7 +109,7 @@ class Timeline:
             self.begins, self.is_whole = moment, True
 
     def _index(self, chunk: Chunk, moment: float, event: Event) -> None:
-        is_landmark = event.kind in (("node", "gap") if self._model.swarm else ("fault",))
+        is_landmark = event.kind in (("fault",) if self._model.can.injects_faults else ("node", "gap"))
         if event.kind == "election" and "role" in event.data:
             leads = event.data["role"] == "leader"
             is_landmark = leads or event.node in self._leading

@@ -81,7 +81,7 @@ def order_for(action: str, target: Target | None, picture: Picture) -> Order | N
     word = word_for(target, picture)
     if word is None:
         return NoOrder(f"{target.name} no longer exists: select something else")
-    if picture.swarm:
+    if not picture.can.injects_faults:
         if action == "restart" and target.kind != "service":
             return NoOrder("on a Docker swarm, only a service can be restarted")
         word = target.name  # each command there takes one kind of target

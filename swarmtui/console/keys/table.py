@@ -5,7 +5,11 @@ Lower case looks, upper case changes (except `u`). A key means the same in every
 
 from __future__ import annotations
 
+from functools import cache
+
 import attrs
+
+from swarmtui.console.model.capabilities import Capabilities
 
 
 @attrs.frozen
@@ -21,9 +25,9 @@ class Key:
     help: str
     changes: bool = False
 
-    def is_offered(self, *, watch: bool, swarm: bool) -> bool:
+    def is_offered(self, *, watch: bool, can: Capabilities) -> bool:
         """Whether the key bar and the help list it."""
-        return not (watch and self.changes) and not (swarm and self.action in LOCAL_ONLY_ACTIONS)
+        return not (watch and self.changes) and self.action not in unavailable_actions(can)
 
 
 CHANGE_KEYS: tuple[Key, ...] = (
@@ -86,7 +90,7 @@ OUTPUT_KEYS: tuple[Key, ...] = (
 )
 LOOK_KEYS: tuple[Key, ...] = (
     Key("view.output", "l", "l", "output", "output", "show the output of the task, service or node"),
-    Key("view.why", "e", "e", "explain", "why", "explain the banner or selected node, task, entry or event"),
+    Key("view.why", "e", "e", "explain", "why", "explain the last fault or the selected node, task, entry or event"),
     Key("view.hold", "space", "space", "hold", "hold", "freeze the view; the cluster keeps running"),
     Key("view.filter", "slash", "/", "filter", "filter", "filter this pane by words or patterns; !word excludes"),
     Key("app.command", "colon", ":", "command", "command", "run any swarmtui command; tab completes"),
@@ -121,14 +125,23 @@ TIME_KEYS: tuple[Key, ...] = (
 )
 QUIET_KEYS: tuple[Key, ...] = (
     Key("view.detail", "enter", "enter", "detail", "detail", "show details of the node, service or task"),
-    Key("view.election", "d", "d", "election", "", "draw the selected or latest election as a sequence diagram"),
-    Key("pane.raft", "1", "0  1–5", "pane(1)", "", "go to Nodes, Raft, Services, Tasks, Output, Events"),
+    Key("view.election", "d", "d", "election", "diagram", "draw the selected or latest election as a sequence diagram"),
+    Key("pane.raft", "1", "0  1–5", "pane(1)", "", "go to Nodes, Log, Services, Tasks, Output, Events"),
     Key("pane.services", "2", "", "pane(2)", "", ""),
     Key("pane.tasks", "3", "", "pane(3)", "", ""),
     Key("pane.output", "4", "", "pane(4)", "", ""),
     Key("pane.events", "5", "", "pane(5)", "", ""),
     Key("pane.next", "tab", "tab", "next_pane", "", "switch between the nodes and the panes"),
     Key("tasks.past", "a", "a", "past", "all", "show all past attempts; in Output, all services"),
+    Key(
+        "view.sort_back",
+        "less_than_sign",
+        "<  >",
+        "sort(-1)",
+        "",
+        "sort services or tasks by the previous or next column",
+    ),
+    Key("view.sort", "greater_than_sign", "", "sort(1)", "", ""),
     Key("habit.k9s", "s", "s", "work('as_in_k9s')", "", "as in k9s: scale a service, shell in a task, follow"),
     Key("habit.restart", "r", "", "work('restart_hint')", "", ""),
     Key("view.save", "ctrl+s", "ctrl+s", "save", "", "save the screen as SVG and text; :save FILE names the file"),
@@ -148,7 +161,7 @@ MOVE_KEYS = (  # as Textual writes them, with the action
 )
 MOVES = (
     ("↑ ↓  j k", "move"),
-    ("← →", "scroll long rows sideways"),
+    ("← →", "select a node, or scroll long rows sideways"),
     ("pgup pgdn", "scroll by page"),
     ("home end", "go to the top, or to the bottom and follow new rows"),
 )
@@ -165,13 +178,22 @@ KEYS: tuple[Key, ...] = (
     *QUIET_KEYS,
 )
 KEY_BY_ID = {key.id: key for key in KEYS}
-LOCAL_ONLY_ACTIONS = frozenset(  # hidden and refused on a Docker swarm
-    KEY_BY_ID[id].action
-    for id in (
-        *("target.kill", "target.stop", "target.pause", "node.partition", "service.deploy", "service.browse"),
-        *("fault.undo", "fault.heal", "pace.slower", "pace.faster", "view.why", "view.election", "pane.raft"),
-    )
-)
+
+
+@cache
+def unavailable_actions(can: Capabilities) -> frozenset[str]:
+    """The actions that are hidden and refused."""
+    ids: list[str] = []
+    if not can.injects_faults:
+        ids += ("target.kill", "target.stop", "target.pause", "node.partition")
+        ids += ("fault.undo", "fault.heal", "pace.slower", "pace.faster")
+    if not can.shows_raft:
+        ids += ("view.why", "view.election", "pane.raft")
+    if not can.is_local:
+        ids += ("service.deploy", "service.browse")
+    return frozenset(KEY_BY_ID[id].action for id in ids)
+
+
 ALIASES = {  # second keys, for those who come from k9s and process-compose
     "ctrl+k": "target.kill",
     "f2": "service.scale",

@@ -41,6 +41,7 @@ from swarmtui.console.model.observations import (
     RecordsSeen,
 )
 from swarmtui.console.model.record_book import RecordBook
+from swarmtui.explain.event_fields import what_of
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import command_words, run_order
 from swarmtui.interpreter.completion_names import ANSWER_LIMIT_S, names_in
@@ -57,7 +58,7 @@ RETRY_MAX_S = 1.0
 REPORT_TIMEOUT_S = 2.0
 HOST_POLL_S = 0.5
 NODES_LOOK_S = 0.25  # how soon a node that joined is shown
-MEMBERS_EVENT = "members"  # how raft's event of a new configuration begins
+
 HOST_POLL_MAX_S = 3.0  # while it does not answer
 SOURCE_LOOK_S = 0.25  # how often it is judged whether records come from the right manager
 SOURCE_SILENT_S = 2.5
@@ -218,7 +219,7 @@ class ClusterLink:
                     elif isinstance(item, Event):
                         seq = item.seq
                         self._say(EventSeen(item))
-                        if item.data.get("what") == MEMBERS_EVENT or item.text.startswith(MEMBERS_EVENT):
+                        if what_of(item) == "members":
                             await self._report(cluster, node)  # who votes is in its report
                 self._say(NodeLost(node, "connection closed"))
             except Failure as error:

@@ -9,30 +9,26 @@ from rich.segment import Segment
 from rich.style import Style
 from textual.color import Color
 from textual.filter import LineFilter
-from textual.geometry import Region, Size
+from textual.geometry import Region
 from textual.renderables.background_screen import BackgroundScreen
-from textual.screen import ModalScreen
 from textual.strip import Strip
+
+from swarmtui.console.terminal.textual_internals import SteadyModalScreen, laid_out_size, strips_of
 
 T = TypeVar("T")
 
 
-class Dialog(ModalScreen[T]):
+class Dialog(SteadyModalScreen[T]):
     """Looks as Textual's own, which mixes the colours of every word anew and lays the lines out again: half of the time
     that a key takes."""
 
-    def _screen_resized(self, size: Size) -> None:
-        """Textual also calls this for the size that it has just laid out and painted."""
-        if size != self._compositor.size:
-            super()._screen_resized(size)
-
     def render_lines(self, crop: Region) -> list[Strip]:
         shade, stack = self.styles.background, self.app.screen_stack
-        below = stack[stack.index(self) - 1]._compositor if self in stack else None
-        if below is None or shade.a == 1 or below.size != self.size:
+        below = stack[stack.index(self) - 1] if self in stack else None
+        if below is None or shade.a == 1 or laid_out_size(below) != self.size:
             return super().render_lines(crop)
         filters = tuple(self.get_line_filters())
-        lines = below.render_strips()[crop.y : crop.bottom]
+        lines = strips_of(below)[crop.y : crop.bottom]
         return [_shaded_line(tuple(line), shade, filters).crop(crop.x, crop.right) for line in lines]
 
 

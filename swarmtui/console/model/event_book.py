@@ -1,9 +1,10 @@
-"""Keeps a bounded list of recent events and measures the event rate."""
+"""Keeps a bounded list of recent events."""
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Iterable
+from collections import Counter, deque
+from collections.abc import Iterable, Reversible
+from itertools import islice
 from typing import TypeVar
 
 from swarmtui.console.model.row_filter import row_filter
@@ -12,7 +13,7 @@ from swarmtui.objects.events import Event
 from swarmtui.util.screen_text import one_line
 
 EVENTS_MAX = 5000
-RATE_SECONDS = 5.0
+FOLDED_MAX = 500  # events that are looked through for repetitions
 
 T = TypeVar("T")
 
@@ -23,9 +24,8 @@ class EventBook:
     def __init__(self) -> None:
         self.events: deque[Event] = deque(maxlen=EVENTS_MAX)
         self.count = 0
-        self._arrivals: deque[tuple[int, int]] = deque(maxlen=int(RATE_SECONDS) + 1)  # (second, how many)
 
-    def add(self, event: Event, now: float) -> None:
+    def add(self, event: Event) -> None:
         self.count += 1
         events = self.events
         # Nodes are heard over different connections: an event that is a little late is put where it belongs.
@@ -39,18 +39,6 @@ class EventBook:
             events.insert(position, event)
         else:
             events.append(event)
-        if now - event.time > RATE_SECONDS:
-            return  # history, told as we came: nothing that happens now
-        second = int(now)
-        if self._arrivals and self._arrivals[-1][0] == second:
-            self._arrivals[-1] = (second, self._arrivals[-1][1] + 1)
-        else:
-            self._arrivals.append((second, 1))
-
-    def rate(self, now: float) -> float:
-        """Events a second, over the last few whole seconds."""
-        newest = int(now)
-        return sum(count for second, count in self._arrivals if newest - RATE_SECONDS <= second < newest) / RATE_SECONDS
 
 
 def seen_text(event: Event) -> str:
@@ -68,3 +56,22 @@ def event_columns(event: Event) -> tuple[str, ...]:
 def matching(events: Iterable[Event], words: str, limit: int) -> list[Event]:
     """The last `limit` events that match the filter, oldest first."""
     return row_filter(words).select(events, event_columns)[-limit:]
+
+
+def folded(events: Reversible[Event], limit: int) -> tuple[list[Event], dict[int, int]]:
+    """The last `limit` events without recent repetitions, oldest first, and how often each occurred, by its `id`."""
+    kept: list[Event] = []
+    counts: Counter[int] = Counter()
+    newest: dict[tuple[str, str], Event] = {}
+    for event in islice(reversed(events), FOLDED_MAX):
+        if event.kind == "fault":
+            newest.clear()  # what happens again after another fault is news
+        # The reasons for a pre-vote differ in their milliseconds, so typed fields say what is the same.
+        what = f"{event.data['what']} {event.data.get('to')} {event.term}" if "what" in event.data else event.text
+        first = newest.setdefault((event.node, what if event.kind == "election" else event.text), event)
+        if first is event:
+            if len(kept) == limit:
+                break
+            kept.append(event)
+        counts[id(first)] += 1
+    return kept[::-1], counts

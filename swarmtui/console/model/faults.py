@@ -1,10 +1,11 @@
-"""Describes injected faults, the key that heals each, and which nodes are partitioned."""
+"""Describes injected faults and which nodes are partitioned."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 
 from swarmtui.console.model.picture import FaultRow
+from swarmtui.explain.event_fields import pace_in
 from swarmtui.wire.host_calls import FaultReport, HostReport
 from swarmtui.wire.node_calls import LinkFault
 
@@ -13,40 +14,27 @@ _GLYPHS = {"kill": "✗", "pause": "‖", "stop": "■", "partition": "╳", "cu
 
 def fault_rows(faults: Iterable[FaultReport]) -> tuple[FaultRow, ...]:
     """The newest first: that is the one which `u` undoes."""
-    rows = []
-    for position, fault in enumerate(sorted(faults, key=lambda fault: -fault.id)):
-        heals = _KEYS.get(fault.kind) or ("u" if position == 0 else "H")
-        rows.append(
-            FaultRow(
-                id=fault.id,
-                kind=fault.kind,
-                glyph=_GLYPHS.get(fault.kind, "!"),
-                text=_text(fault),
-                since=fault.since,
-                until=fault.until,
-                nodes=fault.nodes,
-                heals=heals,
-            )
+    return tuple(
+        FaultRow(
+            fault.id, fault.kind, _GLYPHS.get(fault.kind, "!"), _text(fault), fault.since, fault.until, fault.nodes
         )
-    return tuple(rows)
+        for fault in sorted(faults, key=lambda fault: -fault.id)
+    )
 
 
 def _text(fault: FaultReport) -> str:
-    """What it did, rather than the order that did it: `n1 killed`, `n1 n2 / n3 n4 n5`."""
+    """What it did, rather than the order that did it: `n1 killed`."""
     if fault.kind in _DONE:
         return f"{' '.join(fault.nodes)} {_DONE[fault.kind]}"
-    return fault.text.removeprefix("partition ")
+    return fault.text
 
 
 _DONE = {"kill": "killed", "pause": "paused", "stop": "stopped"}
 
 
-_KEYS = {"kill": "R", "stop": "R", "pause": "P"}  # with the cursor on that node; all others are undone or healed
-
-
 def pace_of(host: HostReport | None) -> float:
     faults = () if host is None else host.faults
-    return next((float(fault.text.removeprefix("pace ")) for fault in faults if fault.kind == "pace"), 1.0)
+    return next((fault.pace or pace_in(fault.text) for fault in faults if fault.kind == "pace"), 1.0)
 
 
 def cut_pairs(links: Mapping[str, tuple[LinkFault, ...]], now: float) -> set[frozenset[str]]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarmtui.console.model import faults, services
+from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
 from swarmtui.console.model.event_book import EventBook
 from swarmtui.console.model.incidents import ClusterState, Incidents
 from swarmtui.console.model.leaderships import Leaderships
@@ -43,7 +44,9 @@ from swarmtui.console.model.service_book import ServiceBook
 from swarmtui.console.model.service_table import ServiceTable, Surroundings
 from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.swarm_situation import SWARM_PROFILE, SwarmSituation
+from swarmtui.console.model.write_rate import WriteRate
 from swarmtui.explain.entries import is_truncation
+from swarmtui.explain.event_fields import what_of
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Cluster, Node, Service, Task
@@ -51,7 +54,6 @@ from swarmtui.objects.states import Availability
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Mark, RecordsChanged
 
-SHUTTING_DOWN = "shutting down"  # how the host's event of `swarmtui down` begins
 QUIET_S = 1.5  # a mark after this long may end a silence
 SETTLE_S = 0.1  # what changes by time alone, as a silence, is noted this often
 PATHS_MAX = 5000  # tasks whose path of states is remembered
@@ -71,6 +73,7 @@ class Model:
         self.leaderships = Leaderships()
         self.incidents = Incidents(self.leaderships)
         self.reasons = Reasons()
+        self.write_rate = WriteRate()
         self.marks = ServiceBook()
         self.host: HostReport | None = None
         self.host_reason = ""
@@ -80,6 +83,7 @@ class Model:
         self.usage: dict[str, TaskUsage] = {}
         self._paths: dict[str, str] = {}
         self.swarm = SwarmSeen() if manifest.profile == SWARM_PROFILE else None
+        self.can = LOCAL_CLUSTER if self.swarm is None else DOCKER_SWARM
         self._table: ServiceTable | None = None
         self._is_table_current = False
         self._settled_at = 0.0
@@ -118,6 +122,7 @@ class Model:
                     before, quiet_for = known.mark, now - known.mark_at
                     known.marked(mark, now)
                     self.incidents.answered(known.name, mark.time)
+                    self.write_rate.marked(mark, now)
                     if known.is_manager:
                         self.log.mark(
                             known.name,
@@ -134,7 +139,7 @@ class Model:
                     if before is not None and before.heard != mark.heard:
                         self._settle(now)
             case EventSeen(event):
-                self.events.add(event, now)
+                self.events.add(event)
                 self._after_event(event)
             case RecordsSeen(_, change):
                 self._records(change, now)
@@ -210,7 +215,7 @@ class Model:
         self.reasons.heard(event)
         if is_truncation(event):
             self.log.truncated(event.node, event.data.get("entries", ()))
-        if event.kind == "host" and event.text.startswith(SHUTTING_DOWN) and self.host is not None:
+        if what_of(event) == "shutdown" and self.host is not None:
             self.down_by = self.host.pid
         condition = CONDITION_OF_RAFT_ROLE.get(str(event.data.get("role"))) if event.kind == "election" else None
         if condition is not None and (known := self._node(event.node)) is not None:
@@ -324,6 +329,7 @@ class Model:
         else:
             banner = self.incidents.banner(ClusterState(situation, table.tasks))
             banner = self._or_recorded(self.reasons.added_to(banner, self.incidents.current, facts), now)
+        banner = with_rollbacks(banner, self.records.stored(Service), now)
         return Picture(
             now=now,
             name=self.manifest.name,
@@ -332,7 +338,7 @@ class Model:
             connection_reason=connection_reason,
             quorum=situation.quorum,
             leadership=situation.leadership,
-            nodes=node_rows(situation, table),
+            nodes=node_rows(situation, table, self.leaderships),
             voters=situation.voters,
             reachable=situation.reachable,
             has_records=self.records.index > 0,
@@ -344,10 +350,15 @@ class Model:
             host_answers=self.host is not None,
             host_reason=self.host_reason,
             gone=self.gone,
-            banner=with_rollbacks(banner, self.records.stored(Service), now),
+            banner=banner,
             facts=facts,
             usage=self.usage,
-            event_rate=self.events.rate(now),
+            earlier=self.incidents.earlier(banner),
+            sides=situation.sides,
+            writes=self.write_rate.counts,
+            outages=tuple(self.incidents.outages.items()),
+            leaders=tuple((span.name, span.term, span.led_at) for span in self.leaderships.since(0.0)),
+            can=self.can,
         )
 
     def _or_recorded(self, banner: Banner | None, now: float) -> Banner | None:

@@ -37,6 +37,7 @@ class Incident:
     loses_tasks: bool
     bound: tuple[str, ...] = ()
     subject: str = ""
+    order: str = ""  # of the command that caused it, if that named several nodes
     earlier: tuple[str, ...] = ()
     last_fault_at: float = attrs.Factory(lambda self: self.began, takes_self=True)
     leader_after_s: float | None = None
@@ -45,6 +46,10 @@ class Incident:
     writes_after_s: float | None = None
     moved: dict[str, float] = attrs.field(factory=dict)
     closed: bool = False  # no more figures are waited for
+
+    def is_one_step_with(self, later: Incident) -> bool:
+        is_one_command = bool(self.order) and self.order == later.order
+        return self.verb == later.verb and (is_one_command or abs(later.began - self.last_fault_at) < SAME_STEP_S)
 
     def followed_by(self, later: Incident) -> Incident:
         """Both as one incident, whose figures count from the start of this one."""
@@ -94,9 +99,7 @@ class Incident:
         if self.loses_tasks and (self.slots or self.bound):
             parts.append(self._tasks(quorum))
         if quorum.health is Health.NO_QUORUM:
-            parts.append("tasks keep running")
-        if minority_leader is None or quorum.held:
-            parts.append(self._outlook(quorum))
+            parts += ["tasks keep running", f"{quorum.needed - quorum.up} must come back"]
         if quorum.health in (Health.NO_QUORUM, Health.UNKNOWN):
             ink = "bad"
         elif quorum.health in (Health.NO_LEADER, Health.ELECTING, Health.AT_RISK):
@@ -113,7 +116,7 @@ class Incident:
 
     def _who_leads(self, now: float, quorum: Quorum, leadership: Leadership) -> str:
         if quorum.health is Health.NO_QUORUM:
-            return f"no quorum: {quorum.up} of {quorum.voters} up, {quorum.needed} needed"
+            return "no quorum"
         if self.leader_after:
             return f"{self.leader_after} leads term {self.term_after} after {measured(self.leader_after_s or 0.0)}"
         if quorum.health is Health.ELECTING:
@@ -150,17 +153,6 @@ class Incident:
         left = total - moved
         who = self.bound[0].rpartition(".")[0] if left == len(self.bound) == 1 else str(left)
         return f"{moved} of {total} {noun} replaced{took}, {who} {'waits' if left == 1 else 'wait'}{why}"
-
-    def _outlook(self, quorum: Quorum) -> str:
-        if quorum.health is Health.NO_QUORUM:
-            missing = quorum.needed - quorum.up
-            return f"{missing} must come back"
-        if quorum.health is Health.UNKNOWN:
-            return "no node is responding"
-        left = quorum.may_fail
-        if not left:
-            return "one more failure stops writes"
-        return f"{left} more may fail" if quorum.up < quorum.voters else f"{left} may fail"
 
     def _waits(self, quorum: Quorum) -> bool:
         if self.closed:

@@ -21,6 +21,7 @@ from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.wire.host_calls import FaultReport, HostReport, Power
 
+REMEMBERED_MAX = 12  # incidents and outages
 SETTLES_AFTER_S = 30.0  # of writes; a figure that has not come by then never comes
 
 
@@ -46,6 +47,8 @@ class Incidents:
         self._ended: set[str] = set()
         self._without_writes = 0.0  # the last moment without a quorum
         self._outage: Incident | None = None  # what stopped the writes, until they go on
+        self.outages: dict[float, float | None] = {}  # when writes went on, by when they stopped
+        self._told: dict[float, Banner] = {}  # the last word on each recent incident, by when it began
 
     def answered(self, node: str, moment: float) -> None:
         """The node said something at this moment."""
@@ -74,7 +77,7 @@ class Incidents:
                 verb, loses_tasks = incident.VERBS.get(fault.kind, (fault.kind, False))
                 hit = state.situation.smaller_side if fault.kind == "partition" else fault.nodes
                 subject = f"link {' '.join(fault.nodes)}" if fault.kind in ("cut", "link") else ""
-                self.open(fault.since, verb, hit or fault.nodes, loses_tasks, state, subject)
+                self.open(fault.since, verb, hit or fault.nodes, loses_tasks, state, subject, fault.order)
 
     def _recover(self, ended: list[FaultReport], report: HostReport, state: ClusterState) -> None:
         """Faults were healed: by a key, by a command, or by their time."""
@@ -113,10 +116,17 @@ class Incidents:
                     self.open(power.since or state.now, "exited unexpectedly", (power.name,), True, state)
 
     def open(
-        self, began: float, verb: str, nodes: tuple[str, ...], loses_tasks: bool, state: ClusterState, subject: str = ""
+        self,
+        began: float,
+        verb: str,
+        nodes: tuple[str, ...],
+        loses_tasks: bool,
+        state: ClusterState,
+        subject: str = "",
+        order: str = "",
     ) -> None:
-        """Something broke at `began`: from here on figures are measured. Steps close together are one incident, and
-        so are all faults of one outage."""
+        """Something broke at `began`: from here on figures are measured. The faults of one command are one
+        incident, and so are those close together and all faults of one outage."""
         current, situation = self.current, state.situation
         slots, bound = incident.tasks_on(state.tasks, nodes) if loses_tasks else ({}, ())
         if len(situation.dead) == len(situation.nodes):
@@ -131,8 +141,9 @@ class Incidents:
             bound=bound,
             loses_tasks=loses_tasks,
             subject=subject,
+            order=order,
         )
-        if isinstance(current, Incident) and current.verb == verb and abs(began - current.began) < incident.SAME_STEP_S:
+        if isinstance(current, Incident) and current.is_one_step_with(opened):
             opened = current.followed_by(opened)
         elif (outage := self._outage_at(began)) is not None:
             opened = outage.followed_by(opened)
@@ -153,15 +164,40 @@ class Incidents:
         current, now = self.current, situation.now
         if situation.quorum.held:
             self._outage = None
+            self.outages = {began: ended or now for began, ended in self.outages.items()}
+        elif self._outage is not None and situation.quorum.health.stops_writes:
+            self.outages[self._outage.began] = None
         if current is None or current.closed:
             return
         banner = self._measured(current, situation)
+        self._remember(current, banner)
         if isinstance(current, Drain):  # a task may take long to be healthy
             current.closed = banner.settled or now - current.began > incident.SHOWN_FOR_S
         elif not situation.quorum.held:
             self._without_writes = now
         elif now - max(current.began, self._without_writes) > SETTLES_AFTER_S:
             current.closed = True
+
+    def _remember(self, current: Incident | Recovery | Drain, banner: Banner) -> None:
+        told = self._told.get(current.began)
+        # Nodes notice the next fault before the host reports it, and it must not be blamed on this one.
+        if told is None or not told.settled or banner.settled:
+            self._told[current.began] = banner
+        if isinstance(current, Recovery) and current.outage_began is not None and current.outage_s is not None:
+            self.outages[current.outage_began] = current.outage_began + current.outage_s
+        elif (
+            isinstance(current, Incident)
+            and current.writes_after_s is not None
+            and (current.began in self.outages or current.leader_before in current.nodes)
+        ):
+            self.outages[current.began] = current.began + current.writes_after_s
+        for kept in (self._told, self.outages):
+            if len(kept) > REMEMBERED_MAX:
+                del kept[min(kept)]
+
+    def earlier(self, shown: Banner | None) -> tuple[Banner, ...]:
+        """What was told before this banner, the oldest first."""
+        return tuple(banner for banner in self._told.values() if shown is None or banner.since < shown.since)
 
     def banner(self, state: ClusterState) -> Banner | None:
         """What is told now, None where nothing happened lately. Changes nothing."""

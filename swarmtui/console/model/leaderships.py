@@ -54,6 +54,10 @@ class Leaderships:
         if span.wrote_at is None or moment < span.wrote_at:
             span.wrote_at = moment
 
+    def votes(self, name: str, term: int) -> tuple[str, ...]:
+        span = self._leaderships.get(term)
+        return span.votes if span is not None and span.name == name else ()
+
     def before(self, moment: float) -> LeadershipSpan | None:
         """Who led last before this moment."""
         earlier = [span for span in self._leaderships.values() if span.led_at < moment]

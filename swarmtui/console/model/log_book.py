@@ -11,7 +11,7 @@ later term, and a mark need not say so: it is forgotten when its node comes to a
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 import attrs
 
@@ -20,6 +20,8 @@ from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLines
 KEPT_LINES_MAX = 4000  # of one node
 READABLE_LAG_MAX = 2000  # entries that the shown end may lie behind the true one
 KEPT_MARGIN = 1000  # lines above the bound before the oldest are dropped, so that dropping is rare
+OLDER_RUN = 4  # entries after an older one that are asked for with it
+TERM_STARTS_MAX = 20
 DELETED_MAX = 200  # overwritten entries that are remembered
 
 Commit = tuple[tuple[str, ...], int, int]
@@ -98,13 +100,15 @@ class LogBook:
 
     def __init__(self) -> None:
         self.nodes: dict[str, NodeLog] = {}
+        self.version = 0  # rises with every change, so that an unchanged log is not drawn again
         self._deleted: dict[tuple[int, int], tuple[str, frozenset[str]]] = {}  # (index, term): text, and by whom
+        self.term_starts: dict[int, int] = {}  # the index of each term's first committed entry, where that was seen
 
     def copy(self) -> LogBook:
         """A book that stays as it is while this one goes on: for the held view."""
         other = LogBook()
         other.nodes = {name: log.copy() for name, log in self.nodes.items()}
-        other._deleted = dict(self._deleted)
+        other._deleted, other.term_starts = dict(self._deleted), dict(self.term_starts)
         return other
 
     def mark(
@@ -112,6 +116,14 @@ class LogBook:
     ) -> None:
         """How far the node's log reaches now. Everything from `truncated_from` on was overwritten."""
         log = self.nodes.setdefault(node, NodeLog())
+        if truncated_from or (log.first, log.last, log.commit, log.term, log.follows) != (
+            first,
+            last,
+            commit,
+            term,
+            follows,
+        ):
+            self.version += 1
         cut = min(last + 1, truncated_from or last + 1)
         if cut <= log.last or truncated_from:
             log.forget([index for index in log.lines if index >= cut])
@@ -137,6 +149,7 @@ class LogBook:
     def answer(self, node: str, answer: LogLines) -> None:
         """Entries as the node holds them, or held them a moment ago."""
         log = self.nodes.setdefault(node, NodeLog())
+        self.version += 1
         for line in answer.lines:
             if not line.committed and (line.index <= log.commit or line.index > log.last > 0) and line.term != log.term:
                 continue  # older than what the marks have told since: by now it may be another entry
@@ -145,6 +158,10 @@ class LogBook:
                 log.commits[line.index] = tuple(map(sys.intern, line.holders)), line.counted_index, line.counted_term
             log.told = max(log.told, line.index)
             (log.open.discard if line.committed else log.open.add)(line.index)
+            if line.committed and log.lines.get(line.index - 1, (line.term,))[0] < line.term:
+                self.term_starts[line.term] = line.index
+        if len(self.term_starts) > TERM_STARTS_MAX:
+            self.term_starts = dict(sorted(self.term_starts.items())[-TERM_STARTS_MAX:])
         if not log.term:  # from the first mark on marks alone say how far it is: an answer does not say in which term
             log.first, log.last = max(log.first, answer.first), max(log.last, answer.last)
             log.commit = max(log.commit, answer.commit)
@@ -185,6 +202,15 @@ class LogBook:
         asked = ((node, self._not_told(node, self.nodes[node].last, count)) for node in nodes if node in self.nodes)
         return [(node, *span) for node, span in asked if span is not None]
 
+    def newest_or(self, nodes: Sequence[str], count: int, indexes: Sequence[int]) -> list[tuple[str, int, int]]:
+        """Like `newest`, but a node that has not told one of these older entries is asked for that first."""
+        asked = {node: (first, last) for node, first, last in self.newest(nodes, count)}
+        for node in nodes:
+            older = (index for index in indexes if node in self.nodes and index <= self.nodes[node].last - count)
+            if span := next(filter(None, (self._not_told(node, index, 1) for index in older)), None):
+                asked[node] = span[0], span[0] + OLDER_RUN
+        return [(node, *span) for node, span in asked.items()]
+
     def _not_told(self, node: str, top: int, count: int) -> tuple[int, int] | None:
         """Of the entries down from `top`, the span that this node has and has not told yet."""
         log = self.nodes.get(node)
@@ -202,6 +228,16 @@ class LogBook:
         order, commit = _leader_first(nodes, leader), self._commit
         bottom = max(self.first, top - count + 1, 1)
         return [self._row(index, nodes, voters, order, commit) for index in range(top, bottom - 1, -1)]
+
+    def texts(self, nodes: Sequence[str], leader: str, top: int, count: int) -> Iterator[tuple[int, int, str]]:
+        """The index, term and text of the entries that `rows` would show, as far as they are known."""
+        order, commit = _leader_first(nodes, leader), self._commit
+        logs = [self.nodes[name] for name in order if name in self.nodes]
+        for index in range(top, max(0, top - count), -1):
+            for log in logs:
+                if entry := log.certain(index) if index <= commit else log.lines.get(index):
+                    yield index, entry[0], entry[2]
+                    break
 
     @property
     def _commit(self) -> int:

@@ -2,25 +2,32 @@
 
 from __future__ import annotations
 
+from swarmtui.console.model.leaderships import Leaderships
 from swarmtui.console.model.node_book import NodeKnowledge
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import NodeRow
 from swarmtui.console.model.service_table import ServiceTable
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
+from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Node
 
+ELECTED = (NodeCondition.LEADER, NodeCondition.CANDIDATE)
 
-def node_rows(situation: Situation, table: ServiceTable) -> tuple[NodeRow, ...]:
+
+def node_rows(situation: Situation, table: ServiceTable, leaderships: Leaderships) -> tuple[NodeRow, ...]:
     """Managers come first."""
     records = {record.id: record for record in table.around.nodes}
     nodes = sorted(situation.nodes.values(), key=lambda node: (not node.is_manager, len(node.name), node.name))
     return tuple(
-        _node_row(node, records.get(node.id), table.tasks_by_node.get(node.name, ()), situation) for node in nodes
+        _node_row(node, records.get(node.id), table.tasks_by_node.get(node.name, ()), situation, leaderships)
+        for node in nodes
     )
 
 
-def _node_row(node: NodeKnowledge, record: Node | None, tasks: tuple[TaskRow, ...], situation: Situation) -> NodeRow:
+def _node_row(
+    node: NodeKnowledge, record: Node | None, tasks: tuple[TaskRow, ...], situation: Situation, leaderships: Leaderships
+) -> NodeRow:
     condition = situation.conditions[node.name]
     mark = node.mark
     return NodeRow(
@@ -33,7 +40,8 @@ def _node_row(node: NodeKnowledge, record: Node | None, tasks: tuple[TaskRow, ..
         applied=mark.applied if mark else 0,
         first=mark.first if mark else 0,
         last=mark.last if mark else 0,
-        reached=len(situation.reached_by(node)) if node.is_manager and mark else 0,
+        reached=situation.reached_by(node) if node.is_manager and mark else frozenset(),
+        votes=_votes(node, situation, leaderships) if condition in ELECTED else frozenset(),
         timer=node.timer(situation.now) if condition.answers else None,
         availability=node.availability,
         cut_off=node.name in situation.far_side,
@@ -45,6 +53,13 @@ def _node_row(node: NodeKnowledge, record: Node | None, tasks: tuple[TaskRow, ..
         record=record,
         lane=node.lane.as_of(node.became_at(condition, situation.now), situation.lane_condition(node.name), node.term),
     )
+
+
+def _votes(node: NodeKnowledge, situation: Situation, leaderships: Leaderships) -> frozenset[str]:
+    """Voters report their own vote, and a winner reports those that it counted."""
+    marks = ((name, other.mark) for name, other in situation.nodes.items() if other.mark is not None)
+    voters = (name for name, mark in marks if mark.term == node.term and node_of(mark.vote) == node.id)
+    return frozenset((*voters, *leaderships.votes(node.name, node.term)))
 
 
 def _why(node: NodeKnowledge, condition: NodeCondition) -> str:

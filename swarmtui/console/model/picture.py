@@ -10,6 +10,7 @@ import attrs
 from swarmtui.commands.framework.quorum import Quorum
 from swarmtui.commands.query.headline import Headline, headline
 from swarmtui.commands.query.service_health import worst_first
+from swarmtui.console.model.capabilities import Capabilities
 from swarmtui.console.model.lanes import Changes
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import SwarmSeen, TaskUsage
@@ -21,7 +22,8 @@ from swarmtui.objects.states import Availability
 
 @attrs.frozen
 class NodeRow:
-    """One row of the node strip. `reached`: how many voters it can vouch for. `cut_off`: link faults part it from the leader's
+    """One row of the node strip. `reached`: the voters it can vouch for. `votes`: who voted for it in its term.
+    `cut_off`: link faults part it from the leader's
     side. `since`: since when it stands so where that is known (a death, a pause, a silence). `timer`: (left, total)."""
 
     id: str
@@ -33,7 +35,8 @@ class NodeRow:
     applied: int
     first: int
     last: int
-    reached: int
+    reached: frozenset[str]
+    votes: frozenset[str]
     timer: tuple[float, float] | None
     availability: Availability
     cut_off: bool
@@ -48,8 +51,7 @@ class NodeRow:
 
 @attrs.frozen
 class FaultRow:
-    """What is broken on purpose. `heals` is the key: `R` and `P` with the cursor on its node,
-    `u` for the newest, else `H`."""
+    """What is broken on purpose."""
 
     id: int
     kind: str
@@ -58,7 +60,6 @@ class FaultRow:
     since: float
     until: float | None
     nodes: tuple[str, ...]
-    heals: str
 
 
 @attrs.frozen
@@ -92,6 +93,15 @@ class Banner:
     since: float
     why: tuple[str, ...] = ()  # sentences, the most important first
 
+    @property
+    def cause(self) -> str:
+        """The first part has the form `cause → first step`, which is how recordings store it."""
+        return self.parts[0].partition(" → ")[0]
+
+    @property
+    def steps(self) -> tuple[str, ...]:
+        return tuple(filter(None, (self.parts[0].partition(" → ")[2], *self.parts[1:])))
+
 
 @attrs.frozen
 class Picture:
@@ -113,7 +123,12 @@ class Picture:
     host_reason: str
     gone: str  # why this cluster will never answer again, "" while it may
     banner: Banner | None
-    event_rate: float
+    earlier: tuple[Banner, ...]  # before `banner`, the oldest first
+    sides: tuple[frozenset[str], ...]  # of a partition, or else one with all nodes
+    writes: Mapping[int, int]  # entries committed, by second
+    outages: tuple[tuple[float, float | None], ...]  # when writes stopped, and when they went on
+    leaders: tuple[tuple[str, int, float], ...]  # name, term and since when, the oldest first
+    can: Capabilities
     facts: Facts  # what `e` explains from
     usage: Mapping[str, TaskUsage]  # by task id
     tasks_by_service: Mapping[str, tuple[TaskRow, ...]]

@@ -55,7 +55,7 @@ class Recovery:
 
     def banner(self, situation: Situation) -> Banner:
         """What came of it so far."""
-        now, quorum, leadership = situation.now, situation.quorum, situation.leadership
+        now, quorum = situation.now, situation.quorum
         whole = quorum.up == quorum.voters
         if whole and self.whole_after_s is None and not self.closed:
             self.whole_after_s = max(0.001, now - self.began)
@@ -65,13 +65,11 @@ class Recovery:
             parts.append(
                 f"{self.leader_after} leads term {self.term_after} after {measured(self.leader_after_s or 0.0)}"
             )
-        elif leadership.name:
-            parts.append(f"{leadership.name} leads term {leadership.term}")
         if self.outage_s is not None:
             parts.append(f"writes stopped for {measured(self.outage_s)}")
-        parts.append(f"{quorum.up} of {quorum.voters} up")
         health = quorum.health
-        parts.append("no writes yet" if health.stops_writes else quorum.sentence.partition(": ")[2])
+        if health.stops_writes:
+            parts.append("no writes yet")
         ink = "good" if health in (Health.HEALTHY, Health.MAY_FAIL) and not cut_off else "warn"
         settled = self.closed or (len(self.back) == len(self.nodes) and quorum.held)
         return Banner(tuple(parts), settled=settled, ink=ink, since=self.began)

@@ -51,20 +51,28 @@ class RowFilter:
         for word in (word for word, is_wanted in self._words if is_wanted):
             if (offset := text.lower().find(word.lower())) >= 0:
                 return offset
-            if (pattern := self._patterns.get(word)) and (found := pattern.search(text)):
-                return found.start()
+            if pattern := self._patterns.get(word):
+                with self._limited(word):
+                    if found := pattern.search(text):
+                        return found.start()
         return 0
 
     def _hits(self, word: str, texts: list[str]) -> list[bool]:
         plain = word.lower()
         if pattern := self._patterns.get(word):
-            try:
-                with _cpu_limit(PATTERN_CPU_MAX_S):
-                    return [plain in text or pattern.search(text) is not None for text in texts]
-            except TimeoutError:
-                del self._patterns[word]
-                self.problem = "pattern too slow"
+            with self._limited(word):
+                return [plain in text or pattern.search(text) is not None for text in texts]
         return [plain in text for text in texts]
+
+    @contextmanager
+    def _limited(self, word: str) -> Iterator[None]:
+        """Leaves the block if the word's pattern is too slow. From then on the word is plain text."""
+        try:
+            with _cpu_limit(PATTERN_CPU_MAX_S):
+                yield
+        except TimeoutError:
+            del self._patterns[word]
+            self.problem = "pattern too slow"
 
 
 @lru_cache(maxsize=32)

@@ -218,6 +218,17 @@ class Situation:
             centre = max(managers or list(self.nodes), key=lambda name: len(self._reach(name)))
         return frozenset(name for name in self.nodes if frozenset((name, centre)) in self.cut_pairs)
 
+    @cached_property
+    def sides(self) -> tuple[frozenset[str], ...]:
+        """The groups of nodes between which every link is cut, the largest first."""
+        if not self.cut_pairs:
+            return (frozenset(self.nodes),)
+        sides: list[frozenset[str]] = []
+        for name in self.nodes:
+            side = frozenset(self._reach(name))
+            sides = [*(other for other in sides if not other & side), side.union(*(one for one in sides if one & side))]
+        return tuple(sorted(sides, key=lambda side: (-len(side.intersection(self.voters)), min(side))))
+
     @property
     def smaller_side(self) -> tuple[str, ...]:
         """Those who can reach the fewest: who was cut off, in the order of the cluster."""

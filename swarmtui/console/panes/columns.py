@@ -26,7 +26,7 @@ class Column:
 
 def fitting(columns: Sequence[Column], room: int, picture: Picture) -> list[Column]:
     """Those that fit into so many cells, in their order."""
-    columns = [column for column in columns if not (picture.swarm and column.title in LOCAL_ONLY)]
+    columns = [column for column in columns if picture.can.is_local or column.title not in LOCAL_ONLY]
     kept = []
     for column in sorted(columns, key=lambda column: column.rank):
         room -= column.width + (1 if column.is_number else 2)

@@ -33,6 +33,13 @@ class CommandLine(Horizontal):
             self.sign = sign
             self.text = text
 
+    class Typed(Message):
+        """The text after `:` changed."""
+
+        def __init__(self, text: str) -> None:
+            super().__init__()
+            self.text = text
+
     class Filtered(Message):
         """The filter changed, or was finished (`done`)."""
 
@@ -83,6 +90,8 @@ class CommandLine(Horizontal):
         event.stop()
         if self.sign == "/" and self.display:
             self.post_message(self.Filtered(event.value, done=False))
+        elif self.sign == ":":
+            self.post_message(self.Typed(event.value))
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
         event.stop()

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen
-from swarmtui.console.model.event_book import EVENTS_MAX, event_columns, matching, seen_text
+from swarmtui.console.model.event_book import EVENTS_MAX, event_columns, folded, matching, seen_text
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 from swarmtui.util.durations import clock_text
 
 KIND_INKS = {
-    "election": "leader",
+    "election": "key",
     "raft": "quiet",
     "node": "strong",
     "service": "strong",
@@ -25,23 +25,24 @@ KIND_INKS = {
 
 
 class EventStream(StreamPane):
-    """The stream of events, followed until the user scrolls up."""
+    """The stream of events, followed until the user scrolls up. While it is followed, repeated events share a row."""
 
     HAS_HEADER: ClassVar[bool] = False
-    NUMBER: ClassVar[str] = "5"
+    NUMBER: ClassVar[int] = 5
     TITLE: ClassVar[str] = "Events"
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
         self.events: list[Event] = []
+        self._repeats: dict[int, int] = {}
         self._utc = False
 
     def load(self, view: View) -> int:
         self._utc = view.utc
         if self.following and not self.filter:  # only what is in sight: the stream may be long
-            self.events = matching(view.events, "", max(1, self.size.height))
+            self.events, self._repeats = folded(view.events, max(1, self.size.height))
         else:
-            self.events = matching(view.events, self.filter, EVENTS_MAX)
+            self.events, self._repeats = matching(view.events, self.filter, EVENTS_MAX), {}
         return len(self.events)
 
     def key(self, position: int) -> object:
@@ -67,7 +68,9 @@ class EventStream(StreamPane):
         event = self.events[position]
         pen = Pen(width).write(*self.pointer(position))
         pen.write(clock_text(event.time, milliseconds=True, utc=self._utc), "quiet").skip()
-        if self.view is not None and not self.view.picture.swarm:
+        if self.view is not None and self.view.picture.can.shows_raft:
             pen.field(event.node or "–", 5, "strong").skip()
         pen.field(event.kind, 8, KIND_INKS.get(event.kind, "")).skip()
+        if (repeats := self._repeats.get(id(event), 1)) > 1:
+            pen.write(f"×{repeats} ", "strong")
         return pen.field(self.shifted(seen_text(event)), pen.room).line()

@@ -1,21 +1,17 @@
-"""Draws the key bar: keys for the selection on the first line, general keys on the second."""
+"""Draws the key bar: one row of at most eight keys, for the selection."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from textual import events
 
 from swarmtui.console.drawing.ink import Line, Pen, one_line, shorten
 from swarmtui.console.keys.commands import Target
 from swarmtui.console.keys.table import (
-    CHANGE_KEYS,
     KEY_BY_ID,
     KEYS,
-    LOOK_KEYS,
-    OUTPUT_KEYS,
     ROLE_KEY,
-    SERVICE_KEYS,
     Key,
 )
 from swarmtui.console.keys.user_keys import OwnKey, shown_key
@@ -26,40 +22,62 @@ from swarmtui.console.panes.list_pane import LEFT_BUTTON
 from swarmtui.console.view import View
 from swarmtui.objects.states import Availability
 
-ROOMY_WIDTH_MIN = 72  # below it another key is worth more than a second cell between them
+KEYS_MAX = 8
+ROOMY_WIDTH = 100
 ARROWS = "↑ ↓"
-PLACES_TO_CHOOSE = (("0", "nodes"), ("2", "services"), ("3", "tasks"))
-DETAIL, ALL = KEY_BY_ID["view.detail"], KEY_BY_ID["tasks.past"]
-OF_NODES = (*CHANGE_KEYS, DETAIL)
-OF_SERVICES = (*SERVICE_KEYS, *(KEY_BY_ID[f"target.{verb}"] for verb in ("restart", "stop", "kill", "pause")), DETAIL)
-OF_TASKS = (*CHANGE_KEYS, *(KEY_BY_ID[id] for id in ("service.shell", "output.previous", "service.browse")), DETAIL)
-ON_CLUSTER = {"node": OF_NODES, "service": OF_SERVICES, "task": OF_TASKS}
-ON_SWARM = {
-    "node": (KEY_BY_ID["node.drain"], ROLE_KEY, DETAIL),
-    "service": (*(KEY_BY_ID[id] for id in ("service.scale", "target.restart", "service.rollback")), DETAIL),
-    "task": (KEY_BY_ID["output.previous"], DETAIL),
+
+Entry = tuple[str, str]
+"""A key as it is shown, and its word."""
+
+
+def _keys(*ids: str) -> tuple[Key, ...]:
+    return tuple(KEY_BY_ID[id] for id in ids)
+
+
+OF_TARGET = {
+    "node": _keys("target.kill", "target.restart", "node.partition", "target.pause", "node.drain"),
+    "service": _keys(
+        "target.restart", "target.stop", "view.output", "service.browse", "service.shell", "service.scale"
+    ),
+    "task": _keys("target.kill", "view.output", "service.shell", "output.previous"),
 }
-OF_OUTPUT = (ALL, *OUTPUT_KEYS)
-OF_TEXT = tuple(KEY_BY_ID[id] for id in ("text.search", "text.copy", "text.select"))
-OF_SEARCH = (KEY_BY_ID["text.next"], KEY_BY_ID["text.previous"])
-ALWAYS = tuple(KEY_BY_ID[id] for id in ("app.command", "app.help", "app.leave"))
-LOOKS = (*(key for key in LOOK_KEYS if key not in ALWAYS), KEY_BY_ID["view.full"])
+ON_SWARM = {
+    "node": _keys("node.drain", "node.role"),
+    "service": _keys("service.scale", "target.restart", "service.rollback"),
+    "task": _keys("output.previous"),
+}
+OF_ANY_TARGET = _keys("view.why", "view.detail", "view.output", "view.hold")
+OF_OUTPUT = _keys("view.filter", "text.search", "tasks.past", "text.copy", "view.full", "output.wrap")
+OF_ROWS = _keys("view.why", "view.election", "view.filter", "view.hold", "view.full")
+OF_SEARCH = _keys("text.next", "text.previous")
+ALWAYS = _keys("app.command", "app.help", "app.leave")
+HEAL = KEY_BY_ID["fault.heal"]
 
 
 class KeyBar(LineWidget):
-    """Two lines. The words follow the target: `P resume` on a paused node, `R start` on a dead one."""
+    """The words follow the target: `P resume` on a paused node, `R start` on a dead one."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
         self.target: Target | None = None
         self.has_choice = False  # there are rows to choose from where keys act
-        self.shows_echo = False
         self.is_output = False  # keys act in the pane of output
         self.is_searching = False
         self.own_keys: Sequence[OwnKey] = ()
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        return [self._changes(view, width), self._looks(view, width)]
+        last = [entry for key in ALWAYS if all(entry := self._entry(key, key.bar, view))]
+        entries = [entry for entry in dict.fromkeys(self._entries(view)) if all(entry)][: KEYS_MAX - len(last)]
+        while entries and _length([*entries, *last]) + len(entries) + len(last) > width:
+            entries.pop()
+        gap = 2 if width >= ROOMY_WIDTH else 1
+        pen, heal = Pen(width), self._entry(HEAL, "heal", view)
+        for entry in entries:
+            pen.write(f" {entry[0]} ", "key").write(entry[1], "good" if entry == heal else "").skip(gap)
+        pen.to(width - _length(last) - gap * len(last))
+        for shown, word in last:
+            pen.write(f" {shown} ", "key").write(word, "quiet").skip(gap)
+        return [pen.line()]
 
     def on_click(self, event: events.Click) -> None:
         """A click on a key or on its word presses the key."""
@@ -69,66 +87,40 @@ class KeyBar(LineWidget):
             names = {key.shown: key.key for key in KEYS if key.bar} | {own.shown: own.key for own in self.own_keys}
             self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))
 
-    def _changes(self, view: View, width: int) -> Line:
-        pen = Pen(width).skip()
-        if view.watch and not view.picture.swarm:
-            return pen.write("read-only: this certificate cannot change the cluster", "quiet").line()
+    def _entries(self, view: View) -> Iterator[Entry]:
+        """The most useful first."""
         target = self.target
-        if target is None and not self.is_output:
-            pen.write("select a target ▸", "quiet")
-            _write_keys(pen, [*(((ARROWS, "here"),) if self.has_choice else ()), *PLACES_TO_CHOOSE])
-            return self._with_echo(pen, view)
-        pen.write(shorten(one_line(target.name), 14) if target else "output", "strong").write(" ▸", "quiet")
-        entries = [self._entry(key, key.bar) for key in OF_OUTPUT if self.is_output]
-        if target is not None:
-            keys = (ON_SWARM if view.picture.swarm else ON_CLUSTER)[target.kind]
-            entries += [self._entry(key, key_word(key.id, key.bar, target, view)) for key in keys]
-        entries += [self._entry(key, key.bar) for key in OF_TEXT if self.is_output]
-        _write_keys(pen, entries)
-        return self._with_echo(pen, view)
+        if self.is_searching:
+            yield from (self._entry(key, key.bar, view) for key in OF_SEARCH)
+        if view.picture.faults:
+            yield self._entry(HEAL, "heal", view)
+        yield from ((own.shown, own.label) for own in self.own_keys if own.built_in is None)
+        if self.is_output or target is None:
+            if self.has_choice:
+                yield ARROWS, "select"
+            yield from (self._entry(key, key.bar, view) for key in (OF_OUTPUT if self.is_output else OF_ROWS))
+            return
+        is_named = False
+        for key in (*(OF_TARGET if view.picture.can.injects_faults else ON_SWARM)[target.kind], *OF_ANY_TARGET):
+            shown, word = self._entry(key, key_word(key.id, key.bar, target, view) if key.changes else key.bar, view)
+            if key.id == "service.browse":
+                word = key_word(key.id, word, target, view)
+            if shown and word and not is_named:
+                word, is_named = f"{word} {shorten(one_line(target.name), 14)}", True
+            yield shown, word
 
-    def _entry(self, key: Key, word: str) -> tuple[str, str]:
-        assert self.view is not None
-        is_offered = key.is_offered(watch=self.view.watch, swarm=bool(self.view.picture.swarm))
-        return shown_key(key, self.own_keys), word if is_offered else ""
-
-    def _with_echo(self, pen: Pen, view: View) -> Line:
-        if self.shows_echo and view.echo:
-            text = f"$ {view.echo} "
-            if pen.room > len(text):
-                pen.right([(text, view.echo_ink)])
-        return pen.line()
-
-    def _looks(self, view: View, width: int) -> Line:
-        pen = Pen(width)
-        entries = [*((own.shown, own.label) for own in self.own_keys), *(self._entry(key, key.bar) for key in LOOKS)]
-        entries[:0] = [self._entry(key, key.bar) for key in OF_SEARCH if self.is_searching]
-        _write_keys(pen, entries, [self._entry(key, key.bar) for key in ALWAYS], "quiet")
-        return pen.line()
+    def _entry(self, key: Key, word: str, view: View) -> Entry:
+        return shown_key(key, self.own_keys), word if key.is_offered(watch=view.watch, can=view.picture.can) else ""
 
 
-def _write_keys(
-    pen: Pen, entries: Sequence[tuple[str, str]], last: Sequence[tuple[str, str]] = (), ink: str = ""
-) -> None:
-    """Keys with their words: as many of `entries` as fit whole before the `last`, further apart where there is room."""
-    kept, ending = [entry for entry in dict.fromkeys(entries) if all(entry)], [entry for entry in last if all(entry)]
-
-    def fits(gap: int) -> bool:
-        return sum(len(shown) + len(word) + 2 + gap for shown, word in (*kept, *ending)) - gap < pen.room
-
-    while kept and not fits(int(pen.width >= ROOMY_WIDTH_MIN)):
-        kept.pop()
-    gap = int(fits(1))
-    for shown, word in (*kept, *ending):
-        pen.write(f" {shown} ", "key").write(word, ink).skip(gap)
+def _length(entries: Sequence[Entry]) -> int:
+    return sum(len(shown) + len(word) + 2 for shown, word in entries)
 
 
 def key_word(key_id: str, word: str, target: Target | None, view: View) -> str:
     """The word of a change key for this target; "" where the key makes no sense."""
     if target is None:
         return ""
-    if key_id == DETAIL.id:
-        return word
     service = view.picture.service(target.name) if target.kind == "service" else None
     if service is not None:
         if service.state is ServiceState.STOPPED and key_id.startswith("target."):
@@ -148,7 +140,7 @@ def key_word(key_id: str, word: str, target: Target | None, view: View) -> str:
         return {"target.pause": "resume", "target.restart": "", "target.stop": ""}.get(key_id, word)
     if key_id == "node.drain":
         return _drain_word(node.availability)
-    return word
+    return "" if key_id == "target.restart" else word
 
 
 def _drain_word(availability: Availability) -> str:

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import textwrap
 from collections.abc import Sequence
 from itertools import chain
 from typing import ClassVar
 
 from textual import events
 
-from swarmtui.console.drawing.ink import LITERAL_INK, Line, Pen, Span, one_line, rule, shorten
+from swarmtui.console.drawing.frame import FRAME_CELLS
+from swarmtui.console.drawing.ink import LITERAL_INK, Line, Pen, Span, one_line, shorten
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.model.row_filter import row_filter
-from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.sorting import Sorting
 from swarmtui.console.view import View
 
@@ -23,7 +25,7 @@ SELECTED_INK = f"{LITERAL_INK}reverse"
 MARGIN = 1  # cells at the right edge
 
 
-class ListPane(LineWidget, can_focus=True):
+class ListPane(FramedPane, can_focus=True):
     """A list of rows of which a window is shown. `top` is the first row shown.
 
     A pane says what its rows are (`load`), how many there are (`count`) and how one looks (`row`). A pane with
@@ -37,7 +39,7 @@ class ListPane(LineWidget, can_focus=True):
     HAS_HEADER: ClassVar[bool] = True
     SORTS: ClassVar[bool] = False  # `load` applies `sorting`
     TOLD_BY_NODES: ClassVar[bool] = False  # before any node has answered, no rows mean nothing
-    NUMBER: ClassVar[str] = ""
+    NUMBER: ClassVar[int] = 0
     TITLE: ClassVar[str] = ""
 
     def __init__(self, *, id: str | None = None) -> None:
@@ -53,8 +55,6 @@ class ListPane(LineWidget, can_focus=True):
         self.selection_start: object = None  # the key of a row; the selection ends at the cursor
         self._pressed_key: object = None
         self.sorting = Sorting()
-        self.titled = False  # stands alone under its own title, as side by side on a wide screen
-        self.behind: tuple[ListPane, ...] = ()  # the panes that take turns with it in its place
         self._head = 0  # lines above the rows
         self.count = 0
         self.window = 0  # rows in sight
@@ -142,31 +142,28 @@ class ListPane(LineWidget, can_focus=True):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         self.count = self.load(view)
-        self._head = self.titled + self.HAS_HEADER
-        self.window = max(0, height - self._head)
+        self._head = 1 + self.has_header
+        self.window = max(0, height - self._head - 1)
         self._settle()
-        lines = [self._title(width)] if self.titled else []
-        width -= MARGIN
-        if self.HAS_HEADER:
-            lines.append(self.header(width))
+        inner = width - FRAME_CELLS - MARGIN
+        lines = [self.header(inner)] if self.has_header else []
         if not self.count:
-            lines.append(Pen(width).skip().write(self._empty_text(view), "quiet").line())
-            return lines
+            lines += [
+                Pen(inner).skip().write(row, "quiet").line() for row in textwrap.wrap(self._empty_text(view), inner - 1)
+            ]
         selected = self.selection()
         for position in range(self.top, min(self.count, self.top + self.window)):
-            line = self.row(position, width)
+            line = self.row(position, inner)
             lines.append(tuple((text, SELECTED_INK) for text, _ in line) if position in selected else line)
-        return lines
+        return self.in_frame(lines, (width, height), self.title, self.NUMBER, self.detail())
 
-    def _title(self, width: int) -> Line:
-        title: list[Span] = (
-            [(f" {self.NUMBER} {self.TITLE} ", "title-focus")]
-            if self.is_place
-            else [(f" {self.NUMBER}", "key"), (f" {self.TITLE} ", "title")]
-        )
-        for pane in self.behind:
-            title += [(f" {pane.NUMBER}", "key"), (f" {pane.TITLE} ", "quiet")]
-        return rule(title, width, self.detail(), focused=self.is_place)
+    @property
+    def title(self) -> str:
+        return self.TITLE
+
+    @property
+    def has_header(self) -> bool:
+        return self.HAS_HEADER
 
     def is_unknown(self, view: View) -> bool:
         """No node has told yet what rows there are."""
@@ -256,15 +253,24 @@ class ListPane(LineWidget, can_focus=True):
         position = self.top + event.y - self._head
         if self.selection_start is not None:
             return  # the end of a drag
-        if self.top <= position < self.count:
+        if self.top <= position < min(self.count, self.top + self.window):
             self.clicked(position)
-        elif self.SORTS and event.y == self._head - 1:
+        elif self.SORTS and self.has_header and event.y == self._head - 1:
             spans = self.drawn_up_to(event.x, event.y)
             if spans and (title := spans[-1][0].strip()).isalpha():  # neither a gap nor cut off
                 self.sorting.choose(title)
-                self.redraw()
-                if self.count > self.window:  # the window follows the cursor, and the first rows are what was asked for
-                    self.action_home()
+                self._sorted()
+
+    def sort_by_next(self, step: int) -> None:
+        """Sorts by the next or previous column that is shown. Each column takes two steps, one for each direction."""
+        titles = [text.strip() for text, _ in self.header(self.size.width - FRAME_CELLS - MARGIN)]
+        self.sorting.step([title for title in titles if title.isalpha()], step)
+        self._sorted()
+
+    def _sorted(self) -> None:
+        self.redraw()
+        if self.count > self.window:  # the window follows the cursor, and the first rows are what was asked for
+            self.action_home()
 
     def clicked(self, position: int) -> None:
         self.action_move(position - self.cursor)

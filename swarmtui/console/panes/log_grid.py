@@ -1,6 +1,6 @@
-"""Draws the Raft log, with one column per manager showing each entry's term on that manager.
+"""Draws the Raft log: as a figure of boxes or, while the user works in it, as a list with one column per manager.
 
-A cell is filled when the node itself knows the entry to be committed, so that one sees a commit travel a heartbeat later.
+In the list, a cell is filled when the node itself knows the entry to be committed, so that one sees a commit travel a heartbeat later.
 A row on which all managers agree is dim. Where logs differ, each entry of that index has a row, and the one that loses stays,
 struck out.
 """
@@ -8,16 +8,20 @@ struck out.
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections.abc import Sequence
 from typing import ClassVar
 
 import attrs
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit, one_line, term_ink
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit, last_digits, one_line, term_ink
+from swarmtui.console.drawing.log_boxes import LEGEND
 from swarmtui.console.model.log_book import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.row_filter import row_filter
+from swarmtui.console.panes.log_figure import LogFigure, log_figure
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
+from swarmtui.objects.membership import majority
 
 ENTRY_WIDTH_MIN, ENTRY_WIDTH_MAX = 14, 90
 ENTRY_WIDTH_FAIR = 20  # with less, the cells of the nodes move together first
@@ -42,8 +46,8 @@ class LogGrid(StreamPane):
     """The rows of the replicated log. Follows the newest entry until the user scrolls."""
 
     TOLD_BY_NODES = True
-    NUMBER: ClassVar[str] = "1"
-    TITLE: ClassVar[str] = "Raft"
+    NUMBER: ClassVar[int] = 1
+    TITLE: ClassVar[str] = "Log"
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -57,6 +61,41 @@ class LogGrid(StreamPane):
         self._found: list[LogRow] = []
         self._rows: dict[int, LogRow] = {}
         self._fields: Fields | None = None
+        self._boxed: Sequence[int] = ()  # the indexes in the figure
+        self._figure: tuple[object, LogFigure] | None = None
+
+    @property
+    def shows_list(self) -> bool:
+        return self.is_place or bool(self.filter or self.search) or not self.following
+
+    @property
+    def title(self) -> str:
+        return "Replicated log"
+
+    def draw(self, view: View, width: int, height: int) -> list[Line]:
+        if self.shows_list or not view.log.last:
+            self._boxed = ()
+            return super().draw(view, width, height)
+        picture, self._book = view.picture, view.log
+        self._answering = tuple(node.name for node in picture.managers if node.condition.answers)
+        nodes = [(node.name, node.condition, node.cut_off) for node in picture.managers]
+        inputs = (
+            view.log,
+            view.log.version,
+            nodes,
+            picture.sides,
+            picture.quorum,
+            picture.leadership.name,
+            width,
+            height,
+        )
+        if self._figure is None or self._figure[0] != inputs:
+            self._figure = inputs, log_figure(view, width - 4, height - 2)
+        figure = self._figure[1]
+        self._boxed, self.window = figure.indexes, 0
+        rows = [((" ", ""), *line) for line in figure.lines]
+        newest = [(" newest: ", "quiet"), *figure.newest, (" ", "")] if figure.newest else []
+        return self.in_frame(rows, (width, height), self.title, self.NUMBER, LEGEND, newest)
 
     def load(self, view: View) -> int:
         picture = view.picture
@@ -127,6 +166,8 @@ class LogGrid(StreamPane):
 
     def missing(self) -> list[tuple[str, int, int]]:
         """The ranges to ask for, so that what is in sight can be shown: (node, first, last)."""
+        if self._book is not None and self._boxed:
+            return self._book.newest_or(self._answering, FOLLOWED_MARGIN, self._boxed)
         if self._book is None or not self.window or not (self.count or self.filter):
             return []
         if self.filter:
@@ -214,12 +255,6 @@ def is_agreed(row: LogRow) -> bool:
     return all(cell.state == "compacted" or (cell.committed and cell.term == row.term) for cell in row.cells)
 
 
-def last_digits(number: int, width: int) -> str:
-    """The number, or as much of its end as there is room for."""
-    text = str(number)
-    return text if len(text) <= width else f"…{text[1 - width :]}"
-
-
 def entry_text(row: LogRow) -> str:
     """What the entry says, `…` while no node has told it."""
     return one_line(row.text) if row.text else "…" if row.term is None else row.kind
@@ -229,6 +264,8 @@ def state_text(row: LogRow) -> str:
     """How many have the entry or, for a conflicting one, who does."""
     if row.term is None and not row.committed:  # copies cannot be counted before they are read
         return "waiting"
+    if row.committed and not row.note and row.holders < majority(row.voters):
+        return "committed"  # a majority has it, but not all of them have reported to the console yet
     return row.note or f"{'committed' if row.committed else 'waiting'} {row.holders}/{row.voters}"
 
 

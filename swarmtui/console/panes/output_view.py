@@ -11,7 +11,8 @@ from typing import ClassVar
 from rich.cells import chop_cells
 
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
+from swarmtui.console.drawing.frame import FRAME_CELLS
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink, shorten
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputRow
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.list_pane import MARGIN, SHIFT_LETTERS
@@ -21,7 +22,9 @@ from swarmtui.console.view import View
 from swarmtui.util.durations import clock_text
 
 LABEL_WIDTH_MAX = 20
-PREFIX_WIDTH = len(" 12:01:07  !")  # beside the label
+TARGET_SHOWN_MAX = 24
+PREFIX_WIDTH = len("  !")  # beside the label
+TIME_FROM_WIDTH = 72
 TEXT_WIDTH_MIN = 20
 
 
@@ -30,7 +33,7 @@ class OutputView(StreamPane):
 
     HAS_HEADER: ClassVar[bool] = False
     CHOOSES: ClassVar[bool] = False
-    NUMBER: ClassVar[str] = "4"
+    NUMBER: ClassVar[int] = 4
     TITLE: ClassVar[str] = "Output"
 
     def __init__(self, *, id: str | None = None) -> None:
@@ -88,7 +91,19 @@ class OutputView(StreamPane):
 
     @property
     def _room(self) -> int:
-        return max(TEXT_WIDTH_MIN, self.size.width - MARGIN - PREFIX_WIDTH - self._labels)
+        return max(TEXT_WIDTH_MIN, self.size.width - FRAME_CELLS - MARGIN - self._prefix)
+
+    @property
+    def _shows_time(self) -> bool:
+        return self.size.width >= TIME_FROM_WIDTH
+
+    @property
+    def _prefix(self) -> int:
+        return PREFIX_WIDTH + len("12:01:07 ") * self._shows_time + self._labels
+
+    @property
+    def title(self) -> str:
+        return f"Output: {shorten(self._target, TARGET_SHOWN_MAX)}" if self._target else self.TITLE
 
     def selected_text(self, position: int) -> str:
         return self.rows[position][0].text
@@ -105,9 +120,8 @@ class OutputView(StreamPane):
             super().action_across(steps)
 
     def detail(self) -> list[Span]:
-        whose = [(f" {self._target} ", "strong")] if self._target else []
         left_out = [(f" {counted(self._left_out, 'task')} not shown ", "warn")] if self._left_out else []
-        return [*whose, *left_out, *super().detail()]
+        return [*left_out, *super().detail()]
 
     def empty(self) -> str:
         if self.view is not None and self.view.time is not None and self.view.time.speed is not None:
@@ -121,10 +135,10 @@ class OutputView(StreamPane):
         if position == self.chosen_row:
             pen.write(*self.pointer(position))
         if number and position != self.top:
-            return pen.to(PREFIX_WIDTH + self._labels).spans(spans).line()
-        pen.to(1).write(clock_text(row.time, utc=self._utc), "quiet").skip()
-        pen.write(fit_name(row.label, self._labels), service_ink(row.ink)).skip()
-        return pen.write("!" if row.error else " ", "strong").spans(spans).line()
+            return pen.to(self._prefix).spans(spans).line()
+        pen.to(1).write(f"{clock_text(row.time, utc=self._utc)} " * self._shows_time, "quiet")
+        pen.write(fit_name(row.label, self._labels), service_ink(row.ink))
+        return pen.write("! " if row.error else "  ", "error").spans(spans).line()
 
 
 def _columns(row: OutputRow) -> tuple[str, str]:
@@ -133,5 +147,13 @@ def _columns(row: OutputRow) -> tuple[str, str]:
 
 @lru_cache(maxsize=OUTPUT_LINES_MAX)
 def wrapped(text: str, width: int) -> tuple[str, ...]:
-    """The line in pieces of at most this many cells, as a terminal breaks it."""
-    return tuple(chop_cells(text, width)) or ("",)
+    """The line in pieces of at most this many cells, broken after a space where there is one in the second half."""
+    pieces: list[str] = []
+    start = 0
+    while start < len(text):
+        piece = next(filter(None, chop_cells(text[start : start + width], width)))
+        if start + len(piece) < len(text) and (space := piece.rfind(" ", len(piece) // 2)) >= 0:
+            piece = piece[: space + 1]
+        pieces.append(piece)
+        start += len(piece)
+    return tuple(pieces) or ("",)

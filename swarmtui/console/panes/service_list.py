@@ -11,11 +11,13 @@ from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting, usage_of, usage_values, write_columns
 from swarmtui.console.panes.list_pane import ListPane
+from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_line
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
 from swarmtui.util.durations import elapsed
 
 STATE_WIDTH_MIN = 24
+TABLE_WIDTH_MIN = 56  # below it, a list of names with their state
 STATE_LOOKS = {
     ServiceState.RUNNING: ("●", "good"),
     ServiceState.STARTING: ("◐", "warn"),
@@ -42,7 +44,7 @@ class ServiceList(ListPane):
     HAS_CURSOR: ClassVar[bool] = True
     SORTS = True
     TOLD_BY_NODES = True
-    NUMBER: ClassVar[str] = "2"
+    NUMBER: ClassVar[int] = 2
     TITLE: ClassVar[str] = "Services"
 
     def __init__(self, *, id: str | None = None) -> None:
@@ -51,6 +53,10 @@ class ServiceList(ListPane):
         self._columns: list[Column] = []
         self._loaded: object = None
         self._longest: dict[str, int] = {}
+
+    @property
+    def has_header(self) -> bool:
+        return self.size.width >= TABLE_WIDTH_MIN
 
     def load(self, view: View) -> int:
         picture = view.picture
@@ -77,7 +83,7 @@ class ServiceList(ListPane):
         return self.services[self.chosen_row] if self.chosen_row is not None else None
 
     def empty(self) -> str:
-        if self.view is not None and self.view.picture.swarm:
+        if self.view is not None and not self.view.picture.can.is_local:
             return "no services"
         return "no services   :service create adds one, U deploys the project file"
 
@@ -95,7 +101,7 @@ class ServiceList(ListPane):
             Column("address", 15, 3, is_number=False) if width >= 100 else Column("port", 6, 3),
             *([Column("mode", 14, 6, is_number=False)] if width >= 140 else []),
         ]
-        if picture.swarm:
+        if not picture.can.is_local:
             columns.append(Column("ports", min(max(5, self._longest["ports"]), width // 8), 3, is_number=False))
             columns += [Column("image", width // 6, 7, is_number=False)] if width >= 120 else []
         self._columns = fitting(columns, pen.room - STATE_WIDTH_MIN, picture)
@@ -105,12 +111,14 @@ class ServiceList(ListPane):
     def row(self, position: int, width: int) -> Line:
         service = self.services[position]
         glyph, ink = look_of(service)
-        pen = Pen(width).write(*self.pointer(position)).write(service.letter, service_ink(service.ink)).skip()
+        assert self.view is not None
+        picture, pen = self.view.picture, Pen(width).write(*self.pointer(position))
+        if not self.has_header:
+            return program_line(service, picture, (glyph, ink), pen, with_usage=self.app.size.width >= USAGE_FROM_WIDTH)
+        pen.write(f"{glyph} ", ink)
         continues = position > self.top and self.services[position - 1].stack == service.stack
         stack = ("│" if service.stack else "", "faint") if continues else (service.stack or "–", "title")
-        self._write_names(pen, stack, (service.short_name, "strong"))
-        assert self.view is not None
-        picture = self.view.picture
+        self._write_names(pen, stack, (service.short_name, service_ink(service.ink)))
         values = {
             "tasks": (f"{service.running}/{service.wanted}", ink if service.is_short else ""),
             **usage_values(picture.tasks_by_service[service.name], picture),
@@ -124,7 +132,7 @@ class ServiceList(ListPane):
             "mode": (service.mode, "quiet"),
         }
         write_columns(pen, self._columns, values)
-        return pen.write(f"{glyph} ", ink).field(self.shifted(one_line(service.text)), pen.room, ink).line()
+        return pen.field(self.shifted(one_line(service.text)), pen.room, ink).line()
 
     def _write_names(self, pen: Pen, stack: Span, service: Span) -> Pen:
         if longest := self._longest["stack"]:

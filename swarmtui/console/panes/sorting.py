@@ -1,8 +1,8 @@
-"""Sorts a table by the column whose title was clicked."""
+"""Sorts a table by the column that was clicked, or chosen with `<` and `>`."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar
 
 from swarmtui.commands.query.listings import natural
@@ -32,6 +32,11 @@ class Sorting:
             self._title = ""
         else:
             self._is_reversed = True
+
+    def step(self, titles: Sequence[str], step: int) -> None:
+        orders = [("", False), *((title, is_reversed) for title in titles for is_reversed in (False, True))]
+        at = orders.index(self.order) if self.order in orders else 0
+        self._title, self._is_reversed = orders[(at + step) % len(orders)]
 
     def sort(self, rows: list[Row], values_of: Callable[[Row], SortValues]) -> None:
         def key(row: Row) -> tuple[object, ...]:

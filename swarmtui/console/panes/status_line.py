@@ -1,46 +1,92 @@
-"""Draws the status lines: quorum, leader, service health, faults and connection state."""
+"""Draws the header: the cluster's name, its health, who leads, whether writes work, and whether the screen is live."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 
-import attrs
-
-from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.quorum import Health
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit, one_line, shorten, term_ink
-from swarmtui.console.model.picture import Connection, FaultRow, Picture
-from swarmtui.console.model.services import ServiceRow, ServiceState
+from swarmtui.commands.query.headline import Cause
+from swarmtui.commands.query.service_health import Kind
+from swarmtui.console.drawing.frame import padded
+from swarmtui.console.drawing.ink import Line, Pen, Span, length_of, one_line, shorten, term_ink
+from swarmtui.console.model.picture import Connection, Picture
+from swarmtui.console.model.services import ServiceState, brief
 from swarmtui.console.panes.badge import badge
 from swarmtui.console.panes.line_widget import LineWidget
-from swarmtui.console.panes.service_list import look_of
 from swarmtui.console.panes.time_bar import past_span
 from swarmtui.console.view import View
 from swarmtui.util.durations import clock_text, elapsed
 
-CONNECTION_INKS = {
-    Connection.CONNECTING: "quiet-fill",
-    Connection.LIVE: "quiet-fill",
-    Connection.STALE: "bad-fill",
-    Connection.DOWN: "quiet-fill",
-    Connection.MISMATCH: "bad-fill",
-}
-
-
 NAME_SHARE = 6  # of the line goes to the cluster's name at most: health and whether this is live must be read
-CONTEXT_SHARE = 3  # a Docker context gets more, because its name tells production from staging
-FAULT_EXTRA = 18  # cells that one takes beside its text: glyph, age, and its key
+CONTEXT_SHARE = 4  # a Docker context gets more, because its name tells production from staging
+
+Clause = Sequence[Span]
 
 
 class StatusLine(LineWidget):
-    """Three lines. The third is kept for faults, so that nothing moves when one begins."""
+    """One line. Without `shows_raft` it tells of services only, for as long as writes work."""
+
+    def __init__(self, *, id: str | None = None) -> None:
+        super().__init__(id=id)
+        self.shows_raft = True
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        return [health_line(view, width), leader_line(view, width), faults_line(view, width)]
+        picture = view.picture
+        pen, corner = _start(view, width), _corner(view, says_live=self.shows_raft)
+        if self.shows_raft or not picture.quorum.health.takes_writes:
+            pen.write(*badge(picture, answers=view.answers))
+            clauses = _cluster_clauses(picture) if self.shows_raft else []
+        elif trouble := whole_trouble(view, width):
+            pen.write(*trouble)
+            clauses = _service_clauses(picture)
+        else:
+            pen.write(*badge(picture, answers=view.answers))
+            clauses = _service_clauses(picture)
+        for position, clause in enumerate(clauses):
+            if length_of([*clause, *corner]) + 3 + bool(position) > pen.room:
+                break
+            pen.write(" · " if position else "  ", "quiet").spans(clause)
+        return [(*padded(pen.line(), width - length_of(corner)), *corner)]
 
 
-def connection_span(view: View) -> Span:
-    """Live, held or stale, in one chip."""
+def whole_trouble(view: View, width: int) -> Span | None:
+    """The only problem of a project with its cause, if that fits in the header."""
+    troubled = [service for service in view.picture.services if service.trouble]
+    if len(troubled) != 1 or not view.answers or view.picture.headline.cause is not Cause.TROUBLE:
+        return None
+    (service,) = troubled
+    text = f"{service.name}: {service.text}"
+    errors = (task.error for task in view.picture.tasks_by_service[service.name] if task.past and task.error)
+    if service.trouble is not None and service.trouble.kind is Kind.FAILED and (error := next(errors, "")):
+        text = f"{service.name} failed: {brief(error)}"
+    span = one_line(f" ✗ {text} "), "bad-fill"
+    return span if length_of([span, *_corner(view, says_live=False)]) < _start(view, width).room else None
+
+
+def _start(view: View, width: int) -> Pen:
+    name = shorten(view.picture.name, width // (NAME_SHARE if view.picture.can.is_local else CONTEXT_SHARE))
+    return Pen(width).write(f" {name} ", "strong")
+
+
+def _corner(view: View, *, says_live: bool) -> list[Span]:
+    picture, spans = view.picture, []
+    if not picture.host_answers and picture.host_reason and picture.connection is not Connection.DOWN:
+        spans.append((" ? host silent ", "warn"))
+    if view.shed:
+        spans.append((f" {view.shed:,} dropped ", "warn"))
+    if view.time is None or view.time.speed is None:
+        if view.watch:
+            spans.append((" read-only ", "quiet-fill"))
+        elif not picture.can.is_local:
+            spans.append((" WRITE ", "warn-fill"))
+    if view.is_recording:
+        spans.append((" REC ", "bad-fill"))
+    return spans + ([state] if (state := connection_span(view)) else [(" LIVE ", "quiet")] * says_live)
+
+
+def connection_span(view: View) -> Span | None:
+    """How the screen relates to the cluster; None if it is live and at full speed."""
     picture = view.picture
     if view.time is not None and view.time.is_past:
         return past_span(view, view.time)
@@ -48,157 +94,39 @@ def connection_span(view: View) -> Span:
         behind = f" · {view.behind:,} behind" if view.behind else ""
         behind = behind if view.answers else " · nodes unreachable"
         return f" ‖ HELD {clock_text(view.held_at, utc=view.utc)}{behind} ", "held-fill"
-    if picture.connection is Connection.STALE and picture.connection_since is not None:
-        return f" ? STALE since {clock_text(picture.connection_since, utc=view.utc)} ", "bad-fill"
-    if picture.connection is Connection.DOWN and picture.connection_since is not None:
-        return f" since {clock_text(picture.connection_since, utc=view.utc)} ", "quiet-fill"
     if picture.connection is Connection.LIVE:
-        for fault in picture.faults:
-            if fault.kind == "pace":
-                return f" SLOW {fault.text.removeprefix('pace ')}x{' · WATCH' if view.watch else ''} ", "held-fill"
-        return (" ● LIVE · WATCH " if view.watch and not picture.swarm else " ● LIVE "), "quiet-fill"
-    return f" ? {picture.connection.value} ", CONNECTION_INKS[picture.connection]
-
-
-_SENTENCES = {Connection.CONNECTING: "connecting to every node", Connection.DOWN: "swarmtui up starts it again"}
-
-
-def health_line(view: View, width: int) -> Line:
-    """Name, health with its arithmetic, and how the screen relates to the cluster."""
-    picture = view.picture
-    quorum = picture.quorum
-    name = shorten(picture.name, width // (CONTEXT_SHARE if picture.swarm else NAME_SHARE))
-    pen = Pen(width).write(f" {name} ", "name").skip()
-    word = badge(picture, answers=view.answers)
-    pen.write(*word).skip()
-    chip = connection_span(view)
-    if view.is_recording:
-        chip = f"{chip[0]}· REC ", chip[1]
-    sentence = _SENTENCES.get(picture.connection, quorum.sentence)
-    if picture.swarm and picture.connection is not Connection.LIVE:
-        since = picture.connection_since
-        sentence = "" if since is None else f"last update {elapsed(picture.now - since)} ago"
-    arithmetic, _, consequence = sentence.partition(": ")
-    if consequence and consequence.upper() in word[0]:  # the badge says it already
-        sentence = arithmetic
-    if len(sentence) + len(chip[0]) + 1 > pen.room:  # the arithmetic yields to the chip only as far as it must
-        sentence = sentence.partition(":")[0]
-    pen.write(
-        sentence if len(sentence) < pen.room - len(chip[0]) else fit(sentence, pen.room - len(chip[0]) - 1), "strong"
-    )
-    return pen.right([chip]).line()
-
-
-def leader_line(view: View, width: int) -> Line:
-    """Who leads, which term, since when; the services; how much happens."""
-    picture = view.picture
-    pen = Pen(width).skip()
-    lead = picture.leadership
+        return (f" SLOW {picture.facts.pace:g}x ", "held-fill") if picture.facts.pace > 1 else None
+    since = "" if picture.connection_since is None else f"since {clock_text(picture.connection_since, utc=view.utc)} "
     if picture.connection is Connection.DOWN:
-        pen.write("not running; its state is saved on disk", "quiet")
-    elif picture.connection is not Connection.LIVE:
-        pen.write("? leader unknown", "quiet")
-    elif lead.name:
-        pen.write("◆ ", "leader").write(lead.name, "leader").write(" leads ", "strong").write(
-            f" term {lead.term} ", term_ink(lead.term, fill=True)
-        )
-        if lead.since is not None:
-            pen.write(f" for {elapsed(picture.now - lead.since)}")
-    else:
-        pen.write("? no leader", "warn").write(f"  last term {lead.term}" if lead.term else "", "quiet")
-    for name, term in lead.claims:
-        pen.write(f"  ◆ {name} claims ", "candidate").write(f" t{term} ", term_ink(term, fill=True))
-    spans = service_spans(picture)
-    if sum(len(text) for text, _ in spans) + 3 > pen.room and spans[:1] == [("● ", "good")]:
-        spans = [("● ", "good"), (f"{len(picture.services)} services ok", "")]
-    pen.skip(3).spans(spans)
-    if not picture.host_answers and picture.host_reason and picture.connection is not Connection.DOWN:
-        return pen.right([("? host silent ", "warn")]).line()
-    if view.shed:
-        return pen.right([(f"{view.shed:,} updates dropped ", "warn")]).line()
-    return pen.right([(f"{picture.event_rate:,.0f} events/s ", "quiet")]).line()
+        return f" {since}", "quiet"
+    ink = "quiet" if picture.connection is Connection.CONNECTING else "bad-fill"
+    return f" ? {picture.connection.value} {since}", ink
 
 
-def service_spans(picture: Picture) -> list[Span]:
-    """Is each service at its wanted count: one phrase when all are, else those that are not, by name."""
-    if not picture.has_records:
-        return []
-    if not picture.services:
-        return [("no services", "quiet")] if picture.connection is Connection.LIVE else []
+def _cluster_clauses(picture: Picture) -> list[Clause]:
+    """The most important first."""
+    quorum, lead = picture.quorum, picture.leadership
     if picture.connection is not Connection.LIVE:
-        return [(f"? {counted(len(picture.services), 'service')} when last seen", "quiet")]
-    if picture.quorum.health is Health.NO_QUORUM:  # no manager can write down what becomes of them
-        return [(f"? {counted(len(picture.services), 'service')} (last known state)", "quiet")]
-    amiss = picture.unhealthy_services
-    if not amiss:
-        return [("● ", "good"), (_all_running(picture.services), "")]
-    spans: list[Span] = []
-    for service in amiss[:4]:
-        glyph, ink = look_of(service)
-        how = service.trouble.kind.value if service.trouble else f"{service.running}/{service.wanted}"
-        spans.append((f"{glyph} {service.name} {how}  ", ink))
-    if len(amiss) > 4:
-        spans.append((f"and {len(amiss) - 4} more", "warn"))
-    return spans
+        since = picture.connection_since
+        is_stale = since is not None and picture.connection is Connection.STALE
+        return [[(f"last update {elapsed(picture.now - (since or 0))} ago", "")]] if is_stale else []
+    count = f"{quorum.up} of {quorum.voters} up, {quorum.needed} needed"
+    if quorum.health is Health.UNKNOWN:
+        return [[(quorum.sentence, "")]]
+    if quorum.health.stops_writes:
+        return [[("no writes", "bad")], [(count, "")]]
+    term = [(f" term {lead.term}", term_ink(lead.term))] if picture.can.shows_raft else []
+    clauses: list[Clause] = [[(f"{one_line(lead.name)} leads", "leader"), *term], [("writes work", "")], [(count, "")]]
+    if quorum.health is Health.AT_RISK:
+        clauses.append([("one more failure stops writes", "warn")])
+    elif quorum.health is Health.HEALTHY and quorum.may_fail:
+        clauses.append([(f"{quorum.may_fail} may fail", "quiet")])
+    return clauses
 
 
-def _all_running(services: Sequence[ServiceRow]) -> str:
-    """`4/4 services running`; those that want no task are told apart."""
-    done = sum(service.state is ServiceState.COMPLETE for service in services)
-    scheduled = sum(service.state is ServiceState.SCHEDULED for service in services)
-    running = sum(service.wanted > 0 and service.state is not ServiceState.COMPLETE for service in services)
-    idle = len(services) - running - done - scheduled
-    parts = [f"{running}/{running} services running"] if running else []
-    parts += [f"{done} complete"] if done else []
-    parts += [f"{scheduled} scheduled"] if scheduled else []
-    parts += [f"{idle} at 0/0" if parts else f"{counted(idle, 'service')} at 0/0"] if idle else []
-    return ", ".join(parts)
-
-
-def faults_line(view: View, width: int) -> Line:
-    """What is broken, for how long, and which key heals it."""
-    picture = view.picture
-    if not picture.faults:
-        return Pen(width).write(" no faults" if picture.host_answers else "", "quiet").line()
-    pen = Pen(width).write(" faults ", "bad-fill")
-    tail: list[Span] = [(" u", "key"), (" undo ", "quiet"), (" H", "key"), (" heal all ", "quiet")]
-    if view.watch:  # no key of ours heals anything
-        tail = []
-    reserve = sum(len(text) for text, _ in tail) + 1
-    shown = 0
-    faults = tuple(sorted(picture.faults, key=lambda fault: fault.kind == "pace"))  # the corner tells of that one too
-    if sum(len(fault.text) + FAULT_EXTRA for fault in faults) > pen.room - reserve:
-        faults = together(faults)
-    for fault in faults:
-        age = elapsed(picture.now - fault.since)
-        left = f" of {elapsed(fault.until - fault.since)}" if fault.until else ""
-        text = f" {fault.glyph} {one_line(fault.text)} "
-        heals = ""  # u and H stand at the end anyway
-        if fault.heals in ("R", "P") and not view.watch:
-            heals = f"on {fault.nodes[0]}" if len(fault.nodes) == 1 else "on each"
-        length = len(text) + len(age) + len(left) + len(heals) + 5
-        more = 9 if shown + 1 < len(faults) else 0
-        if shown and length + reserve + more > pen.room:
-            break
-        pen.write(text, "paused" if fault.heals == "P" else "bad").write(f"{age}{left} ", "quiet")
-        if heals:
-            pen.write(f" {fault.heals} ", "key").write(heals, "quiet").skip(2)
-        shown += 1
-    if shown < len(faults):
-        pen.write(f" +{len(faults) - shown} more", "bad")
-    return pen.right(tail).line()
-
-
-def together(faults: Sequence[FaultRow]) -> tuple[FaultRow, ...]:
-    """The faults with all kills as one, and so all pauses and stops: `n3 n2 n1 killed`. The newest one gives the time."""
-    merged: dict[object, FaultRow] = {}
-    for fault in faults:
-        key = fault.kind if fault.heals in ("R", "P") else fault.id
-        first = merged.get(key)
-        if first is None:
-            merged[key] = fault
-        else:
-            nodes = (*first.nodes, *fault.nodes)
-            word = first.text.rpartition(" ")[2]
-            merged[key] = attrs.evolve(first, nodes=nodes, text=f"{' '.join(nodes)} {word}")
-    return tuple(merged.values())
+def _service_clauses(picture: Picture) -> list[Clause]:
+    running = sum(service.running > 0 for service in picture.services)
+    clauses: list[Clause] = [[(f"{running} running", "")]] if picture.has_records else []
+    counts = Counter(service.state for service in picture.services)
+    idle = (ServiceState.STOPPED, ServiceState.COMPLETE, ServiceState.SCHEDULED)
+    return clauses + [[(f"{counts[state]} {state.name.lower()}", "quiet")] for state in idle if counts[state]]

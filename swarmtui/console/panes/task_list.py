@@ -28,7 +28,7 @@ class TaskList(ListPane):
     HAS_CURSOR: ClassVar[bool] = True
     SORTS = True
     TOLD_BY_NODES = True
-    NUMBER: ClassVar[str] = "3"
+    NUMBER: ClassVar[int] = 3
     TITLE: ClassVar[str] = "Tasks"
 
     def __init__(self, *, id: str | None = None) -> None:
@@ -45,7 +45,7 @@ class TaskList(ListPane):
 
     def load(self, view: View) -> int:
         picture = view.picture
-        self._now, self._is_swarm = view.now, bool(picture.swarm)
+        self._now, self._is_swarm = view.now, not picture.can.is_local
         chosen = self.chosen() if self.is_place else None
         kept = chosen.id if chosen is not None and chosen.state in ENDED_WELL else ""
         settings = (self.filter, self.sorting.order, self.with_past, self._shows_all, self.window, kept)
@@ -105,7 +105,7 @@ class TaskList(ListPane):
     def header(self, width: int) -> Line:
         pen = (
             Pen(width)
-            .skip(3)
+            .skip()
             .field("task", self._name_width(width), "quiet")
             .skip()
             .field("node", self._node_width(width), "quiet")
@@ -131,13 +131,9 @@ class TaskList(ListPane):
         glyph, word, ink = task_look(task)
         quiet = "quiet" if task.past else ""
         pen = Pen(width).write(*self.pointer(position))
-        if task.past:
-            pen.write("  ")
-        else:
-            pen.write(task.letter, service_ink(task.ink)).skip()
         is_under_its_slot = task.past and position > 0 and self.tasks[position - 1].name == task.name
         name = f"└ {task.name}" if is_under_its_slot else task.name
-        pen.write(fit_name(one_line(name), self._name_width(width)), quiet or "strong").skip().field(
+        pen.write(fit_name(one_line(name), self._name_width(width)), quiet or service_ink(task.ink)).skip().field(
             one_line(task.node) or "–", self._node_width(width), quiet
         ).skip()
         pen.field(f"{glyph} {word}", 12, ink)

@@ -28,7 +28,7 @@ class TimeBar(LineWidget):
             []
             if view.time is None
             else [
-                keys_line(view.time, width, is_swarm=bool(view.picture.swarm)),
+                keys_line(view.time, width, is_swarm=not view.picture.can.shows_raft),
                 track_line(view.time, width, utc=view.utc),
             ]
         )

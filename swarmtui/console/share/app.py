@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, ClassVar
 
 from textual import on
-from textual.app import App
-from textual.binding import Binding
+from textual.binding import Binding, BindingType
 from textual.events import Ready
+
+from swarmtui.console.terminal.textual_internals import FilteredApp, rebind
 
 if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
@@ -15,8 +16,10 @@ if TYPE_CHECKING:
 HIDE_KEY = "ctrl+o"
 
 
-class ShareableApp(App[int]):
+class ShareableApp(FilteredApp):
     """Set `share` before running the application to show its screen to viewers."""
+
+    BINDINGS: ClassVar[list[BindingType]] = [Binding("ctrl+z", "suspend_process", show=False, priority=True)]
 
     share: Share | None = None
 
@@ -26,7 +29,7 @@ class ShareableApp(App[int]):
             from swarmtui.console.share.presenter import ShareBar  # loads trio and h11
 
             # Replaces a custom binding of this key, because the bar says that it hides the screen.
-            self._bindings.key_to_bindings[HIDE_KEY] = [Binding(HIDE_KEY, "toggle_share", show=False, priority=True)]
+            rebind(self, HIDE_KEY, "toggle_share")
             await self.screen_stack[0].mount(ShareBar(self.share))
 
     def action_toggle_share(self) -> None:

@@ -8,6 +8,7 @@ from textual.widgets import Static
 
 from swarmtui.console.share.frames import HIDDEN, WAITING, Frame, frame_of
 from swarmtui.console.share.server import ShareServer
+from swarmtui.console.terminal.textual_internals import laid_out_size, strips_of
 
 FRAME_INTERVAL_S = 0.2
 
@@ -60,8 +61,6 @@ class ShareBar(Static):
             share.publish(HIDDEN)
         elif not share.viewers:
             share.publish(WAITING)
-        elif self.app.screen_stack:
+        elif self.app.screen_stack and (size := laid_out_size(self.app.screen)):  # a new dialog has no layout yet
             # Reading the compositor, not the terminal, keeps a shell opened from the console private.
-            compositor = self.app.screen._compositor
-            if compositor.size:  # a new dialog has no layout yet
-                share.publish(frame_of(compositor.size.width, compositor.render_strips()))
+            share.publish(frame_of(size.width, strips_of(self.app.screen)))

@@ -12,7 +12,8 @@ from itertools import groupby, repeat
 
 from rich.cells import cell_len
 from rich.console import Console, RenderableType, RenderResult
-from textual._compositor import ChopsUpdate, CompositorUpdate
+
+from swarmtui.console.terminal.textual_internals import ChopsUpdate, CompositorUpdate
 
 Cell = tuple[str, str]
 """The parameters of its style, and its character."""

@@ -11,6 +11,8 @@ from typing import Any
 
 from textual.app import App
 
+from swarmtui.console.terminal.textual_internals import whole_screen
+
 SUFFIXES = (".svg", ".txt")
 FONT_SIZE = "20.264px"  # a usual monospace letter, 0.602 of this wide, then fills the picture's cell of 12.2
 
@@ -25,9 +27,7 @@ def screen_svg(app: App[Any]) -> str:
 
 def screen_text(app: App[Any]) -> str:
     """The screen's characters, a line a row."""
-    update = app.screen._compositor.render_update(full=True, screen_stack=app._background_screens)
-    assert update is not None
-    text = "".join(segment.text for segment in app.console.render(update) if not segment.control)
+    text = "".join(segment.text for segment in app.console.render(whole_screen(app)) if not segment.control)
     return "".join(f"{line.rstrip()}\n" for line in text.split("\n"))
 
 

@@ -1,0 +1,119 @@
+"""Decides which panes are shown and where. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import attrs
+from textual.geometry import Region
+
+from swarmtui.console.layouts import OUTPUT, RAFT, SERVICES, TALL, TASKS, Layout
+
+NODES, WRITES, STORY = 0, 6, 7  # beside the numbers of the five list panes
+
+WIDE = 116  # columns from which panes stand side by side
+SPACIOUS = 42  # rows from which the log's rows are spaced
+TABLE_EDGES = 3  # rows: a frame and a header
+LIST_ROWS_MIN = 8
+STORY_ROWS_MIN, STORY_ROWS = 2, 5
+SERVICES_SHOWN_MAX = 10
+
+Regions = dict[int, Region]
+
+
+@attrs.frozen
+class Needs:
+    """`active` is the pane that was chosen last, `lower` which of output and events was. `nodes` has the heights that
+    suit them, and `notice` the rows of what is to be said now. `services` is None if they are of no interest."""
+
+    layout: Layout
+    width: int
+    height: int
+    active: int
+    lower: int
+    is_full: bool
+    nodes: range
+    shows_nodes: bool
+    is_at_nodes: bool
+    managers: int
+    lists_entries: bool
+    services: int | None
+    programs_width: int
+    notice: int
+
+
+def arrange(needs: Needs) -> Regions:
+    area = Region(0, 0, needs.width, needs.height)
+    if needs.is_full:
+        return {needs.active: area}
+    if needs.layout is Layout.RAFT:
+        is_roomy = needs.height - needs.nodes[-1] - needs.managers - TABLE_EDGES >= 2 * STORY_ROWS + 1
+        return _wide_raft(needs, area) if needs.width >= WIDE and is_roomy else _narrow_raft(needs, area)
+    if needs.layout is Layout.SWARM:
+        return _swarm(needs, area)
+    return _services(needs, area)
+
+
+def _stacked(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regions, Region]:
+    """Places panes from the top down, without those of no height. Also returns the area that is left."""
+    regions = {}
+    for pane, height in heights:
+        if min(height, area.height) > 0:
+            regions[pane], area = area.split_horizontal(min(height, area.height))
+    return regions, area
+
+
+def _narrow_raft(needs: Needs, area: Region) -> Regions:
+    """The nodes, one pane and what happened. The graph gives way first, then the tasks on the cards, then the cards."""
+    is_figure = needs.active == RAFT and not needs.lists_entries
+    pane = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
+    nodes = min(needs.nodes[-1], area.height - pane - STORY_ROWS_MIN)
+    if nodes < needs.nodes[0]:
+        nodes = needs.nodes[0] if (is_figure or needs.is_at_nodes) and area.height - needs.nodes[0] >= pane else 1
+    spare = area.height - nodes - pane
+    if not is_figure:
+        story = max(0, min(spare, STORY_ROWS if spare > 2 * STORY_ROWS else STORY_ROWS_MIN))
+        return _stacked(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
+    writes = 5 if spare >= 2 * STORY_ROWS + 1 else int(spare > STORY_ROWS)
+    if spare - writes >= 2 * STORY_ROWS + needs.managers:
+        pane += needs.managers - 1
+    return _stacked(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
+
+
+def _wide_raft(needs: Needs, area: Region) -> Regions:
+    """The nodes and the log across the screen; below them writes and what happened, beside services and one more pane."""
+    is_spacious = area.height >= SPACIOUS
+    log = needs.managers + TABLE_EDGES + (needs.managers - 1) * is_spacious
+    if needs.lists_entries:
+        log = max(log, area.height - needs.nodes[-1] - 2 * STORY_ROWS - 2)
+    _, area = area.split_horizontal(int(area.height >= TALL))
+    regions, area = _stacked(area, [(NODES, needs.nodes[-1]), (RAFT, log)])
+    left, right = area.split_vertical(area.width // 2)
+    writes = 0 if area.height <= 2 * STORY_ROWS + 2 else 7 if is_spacious else 5
+    regions |= _stacked(left, [(WRITES, writes), (STORY, left.height)])[0]
+    services = min(SERVICES_SHOWN_MAX, right.height // 3, max(1, needs.services or 0)) + TABLE_EDGES
+    if needs.services is None and needs.active != SERVICES:
+        services = 0
+    return (
+        regions
+        | _stacked(right, [(SERVICES, services), (TASKS if needs.active == TASKS else needs.lower, right.height)])[0]
+    )
+
+
+def _services(needs: Needs, area: Region) -> Regions:
+    """Programs on the left, and their output or the chosen pane on the right."""
+    regions, area = _stacked(area, [(NODES, int(needs.shows_nodes or needs.is_at_nodes)), (STORY, needs.notice)])
+    if needs.active in (RAFT, TASKS) and area.width < WIDE:
+        return regions | {needs.active: area}
+    left, right = area.split_vertical(needs.programs_width)
+    return regions | {SERVICES: left, OUTPUT if needs.active == SERVICES else needs.active: right}
+
+
+def _swarm(needs: Needs, area: Region) -> Regions:
+    """Tables one above the other."""
+    services = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
+    nodes = needs.nodes[-1] if area.height - needs.nodes[-1] - services - needs.notice > TABLE_EDGES + 1 else 1
+    regions, area = _stacked(area, [(NODES, nodes), (STORY, needs.notice), (SERVICES, services)])
+    if needs.height + 2 >= TALL:
+        return regions | _stacked(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]
+    return regions | {TASKS if needs.active == TASKS else needs.lower: area}

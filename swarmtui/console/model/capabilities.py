@@ -1,0 +1,19 @@
+"""Lists what a source of data can do, so that the display need not ask which source it is."""
+
+from __future__ import annotations
+
+import attrs
+
+
+@attrs.frozen
+class Capabilities:
+    """`shows_raft`: it reports terms, votes and logs, and each event's node. `injects_faults`: nodes can be killed and
+    links cut. `is_local`: tasks run on this machine, so they can be measured, entered and opened in a browser."""
+
+    shows_raft: bool
+    injects_faults: bool
+    is_local: bool
+
+
+LOCAL_CLUSTER = Capabilities(shows_raft=True, injects_faults=True, is_local=True)
+DOCKER_SWARM = Capabilities(shows_raft=False, injects_faults=False, is_local=False)

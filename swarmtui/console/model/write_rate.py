@@ -1,0 +1,34 @@
+"""Counts the entries that leaders commit in each second."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from swarmtui.console.model.node_book import SILENT_AFTER_S
+from swarmtui.wire.node_calls import Mark
+
+GRAPH_SECONDS = 60
+ENTRIES_PER_MARK_MAX = 1_000_000  # a new epoch skips more indexes than this
+
+
+class WriteRate:
+    """`counts` is by second, from the first report on. It is replaced, never altered, so a picture may keep it."""
+
+    def __init__(self) -> None:
+        self.counts: Mapping[int, int] = {}
+        self._commit = 0  # until a leader has reported
+        self._heard_at = 0.0
+
+    def marked(self, mark: Mark, now: float) -> None:
+        if now - self._heard_at > SILENT_AFTER_S:
+            self._commit = 0  # nobody reported when these entries were committed
+        self._heard_at, second, added = now, int(now), 0
+        if mark.raft_role == "leader" and mark.commit > self._commit:
+            if self._commit and mark.commit - self._commit < ENTRIES_PER_MARK_MAX:
+                added = mark.commit - self._commit
+            self._commit = mark.commit
+        if second not in self.counts:
+            recent = {at: count for at, count in self.counts.items() if 0 < second - at <= GRAPH_SECONDS + 1}
+            self.counts = {**recent, second: added}
+        elif added:
+            self.counts = {**self.counts, second: self.counts[second] + added}

@@ -1,0 +1,35 @@
+"""Lists and describes the commands that begin with what is typed after `:`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from swarmtui.console.drawing.frame import FRAME_CELLS, framed
+from swarmtui.console.drawing.ink import Line, Pen
+from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.console.view import View
+
+MENU_ROWS = 8
+
+
+class CommandMenu(LineWidget):
+    def __init__(self, *, id: str | None = None) -> None:
+        super().__init__(id=id)
+        self.commands: Mapping[str, str] = {}  # the summary of each, by its words
+        self._matches: list[str] = []
+
+    def narrow_to(self, typed: str | None) -> None:
+        """None hides the menu. Once a command is complete, its description stays."""
+        words = (typed or "").lstrip()
+        self._matches = [name for name in self.commands if name.startswith(words) or words.startswith(f"{name} ")]
+        self.display = typed is not None and bool(self._matches)
+        self.styles.height = min(MENU_ROWS, len(self._matches)) + FRAME_CELLS
+        self.redraw()
+
+    def draw(self, view: View, width: int, height: int) -> list[Line]:
+        shown = self._matches[:MENU_ROWS]
+        names = max(map(len, shown), default=0) + 2
+        rows = [Pen(width).skip().field(name, names, "key").write(self.commands[name]).line() for name in shown]
+        more = len(self._matches) - len(shown)
+        detail = [(f" {more} more: type to narrow, tab completes ", "quiet")] if more else []
+        return framed(rows, width, height, [(" Commands ", "title")], footer_detail=detail, ink="frame-focus")

@@ -1,0 +1,56 @@
+"""Provides the base class for panes with a frame, whose bottom edge names the panes that are out of sight."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from textual import events, on
+from textual.message import Message
+
+from swarmtui.console.drawing.frame import HEAVY, ROUND, framed
+from swarmtui.console.drawing.ink import Line, Span, length_of, shorten
+from swarmtui.console.panes.line_widget import LineWidget
+
+
+class FramedPane(LineWidget):
+    """`number` is the key that leads here. `behind` has the number and title of each pane to offer."""
+
+    class Picked(Message):
+        """The name of another pane was clicked."""
+
+        def __init__(self, number: int) -> None:
+            super().__init__()
+            self.number = number
+
+    def __init__(self, *, id: str | None = None) -> None:
+        super().__init__(id=id)
+        self.behind: tuple[tuple[int, str], ...] = ()
+        self.shows_echo = False
+
+    def in_frame(
+        self,
+        rows: Sequence[Line],
+        size: tuple[int, int],
+        title: str,
+        number: int | None = None,
+        detail: Sequence[Span] = (),
+        footer: Sequence[Span] = (),
+    ) -> list[Line]:
+        if self.is_place:
+            heading = [(f" {title} ", "title-focus")]
+        else:
+            heading = [(f" {title} ", "title"), *([] if number is None else [(f"<{number}> ", "key")])]
+        tabs = [span for key, name in self.behind for span in ((f" {name} ", "quiet"), (f"<{key}> ", "key"))]
+        if self.shows_echo and self.view is not None and self.view.echo:
+            footer = [(f" $ {shorten(self.view.echo, max(1, size[0] - 8))} ", self.view.echo_ink)]
+        while tabs and length_of([*footer, *tabs]) + 5 > size[0]:
+            del tabs[-2:]
+        strokes, ink = (HEAVY, "frame-focus") if self.is_place else (ROUND, "frame")
+        return framed(rows, *size, heading, detail, footer=footer, footer_detail=tabs, strokes=strokes, ink=ink)
+
+    @on(events.Click)
+    def _pick_clicked_pane(self, event: events.Click) -> None:
+        if event.y == self.size.height - 1 and (hit := self.drawn_up_to(event.x, event.y)):
+            for number, name in self.behind:
+                if hit[-1][0].strip() in (name, f"<{number}>"):
+                    self.post_message(self.Picked(number))

@@ -1,0 +1,181 @@
+"""Turns the managers' logs into the figure of boxes, with the newest entries in words.
+
+The figure shows the newest entries and, further back, the places where the logs end, part or change term. It never draws
+an entry as committed while its rows show that fewer than a majority of the voters have it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from itertools import chain
+
+import attrs
+
+from swarmtui.console.drawing.frame import padded
+from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, shorten, term_ink
+from swarmtui.console.drawing.log_boxes import ELISION, Box, BoxRow, Entry, box_width, log_boxes
+from swarmtui.console.model.log_book import Cell, LogBook, LogRow
+from swarmtui.console.model.node_condition import LOOKS, NodeCondition
+from swarmtui.console.model.picture import NodeRow, Picture
+from swarmtui.console.view import View
+
+NAME_WIDTH_MAX = 10
+NOTE_WIDTH = 14
+WORDS_FROM_WIDTH = 110
+WORDS_DEPTH = 60  # entries
+NEWEST_MIN = 3  # columns
+TERM_CHANGES_SHOWN = 2
+BEHIND_MIN = 3  # reports arrive at different times, so a smaller distance means nothing
+_NUMBER = re.compile(r"\d+")
+
+
+@attrs.frozen
+class LogFigure:
+    """`newest` is the newest entry in words, if there is no room for words beside the boxes."""
+
+    indexes: Sequence[int]
+    rows: Sequence[BoxRow]
+    lines: list[Line]
+    newest: Line
+
+
+def log_figure(view: View, width: int, height: int) -> LogFigure:
+    picture, book = view.picture, view.log
+    managers = picture.managers
+    end = (
+        book.readable([node.name for node in managers if node.condition.answers]) if view.held_at is None else book.last
+    )
+    words_width = width * 3 // 10 if width >= WORDS_FROM_WIDTH else 0
+    boxes_width = width - words_width
+    labels = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
+    cell = box_width(max((node.term for node in managers), default=0))
+    indexes = shown_indexes(book, managers, end, boxes_width - labels - NOTE_WIDTH, cell)
+    columns = [_column(book, picture, index) for index in indexes]
+    rows: list[BoxRow] = []
+    for side in picture.sides:  # in the order of the cards
+        own = [
+            _row(node, [column[at] for column in columns], picture, end)
+            for at, node in enumerate(managers)
+            if node.name in side
+        ]
+        rows += [attrs.evolve(row, is_behind_wall=bool(rows) and row is own[0]) for row in own]
+    lines = log_boxes(indexes, rows, boxes_width, spaced=height >= 2 * len(rows))
+    if not words_width:
+        return LogFigure(indexes, rows, lines, next(iter(_in_words(book, picture, end, width - 12, 1)), ()))
+    words = [(("newest entries", "quiet"),), *_in_words(book, picture, end, words_width - 1, height - 1)]
+    lines += [()] * (len(words) - len(lines))
+    beside = [(*padded(line, boxes_width), *word) for line, word in zip(lines, words, strict=False)]
+    return LogFigure(indexes, rows, beside + lines[len(words) :], ())
+
+
+def shown_indexes(book: LogBook, managers: Sequence[NodeRow], end: int, width: int, cell: int) -> list[int]:
+    """As many as fit in `width`, ascending."""
+    first = max(1, book.first)
+    logs = [log for node in managers if (log := book.nodes.get(node.name)) is not None and log.last]
+    parted = [(log.commit, log.commit + 1, min(log.last, log.commit + 2)) for log in logs if log.last > log.commit]
+    ended = [(log.last, log.last + 1) for log in logs]
+    starts = sorted(book.term_starts.values(), reverse=True)[:TERM_CHANGES_SHOWN]
+    places = [*parted, *ended, *((start - 1, start) for start in starts)]
+    context = [(place[0] - 1, place[-1] + 1) for place in places]
+
+    def fits(indexes: set[int]) -> bool:
+        gaps = sum(index - 1 not in indexes for index in indexes) - 1
+        return len(indexes) * cell + gaps * len(ELISION) <= width
+
+    shown: set[int] = set()
+    for group in chain([range(end - NEWEST_MIN + 1, end + 1)], places, context):
+        if fits(more := shown.union(index for index in group if first <= index <= end)):
+            shown = more
+    for index in range(end, first - 1, -1):
+        if index not in shown:
+            if not fits(shown | {index}):
+                break
+            shown.add(index)
+    return sorted(shown)
+
+
+def _log_rows(book: LogBook, picture: Picture, top: int, count: int) -> list[LogRow]:
+    return book.rows([node.name for node in picture.managers], picture.voters, picture.leadership.name, top, count)
+
+
+def _column(book: LogBook, picture: Picture, index: int) -> list[Box]:
+    (row,) = _log_rows(book, picture, index, 1)
+    managers = picture.managers
+    boxes = [_box(cell, row, node) for cell, node in zip(row.cells, managers, strict=True)]
+
+    def is_on_a_minority() -> bool:
+        lacking = (Entry.MISSING, Entry.CONFLICTING)
+        without = sum(
+            one.name in picture.voters and box.entry in lacking for one, box in zip(managers, boxes, strict=True)
+        )
+        return len(picture.voters) - without < picture.quorum.needed
+
+    if row.committed and is_on_a_minority():  # a node may have stored it just before it died
+        boxes = [
+            box if node.condition.answers or box.entry is not Entry.MISSING else Box(Entry.UNKNOWN)
+            for node, box in zip(managers, boxes, strict=True)
+        ]
+    if row.committed and is_on_a_minority():  # the reports of the other copies are still on their way
+        boxes = [Box(Entry.UNCOMMITTED, box.term) if box.entry is Entry.COMMITTED else box for box in boxes]
+    return boxes
+
+
+def _box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
+    if cell.state == "absent":
+        is_known = node.condition.answers or node.condition.is_dead or node.condition is NodeCondition.PAUSED
+        return Box(Entry.MISSING if is_known and node.term else Entry.UNKNOWN)
+    if cell.state == "compacted":
+        return Box(Entry.COMPACTED)
+    if cell.term is None:
+        return Box(Entry.UNKNOWN)
+    if cell.differs and row.committed:
+        return Box(Entry.CONFLICTING, cell.term)
+    return Box(Entry.COMMITTED if cell.committed else Entry.UNCOMMITTED, cell.term)
+
+
+def _row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: int) -> BoxRow:
+    look, answers = LOOKS[node.condition], node.condition.answers
+    is_usual = node.condition is NodeCondition.FOLLOWER
+    name = shorten(one_line(node.name), NAME_WIDTH_MAX)
+    label = (f"  {name}", "") if is_usual else (f"{look.glyph} {name}", look.ink)
+    if not answers:  # after one unknown entry, nothing is known to be missing
+        known = next((at for at, box in enumerate(boxes) if box.entry is Entry.UNKNOWN), len(boxes))
+        boxes = [*boxes[:known], *(Box(Entry.UNKNOWN) if box.entry is Entry.MISSING else box for box in boxes[known:])]
+    note: Span = ("", "")
+    if any(box.entry is Entry.CONFLICTING for box in boxes):
+        note = "! conflicts", "bad"
+    elif not answers:
+        note = look.word.lower(), look.ink
+    elif node.cut_off:
+        note = "cut off", "bad"
+    elif node.last > node.commit and picture.quorum.health.stops_writes:
+        note = f"{node.last - node.commit:,} waiting", "warn"
+    elif end - node.last >= BEHIND_MIN:
+        note = f"{end - node.last:,} behind", "warn"
+    elif node.condition is NodeCondition.LEADER:
+        note = "leader", "leader"
+    return BoxRow((label,), tuple(boxes), (note,), is_faded=not answers)
+
+
+def _in_words(book: LogBook, picture: Picture, end: int, width: int, count: int) -> list[Line]:
+    """The newest entries first. Neighbours that differ only in their numbers share a line."""
+    runs: list[list[tuple[int, int, str]]] = []
+    shape = None
+    for index, term, text in book.texts(
+        [node.name for node in picture.managers], picture.leadership.name, end, WORDS_DEPTH
+    ):
+        if shape != (shape := (term, _NUMBER.sub("", text))):
+            if len(runs) == count:
+                break
+            runs.append([])
+        runs[-1].append((index, term, text))
+    lines = []
+    for run in runs:
+        (index, term, text), more = (
+            run[0],
+            f" ×{len(run)}{'+' * (run[-1][0] == end - WORDS_DEPTH + 1)}" * (len(run) > 1),
+        )
+        pen = Pen(width).write(f"{index} ", term_ink(term))
+        lines.append(pen.write(shorten(one_line(text), max(1, pen.room - len(more)))).write(more, "quiet").line())
+    return lines

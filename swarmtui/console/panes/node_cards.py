@@ -1,0 +1,108 @@
+"""Turns what the nodes reported into cards."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from swarmtui.commands.framework.quorum import Health
+from swarmtui.console.drawing.ink import Span, one_line, service_ink
+from swarmtui.console.drawing.node_card import Card, Standing
+from swarmtui.console.model.node_condition import LOOKS, NodeCondition
+from swarmtui.console.model.picture import NodeRow, Picture
+from swarmtui.console.model.services import TaskRow
+from swarmtui.objects.states import Availability
+from swarmtui.util.durations import elapsed
+
+VOTES_SHOWN_S = 60.0  # an election is over in less than a frame, so its votes stay on the links
+
+STANDINGS = {
+    NodeCondition.LEADER: Standing.LEADER,
+    NodeCondition.DOUBTED: Standing.CANDIDATE,
+    NodeCondition.CANDIDATE: Standing.CANDIDATE,
+    NodeCondition.PRE_CANDIDATE: Standing.CANDIDATE,
+}
+AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
+
+
+def card_of(node: NodeRow, picture: Picture, *, is_selected: bool) -> Card:
+    condition, look = node.condition, LOOKS[node.condition]
+    if condition.answers:
+        standing = STANDINGS.get(condition, Standing.FOLLOWER)
+    else:
+        standing = Standing.DEAD if condition.is_dead else Standing.UNKNOWN
+    source = _linked_to(node, picture)
+    since = picture.leadership.since or 0.0
+    is_recent = source is not None and (
+        source.condition is NodeCondition.CANDIDATE or picture.now - since < VOTES_SHOWN_S
+    )
+    return Card(
+        name=one_line(node.name),
+        standing=standing,
+        role=look.word if standing is Standing.FOLLOWER else f"{look.glyph} {look.word}",
+        term=node.term if node.is_manager else 0,
+        timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
+        votes=tuple(name in node.votes for name in picture.voters) if node.votes else (),
+        note=_note(node, picture),
+        tasks=(*availability_words(node), *task_words(node.tasks)),
+        follows="" if source is None else one_line(source.name),
+        link_label="voted" if is_recent and source is not None and node.name in source.votes else "",
+        is_selected=is_selected,
+    )
+
+
+def _linked_to(node: NodeRow, picture: Picture) -> NodeRow | None:
+    """The leader that reaches this node, or the candidate that has its vote."""
+    if not node.condition.answers:
+        return None
+    for other in picture.managers:
+        if other is not node and other.term == node.term:
+            if other.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED) and node.name in other.reached:
+                return other
+            if other.condition is NodeCondition.CANDIDATE and node.name in other.votes:
+                return other
+    return None
+
+
+def _note(node: NodeRow, picture: Picture) -> Span | None:
+    if not node.condition.answers:
+        return ("" if node.since is None else f"for {elapsed(picture.now - node.since)}"), "quiet"
+    if node.condition is NodeCondition.DOUBTED:
+        return "no quorum", "warn"
+    if node.cut_off and (len(picture.sides) == 1 or not node.is_manager):
+        return "cut off", "bad"
+    if node.condition is NodeCondition.LEADER and len(node.votes) < picture.quorum.needed:
+        return f"hears {len(node.reached)}/{len(picture.voters)}", "quiet"
+    return None
+
+
+def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
+    """Says why this side of the cluster has no leader, if it is too small to elect one."""
+    voters = sum(node.name in picture.voters and node.condition.answers for node in side)
+    is_cut_off = len(picture.sides) > 1 and any(node.cut_off for node in side)
+    if voters >= picture.quorum.needed or not (is_cut_off or picture.quorum.health is Health.NO_QUORUM):
+        return ""
+    reason = f"a leader needs {picture.quorum.needed} of {len(picture.voters)} votes"
+    texts = (f"cut off: {reason}", "cut off: too few to elect", "cut off") if is_cut_off else (reason, "no quorum")
+    return next((text for text in texts if len(text) <= width and voters), texts[-1])
+
+
+def availability_words(node: NodeRow) -> list[Span]:
+    return [(AVAILABILITIES[node.availability], "paused")] if node.availability in AVAILABILITIES else []
+
+
+def task_words(tasks: Sequence[TaskRow]) -> list[Span]:
+    """A word per service, with its number of tasks. Lost tasks are struck out, and those that may or may not run end in `?`."""
+    counts = Counter((task.service, *_task_look(task)) for task in tasks)
+    return [
+        (f"{one_line(service)}{f'×{count}' if count > 1 else ''}{sign}", ink)
+        for (service, sign, ink), count in counts.items()
+    ]
+
+
+def _task_look(task: TaskRow) -> tuple[str, str]:
+    if task.lost:
+        return "", "struck"
+    if task.is_unknown:
+        return "?", "warn"
+    return "", service_ink(task.ink) if task.is_running else "quiet"

@@ -1,0 +1,76 @@
+"""Draws nodes as a table, for a Docker swarm and for clusters with too many managers for cards."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from swarmtui.console.drawing.ink import Line, Pen, Span, length_of, merged, one_line, term_ink
+from swarmtui.console.drawing.node_card import word_rows
+from swarmtui.console.model.lanes import LaneCell, lane_cells
+from swarmtui.console.model.node_condition import LOOKS, NodeCondition
+from swarmtui.console.model.picture import NodeRow, Picture
+from swarmtui.console.panes.node_cards import task_words
+from swarmtui.objects.states import Availability, NodeState
+
+ROOMY_WIDTH = 116
+LANE_CELLS = 20
+STATE_INKS = {NodeState.READY: "", NodeState.DOWN: "down"}
+LANE_GLYPHS = {NodeCondition.LEADER: "━", NodeCondition.DOUBTED: "╍"}
+
+
+def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected: str) -> list[Line]:
+    """A header and a line for each of these nodes."""
+    names = min(width // 4, max([len("node"), *(len(node.name) for node in picture.nodes)]))
+    columns = {"role": 11, **({"term": 5} if picture.can.shows_raft else {}), "status": 7, "availability": 12}
+    if width >= ROOMY_WIDTH and not picture.can.is_local:
+        columns |= {"address": 15, "engine": 14}
+    lane = LANE_CELLS if width >= ROOMY_WIDTH else 0
+    header = Pen(width).skip(3).field("node", names + 1, "quiet")
+    for title, room in columns.items():
+        header.field(title, room + 1, "quiet")
+    tasks = header.room - lane - 1
+    lines = [header.field("tasks", tasks + 1, "quiet").write("last 60 s", "quiet").line()]
+    for node in nodes:
+        look, values = LOOKS[node.condition], _values(node)
+        pen = Pen(width).write("▸" if node.name == selected else " ", "key").write(look.glyph, look.ink).skip()
+        pen.field(one_line(node.name), names, "strong" if node.condition.answers else look.ink).skip()
+        for title, room in columns.items():
+            text, ink = values.get(title, ("", ""))
+            pen.field(one_line(text), room, ink).skip()
+        words = word_rows(task_words(node.tasks), tasks, 1)[0]
+        pen.spans(words).skip(tasks + 1 - length_of(words))
+        lines.append(pen.spans(merged(map(_lane_cell, lane_cells(node.lane, picture.now, lane)))).line())
+    return lines
+
+
+def _values(node: NodeRow) -> dict[str, Span]:
+    look, record = LOOKS[node.condition], node.record
+    values = {
+        "role": (look.word, look.ink),
+        "term": (str(node.term or ""), term_ink(node.term)),
+        "availability": (node.availability.value, "quiet" if node.availability is Availability.ACTIVE else "paused"),
+        "address": (node.address, "quiet"),
+    }
+    if record is not None:
+        values["status"] = record.status.state.value, STATE_INKS.get(record.status.state, "unsure")
+        values["engine"] = record.description.engine_version, "quiet"
+        if record.spec.role is not record.role and node.condition.answers:
+            values["role"] = "demoting" if node.is_manager else "promoting", "warn"
+        elif not node.is_manager and node.condition in (NodeCondition.DOWN, NodeCondition.UNKNOWN):
+            values["role"] = "worker", "follower"  # its status says the rest
+    if node.cut_off:
+        values["status"] = "cut off", "bad"
+    return values
+
+
+def _lane_cell(cell: LaneCell) -> Span:
+    """What a node became is shown by its glyph once. A dead node then leaves an empty lane."""
+    condition = cell.condition
+    if condition is None or condition is NodeCondition.ASKING:
+        return " ", ""
+    look = LOOKS[condition]
+    if condition in (NodeCondition.CANDIDATE, NodeCondition.PRE_CANDIDATE) or (cell.begins and not condition.answers):
+        return look.glyph, look.ink
+    if not condition.answers:
+        return (" " if condition.is_dead else "┄"), "frame"
+    return (LANE_GLYPHS[condition], look.ink) if condition in LANE_GLYPHS else ("─", "frame")

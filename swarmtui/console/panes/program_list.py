@@ -1,0 +1,41 @@
+"""Draws a service in a narrow column: its state, name and port, and its usage where there is room."""
+
+from __future__ import annotations
+
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit, one_line, service_ink
+from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.services import ServiceRow, ServiceState
+from swarmtui.console.panes.columns import usage_values
+
+NAME_WIDTH_MAX = 24
+STATE_WIDTH = 10
+USAGE_WIDTH = len(" 100% 999 MB")
+EDGES = 7  # the frame, the cursor, the glyph and the spaces between
+USAGE_FROM_WIDTH = 120
+
+
+def programs_width(picture: Picture, screen_width: int) -> int:
+    names = min(NAME_WIDTH_MAX, screen_width // 6, max([7, *(len(service.name) for service in picture.services)]))
+    return EDGES + names + STATE_WIDTH + USAGE_WIDTH * (screen_width >= USAGE_FROM_WIDTH)
+
+
+def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *, with_usage: bool) -> Line:
+    glyph, ink = look
+    names = pen.room - STATE_WIDTH - USAGE_WIDTH * with_usage - 3
+    pen.write(f"{glyph} ", ink).write(fit(one_line(service.name), names), service_ink(service.ink)).skip()
+    pen.field(_state(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink)
+    if with_usage and (usage := usage_values(picture.tasks_by_service[service.name], picture)):
+        pen.number(usage["cpu"][0], 5, "quiet").number(usage["memory"][0], 7, "quiet")
+    return pen.line()
+
+
+def _state(service: ServiceRow, picture: Picture) -> str:
+    if service.trouble is not None:
+        code = next((task.exit_code for task in picture.tasks_by_service[service.name]), None)
+        return f"exit {code}" if code and not service.running else str(service.trouble.kind.value)
+    if service.state is ServiceState.RUNNING:
+        replicas = f"×{service.running}" if service.running > 1 else ""
+        return f"{service.ports.partition(' ')[0]} {replicas}".strip() or "running"
+    if service.state is ServiceState.STARTING and service.wanted > 1:
+        return f"{service.running}/{service.wanted}"
+    return "0/0" if service.state is ServiceState.EMPTY else service.state.name.lower()

@@ -1,0 +1,60 @@
+"""Draws the Writes pane: the entries committed in each second of the last minute, and who led."""
+
+from __future__ import annotations
+
+from swarmtui.console.drawing.ink import Line, Pen, Span, one_line
+from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row
+from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.write_rate import GRAPH_SECONDS
+from swarmtui.console.panes.framed_pane import FramedPane
+from swarmtui.console.view import View
+from swarmtui.util.durations import measured
+
+AVERAGED_S = 3
+LEGEND_WIDTH = 22
+
+
+class WritePane(FramedPane):
+    """With one row it has neither a frame nor the leaders."""
+
+    def __init__(self, *, id: str | None = None) -> None:
+        super().__init__(id=id)
+        self._drawn: tuple[object, list[Line]] = None, []
+
+    def draw(self, view: View, width: int, height: int) -> list[Line]:
+        picture = view.picture
+        inputs = int(picture.now), picture.outages, picture.leaders, width, height
+        if inputs != self._drawn[0]:
+            self._drawn = inputs, self._graph(picture, width, height)
+        return self._drawn[1]
+
+    def _graph(self, picture: Picture, width: int, height: int) -> list[Line]:
+        seconds, outage = seconds_of(picture), _last_outage(picture)
+        recent = [second.writes for second in seconds[-AVERAGED_S:] if second.writes is not None]
+        rate = f"{sum(recent) / len(recent):,.0f}" if recent else "?"
+        if height == 1:
+            pen = Pen(width).write(" writes  ", "quiet")
+            pen.spans(bar_rows(seconds, min(GRAPH_SECONDS, pen.room - LEGEND_WIDTH), 1)[0])
+            return [pen.write(f" {rate}/s ").spans(outage).line()]
+        rows = [*bar_rows(seconds, width - 4, height - 3), leader_row(seconds, width - 4)]
+        detail = [(f" {rate} per second ", ""), *outage]
+        return self.in_frame([((" ", ""), *row) for row in rows], (width, height), "Writes", detail=detail)
+
+
+def seconds_of(picture: Picture) -> list[Second]:
+    """The last whole seconds, oldest first. An outage that began after them is shown in the last one."""
+    last = int(picture.now) - 1
+    seconds = []
+    for at in range(last - GRAPH_SECONDS + 1, last + 1):
+        name, term = next(((name, term) for name, term, since in reversed(picture.leaders) if since < at + 1), ("", 0))
+        is_outage = any(min(int(began), last) <= at <= (ended or picture.now) for began, ended in picture.outages)
+        seconds.append(Second(picture.writes.get(at), one_line(name), term, is_outage))
+    return seconds
+
+
+def _last_outage(picture: Picture) -> list[Span]:
+    """Explains the newest gap in the graph."""
+    began, ended = max(picture.outages, key=lambda outage: outage[0], default=(0.0, 0.0))
+    if ended is None:
+        return [(" ╳ stopped ", "bad")]
+    return [(" ╳", "bad"), (f" {measured(ended - began)} gap ", "quiet")] if picture.now - ended < GRAPH_SECONDS else []

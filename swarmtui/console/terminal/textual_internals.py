@@ -1,0 +1,68 @@
+"""Holds every use of Textual's private parts, so that a new release of Textual has one file to be checked against."""
+
+from __future__ import annotations
+
+from typing import Any, TypeVar
+
+from rich.console import RenderableType
+from textual._compositor import ChopsUpdate, CompositorUpdate
+from textual.app import App
+from textual.binding import Binding
+from textual.geometry import Size
+from textual.screen import ModalScreen, Screen
+from textual.strip import Strip
+
+__all__ = ["ChopsUpdate", "CompositorUpdate"]
+
+T = TypeVar("T")
+
+
+class FilteredApp(App[int]):
+    """An application that can change what is sent to the terminal, for which Textual has no public hook."""
+
+    def filter_update(self, update: RenderableType) -> RenderableType:
+        return update
+
+    def _display(self, screen: Screen[Any], renderable: RenderableType | None) -> None:
+        super()._display(screen, None if renderable is None else self.filter_update(renderable))
+
+
+class SteadyModalScreen(ModalScreen[T]):
+    """Skips the second layout that Textual runs for the size that it has just laid out and painted."""
+
+    def _screen_resized(self, size: Size) -> None:
+        if size != self._compositor.size:
+            super()._screen_resized(size)
+
+
+def rebind(app: App[Any], key: str, action: str) -> None:
+    """Binds the key in place of whatever it did before."""
+    app._bindings.key_to_bindings[key] = [Binding(key, action, show=False, priority=True)]
+
+
+def has_notifications(app: App[Any]) -> bool:
+    return bool(app._notifications)
+
+
+def remove_empty_toasts(screen: Screen[Any]) -> None:
+    """Textual leaves an empty row where a toast was cleared."""
+    for rack in screen.children:
+        if rack.id == "textual-toastrack":
+            for holder in rack.children:
+                if holder.is_mounted and not holder.children:
+                    holder.remove()
+
+
+def laid_out_size(screen: Screen[Any]) -> Size:
+    return screen._compositor.size
+
+
+def strips_of(screen: Screen[Any]) -> list[Strip]:
+    return screen._compositor.render_strips()
+
+
+def whole_screen(app: App[Any]) -> RenderableType:
+    """The top screen, drawn over those below it."""
+    update = app.screen._compositor.render_update(full=True, screen_stack=app._background_screens)
+    assert update is not None
+    return update
