@@ -1,7 +1,8 @@
 """The terminal console, for watching a cluster and injecting faults.
 
 Data flows one way. A backend (`live/`) produces observations, which `feed` buffers until the next repaint. `model/` folds
-them into an immutable picture, and `panes/` draw it. `history/` rebuilds earlier pictures. Keys (`keys/`) and the `:` line
+them into an immutable picture, and `panes/` draw it with the functions in `drawing/`, in the places that `arrangement` gives
+them. `history/` rebuilds earlier pictures. Keys (`keys/`) and the `:` line
 change the cluster only by running the same commands as the command line (`actions/`).
 
 `cluster_app` runs the display and `app` binds the keys. `modals/` has the dialogs, `terminal/` the low-level terminal code.

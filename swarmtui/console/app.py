@@ -1,4 +1,7 @@
-"""Binds the console's keys and typed commands to their handlers."""
+"""Binds the console's keys and typed commands to their handlers.
+
+Handlers import what only they need, so that the first frame does not wait for it.
+"""
 
 from __future__ import annotations
 
@@ -18,25 +21,18 @@ from swarmtui.console.actions.pace_keys import PaceKeys
 from swarmtui.console.actions.text_keys import PATTERN_HINT, SEARCH, TextKeys
 from swarmtui.console.backend import Backend
 from swarmtui.console.cluster_app import ClusterApp
-from swarmtui.console.details import detail_lines
-from swarmtui.console.explaining import explanation_of, subjects
 from swarmtui.console.help_text import help_lines
 from swarmtui.console.keys.commands import NoOrder, Order, Target, in_full, order_for
 from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, unavailable_actions
 from swarmtui.console.keys.user_keys import load_own_keys
 from swarmtui.console.layouts import OUTPUT
 from swarmtui.console.listener import EVERYTHING
-from swarmtui.console.modals.election import ElectionPage
-from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.modals.why import WhyPage
 from swarmtui.console.panes.command_line import CommandLine
-from swarmtui.console.panes.election_rows import elections_in
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.terminal.screen_files import free_names, save_screen
 from swarmtui.console.terminal.textual_internals import has_notifications, rebind
-from swarmtui.interpreter.grammar import UsageProblem, split_line
 from swarmtui.objects.manifest import Manifest
 
 DETAIL_LINES = 10  # of output, on the page of a task
@@ -123,6 +119,8 @@ class ConsoleApp(ClusterApp):
         self._pace_keys.step(steps)
 
     def action_partition(self) -> None:
+        from swarmtui.console.modals.partition import Partition
+
         if self.orders.is_read_only("partition"):
             return
         target = self.cluster.target
@@ -160,7 +158,7 @@ class ConsoleApp(ClusterApp):
         self.travel.output = self.model.output
 
     def _listen_to_named(self, words: list[str]) -> None:
-        from swarmtui.console.actions.risk import target_named  # no frame waits for the arithmetic of commands
+        from swarmtui.console.actions.risk import target_named
 
         try:
             targets = [target_named(word, self.model, self.live_picture()) for word in words]
@@ -170,6 +168,8 @@ class ConsoleApp(ClusterApp):
 
     def action_detail(self) -> None:
         """All that is known of what the cursor is on."""
+        from swarmtui.console.details import detail_lines
+
         target = self.cluster.target
         if target is None:
             self.notify(self.cluster.why_no_target)
@@ -195,11 +195,18 @@ class ConsoleApp(ClusterApp):
             self.run_worker(add_last_lines())
 
     def action_explain(self) -> None:
+        from swarmtui.console.explaining import explanation_of, subjects
+        from swarmtui.console.modals.why import WhyPage
+
         view = self.view()
         explanations = [explanation_of(subject, view) for subject in subjects(self.cluster, view)]
         self.push_screen(WhyPage(explanations, self.size.width, ascii_only=self.speaks_ascii))
 
     def action_election(self) -> None:
+        from swarmtui.console.explaining import subjects
+        from swarmtui.console.modals.election import ElectionPage
+        from swarmtui.console.panes.election_rows import elections_in
+
         view = self.view()
         elections = elections_in(view.events)
         if not elections:
@@ -306,7 +313,7 @@ class ConsoleApp(ClusterApp):
         self.cluster.command_line.open(sign, "", hint)
 
     def action_command(self, begun: str = "") -> None:
-        from swarmtui.console.actions.completion import Completer, described  # no frame waits for it
+        from swarmtui.console.actions.completion import Completer, described
 
         self._typed_from = self.cluster.place
         local = ("up", *ON_TERMINAL) if self.model.can.is_local else ()
@@ -336,6 +343,8 @@ class ConsoleApp(ClusterApp):
         self.paint()
 
     def on_command_line_entered(self, message: CommandLine.Entered) -> None:
+        from swarmtui.interpreter.grammar import UsageProblem, split_line
+
         if message.sign == SEARCH:
             self._text_keys.entered(message.text)
             return

@@ -51,7 +51,7 @@ class Listener:
             return
         self._wanted = wanted
         for task in tasks:
-            self._book.label(task.id, _label(task, picture), task.letter, task.ink)
+            self._book.label(task.id, _label(task, picture), task.ink)
         self._backend.listen(wanted, anew=anew)
 
 

@@ -7,6 +7,7 @@ import json
 
 import attrs
 
+from swarmtui.objects.image_label import image_label
 from swarmtui.objects.specs import TaskSpec, fields_for_digest
 
 DIGITS = 4
@@ -14,7 +15,10 @@ TAG_LETTERS_MAX = 10
 
 
 def version_of(spec: TaskSpec) -> str:
-    """`3fa9`, behind the image's tag where a container has one: `1.27 3fa9`. A restart makes no new version."""
+    """`3fa9`, behind the image's tag where a container has one: `1.27 3fa9`. A restart makes no new version.
+    For a process it is the digest that `ps` shows in its IMAGE column."""
+    if not spec.is_container and spec.container_spec.image == image_label(spec):
+        return spec.container_spec.image.rpartition(":")[2]
     fields = fields_for_digest(attrs.evolve(spec, force_update=0))
     digest = hashlib.sha256(json.dumps(fields, sort_keys=True).encode()).hexdigest()[:DIGITS]
     image = spec.container_spec.image if spec.is_container else ""

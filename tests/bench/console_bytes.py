@@ -38,7 +38,7 @@ def main() -> None:
                 (120, 35, "services"),
             ):
                 with on_terminal(cluster, "console", columns, rows) as terminal:
-                    terminal.type("", "HEALTHY", "committed 5/5")
+                    terminal.type("", "HEALTHY", "put ticker")
                     if layout == "services":
                         terminal.type("v", " MB ")
                     before, began = terminal.bytes_read, time.monotonic()
@@ -46,7 +46,7 @@ def main() -> None:
                         terminal.read()
                         time.sleep(0.05)
                     rate = (terminal.bytes_read - before) / took / 1000
-                    print(f"{columns:3}x{rows} {layout:8} {rate:5.1f} KB/s (budget 10)", flush=True)
+                    print(f"{columns:3}x{rows} {layout:8} {rate:5.1f} KB/s (budget 8)", flush=True)
         finally:
             ended(cluster)
 

@@ -16,6 +16,7 @@ from typing import NoReturn
 
 import attrs
 
+from swarmtui.console.drawing.log_boxes import Entry
 from swarmtui.console.live.record_source import best_source, is_worth_leaving
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
@@ -29,6 +30,8 @@ from swarmtui.console.model.observations import (
     RecordsSeen,
 )
 from swarmtui.console.model.picture import Picture
+from swarmtui.console.panes.log_figure import log_figure
+from swarmtui.console.view import View
 from swarmtui.node.events import Events
 from swarmtui.node.log_lines import log_lines
 from swarmtui.node.observers import MARK_INTERVAL_S, QUIET_MARK_S, Observers
@@ -45,6 +48,7 @@ from swarmtui.sim.scheduling_state import WALL
 from swarmtui.store import Resync, Watch
 from swarmtui.wire.host_calls import HostReport, NodePower, Power
 from swarmtui.wire.node_calls import LinkFault, Mark, NodeReport
+from tests.console.raft_rules import forbidden_statements
 
 SAMPLE_S = 0.02
 BRIEF_S = 0.002
@@ -341,6 +345,7 @@ class Onlooker:
         self._check_nodes(picture)
         self._check_log(picture)
         self._check_tasks(picture)
+        self._check_frame(picture)
 
     def lie(self, claim: str, picture: Picture) -> NoReturn:
         told = {node.name: node.condition.name for node in picture.nodes}
@@ -397,6 +402,20 @@ class Onlooker:
             for name, cell in zip(names, row.cells, strict=True):
                 if cell.committed and cell.term not in (None, committed.term):
                     self.lie(f"{name} holds another entry at {row.index} than {cell}", picture)
+
+    def _check_frame(self, picture: Picture) -> None:
+        """What is drawn obeys Raft, and every filled box is the entry that was really committed."""
+        view = View(picture, self.model.log, (), self.model.output, picture.now)
+        figure, committed = log_figure(view, 76, 8), self.cluster.observer.committed
+        for statement in forbidden_statements(view, figure):
+            self.lie(statement, picture)
+        for row in figure.rows:
+            for index, box in zip(figure.indexes, row.boxes, strict=True):
+                if box.entry is Entry.COMMITTED and index > self.cluster.observer.last:
+                    self.lie(f"entry {index} is not committed", picture)
+                is_the_committed_one = index in committed and committed[index].term == box.term
+                if box.entry is Entry.CONFLICTING and is_the_committed_one:
+                    self.lie(f"entry {index} of term {box.term} will not be overwritten", picture)
 
     def _check_tasks(self, picture: Picture) -> None:
         """While one leader could write all the time it knows of every end."""

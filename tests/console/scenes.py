@@ -9,6 +9,8 @@ import attrs
 
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
+from swarmtui.console.panes.status_line import StatusLine
+from swarmtui.console.view import View
 from swarmtui.objects.states import TaskState
 from tests.console.fake_cluster import FakeCluster
 
@@ -110,3 +112,11 @@ def pressing(scene: Scene, *keys: str) -> Scene:
 
 async def not_yet_connected(app: ConsoleApp, cluster: FakeCluster, pilot: Any) -> None:
     await pilot.pause()
+
+
+def project_header(observed: Any) -> str:
+    """The header as a project with one manager has it, on a wide screen."""
+    status, model = StatusLine(), observed.model
+    status.shows_raft = False
+    view = View(observed.picture(), model.log, (), model.output, observed.now)
+    return "".join(text for text, _ in status.draw(view, 200, 1)[0])

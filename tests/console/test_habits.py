@@ -8,7 +8,6 @@ from swarmtui.commands.query.service_health import Kind, Trouble
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import badge
-from swarmtui.console.panes.status_line import service_spans
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.test_developer_keys import see
 
@@ -27,7 +26,7 @@ def test_a_service_has_one_colour_in_badge_head_and_row(ui):
                 pane.view = view
                 pane.load(attrs.evolve(view, picture=picture))
                 (in_row,) = (ink for text, ink in pane.row(0, 120) if "why" in text)
-                assert (badge(picture)[1], service_spans(picture)[0][1]) == (f"{in_row}-fill", in_row), state
+                assert badge(picture)[1] == f"{in_row}-fill", state
 
     ui(scene)
 

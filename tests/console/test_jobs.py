@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.console.panes.badge import badge
-from swarmtui.console.panes.status_line import service_spans
 from swarmtui.objects.specs import ReplicatedJobMode, RestartPolicy
 from swarmtui.objects.states import RestartCondition
+from tests.console.scenes import project_header
 from tests.manager.job_cluster import NIGHTLY, Jobs
 from tests.manager.minicluster import Program
 
@@ -18,10 +18,10 @@ FAILS = {"program": Program(ends=0.1, code=1), "restart": RestartPolicy(RestartC
     ("mode", "how", "after_s", "text", "word", "line"),
     [
         (ReplicatedJobMode(5, 2), {}, 1.5, "2/5 completed", "HEALTHY", "5/5 services running"),
-        (ReplicatedJobMode(5, 2), {}, 4, "5/5 completed", "HEALTHY", "4/4 services running, 1 complete"),
-        (NIGHTLY, {}, 1, "next 2024-10-0", "HEALTHY", "4/4 services running, 1 scheduled"),
+        (ReplicatedJobMode(5, 2), {}, 4, "5/5 completed", "HEALTHY", "4 running · 1 complete"),
+        (NIGHTLY, {}, 1, "next 2024-10-0", "HEALTHY", "4 running · 1 scheduled"),
         (NIGHTLY, FAILS, 7, "0/1 completed, 1 failed, next", "job FAILED", "job failed"),
-        (ReplicatedJobMode(), {"cpus": 99}, 1, "no node fits", "job STUCK", "job stuck"),
+        (ReplicatedJobMode(), {"cpus": 99}, 1, "no node fits", "job STUCK", "job: no node fits"),
     ],
 )
 def test_only_a_job_that_cannot_do_its_work_is_trouble(observed, mode, how, after_s, text, word, line):
@@ -33,4 +33,4 @@ def test_only_a_job_that_cannot_do_its_work_is_trouble(observed, mode, how, afte
     picture = observed.picture()
     assert text in picture.service("job").text
     assert word in badge(picture)[0]
-    assert line in "".join(text for text, _ in service_spans(picture))
+    assert line in project_header(observed)

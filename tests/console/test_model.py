@@ -17,10 +17,10 @@ from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.model.services import brief
-from swarmtui.console.panes.status_line import service_spans
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
 from swarmtui.util.durations import elapsed, measured
+from tests.console.scenes import project_header
 
 
 def test_the_model_knows_neither_textual_nor_trio_nor_a_clock() -> None:
@@ -247,7 +247,7 @@ def test_a_service_whose_work_is_done_is_complete_and_lacks_nothing(observed) ->
     picture = observed.picture()
     assert picture.service("ticker").text == "complete"
     assert not any(service.is_short for service in picture.services)
-    assert "".join(text for text, _ in service_spans(picture)) == "● 3/3 services running, 1 complete"
+    assert "3 running · 1 complete" in project_header(observed)
 
 
 def test_a_task_that_was_given_up_before_it_had_a_node_keeps_no_service_from_running(observed) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from swarmtui.console.panes.banner import _rows
+from swarmtui.console.panes.story import _wrapped
 
 
 def test_faults_of_one_outage_count_from_its_start(observed):
@@ -64,4 +64,4 @@ def test_the_banner_names_a_term_without_a_winner(observed):
 def test_a_number_stays_with_its_unit_at_every_width():
     parts = ["n3 killed: cluster recovered → n1 leads term 3 after 83 ms", "writes stopped for 0.9 s", "x " * 60]
     for width in range(40, 120):
-        assert not any(re.search(r"(83|0\.9)( …)?$", row) for row in _rows(parts, width, 2))
+        assert not any(re.search(r"(83|0\.9)( …)?$", row) for row in _wrapped(parts, width, 2))

@@ -114,15 +114,15 @@ def test_a_lost_quorum_is_worse_than_a_crashing_service(observed) -> None:
     assert badge(observed.picture())[0] == " ✗ NO QUORUM "
 
 
-def test_letters_and_colours_of_services_stay(observed) -> None:
-    before = {service.name: (service.letter, service.ink) for service in observed.picture().services}
+def test_colours_of_services_stay(observed) -> None:
+    before = {service.name: service.ink for service in observed.picture().services}
     cluster, model = observed.cluster, observed.cluster.services[1]
     for name in ("aaa", "fff", "www"):
         cluster.services = (*cluster.services, attrs.evolve(model, id=name, spec=attrs.evolve(model.spec, name=name)))
         cluster.say_records()
-    after = {service.name: (service.letter, service.ink) for service in observed.picture().services}
+    after = {service.name: service.ink for service in observed.picture().services}
     assert before.items() <= after.items()
-    assert len({letter for letter, _ in after.values()}) == 7
+    assert len(set(after.values())) == 7
 
 
 @pytest.mark.parametrize("is_noted", [True, False])

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus, NodeStatus, ServiceStatus
 
 HEADINGS = ("NODE", "ROLE", "STATE", "TERM", "COMMIT", "LAST", "AVAILABILITY", "STATUS", "PID")
+RAFT_HEADINGS = ("STATE", "TERM", "COMMIT", "LAST")
 LOCAL_HEADINGS = ("TERM", "COMMIT", "LAST", "PID")  # Docker does not report these
 
 
@@ -52,6 +53,9 @@ def text_of_status(
         f"{status.name}: {health_words(status, troubles)}{leader}{term}",
         f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_consequence(status)}",
     ]
+    is_plain = is_local and quorum.voters == 1 and quorum.held  # one working manager has no consensus worth telling
+    if is_plain:
+        lines = [f"{status.name}: {health_words(status, troubles)}"]
     if status.stale:
         lines.append("stale: showing the last known state, which may be out of date")
     lines += [f"NOTE: {node.disk}" for node in status.nodes if node.disk]
@@ -59,7 +63,8 @@ def text_of_status(
     lines += [f"NOTE: {text}" for text in status.ports if text not in told]
     if not way:  # which says the same, and what to do about it
         lines += [f"NOTE: {node.name}: {node.why}" for node in status.nodes if node.why]
-    shown = [is_local or heading not in LOCAL_HEADINGS for heading in HEADINGS]
+    hidden = RAFT_HEADINGS if is_plain else () if is_local else LOCAL_HEADINGS
+    shown = [heading not in hidden for heading in HEADINGS]
     rows = [list(compress(row, shown)) for row in (HEADINGS, *map(_row, status.nodes))]
     widths = [max(len(row[column]) for row in rows) for column in range(sum(shown))]
     lines.append("")

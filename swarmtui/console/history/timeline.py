@@ -21,7 +21,7 @@ from swarmtui.console.model.row_filter import row_filter
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
 
-TIMELINE_BYTES_MAX = 30_000_000
+TIMELINE_BYTES_MAX = 16_000_000  # the process grows by about twice as much
 CHUNK_WEIGHT = 2_000
 CHUNK_FOLD_S = 0.03  # a chunk ends early when it is this slow to fold: a jump has a tenth of a second
 WHOLE_AFTER_S = 5.0  # who has not answered by then is part of the picture as silent

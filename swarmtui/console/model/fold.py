@@ -74,7 +74,7 @@ class Model:
         self.incidents = Incidents(self.leaderships)
         self.reasons = Reasons()
         self.write_rate = WriteRate()
-        self.marks = ServiceBook()
+        self.service_inks = ServiceBook()
         self.host: HostReport | None = None
         self.host_reason = ""
         self.gone = ""
@@ -238,7 +238,7 @@ class Model:
         for node in self.records.stored(Node):
             if (known := self.nodes.get(self.names.get(node.id, ""))) is not None:
                 known.availability, known.stored = node.spec.availability, node.status.state
-        self.marks.marks(self._services())  # letters are given in the order in which services come
+        self.service_inks.inks(self._services())  # colours are given in the order in which services come
         self._is_table_current, self._records_at = False, now
         if self.incidents.current is not None and not self.incidents.current.closed:
             self.incidents.runs(self.state(now))
@@ -311,8 +311,8 @@ class Model:
         outages = situation.outages
         if self._table is None or not self._is_table_current or outages != self._table.around.outages:
             around = Surroundings(self.records.stored(Node), dict(self.names), outages, self.swarm is not None)
-            marks = self.marks.marks(self._services())
-            self._table = ServiceTable(self.records, marks, self._paths, around, self._records_at, self._table)
+            inks = self.service_inks.inks(self._services())
+            self._table = ServiceTable(self.records, inks, self._paths, around, self._records_at, self._table)
             self._is_table_current = True
         return self._table
 

@@ -20,7 +20,6 @@ LABELS_MAX = 1000  # tasks whose lines may still be on their way
 class OutputRow:
     time: float
     label: str  # web.2@n3
-    letter: str  # the service's
     ink: int
     text: str  # without colours and other escape sequences
     error: bool  # came from standard error
@@ -36,7 +35,7 @@ class OutputBook:
         self.left_out = 0  # tasks of the target that are not listened to
         self.label_width = 0
         self.missing: dict[str, str] = {}
-        self._labels: dict[str, tuple[str, str, int]] = {}
+        self._labels: dict[str, tuple[str, int]] = {}
         self._unfinished: dict[tuple[str, str], tuple[OutputRow, str]] = {}  # the row and its text, by task and stream
 
     def begin(self, target: str) -> None:
@@ -47,16 +46,16 @@ class OutputBook:
         self._unfinished.clear()
         self.target, self.label_width = target, 0
 
-    def label(self, task_id: str, label: str, letter: str, ink: int) -> None:
+    def label(self, task_id: str, label: str, ink: int) -> None:
         """How lines of this task are marked."""
         self._labels.pop(task_id, None)
-        self._labels[task_id] = (label, letter, ink)
+        self._labels[task_id] = (label, ink)
         self.label_width = max(self.label_width, len(label))
         if len(self._labels) > LABELS_MAX:
             del self._labels[next(iter(self._labels))]
 
     def add(self, lines: OutputLines) -> None:
-        label, letter, ink = self._labels.get(lines.task_id, (lines.task_id[:8], "?", 0))
+        label, ink = self._labels.get(lines.task_id, (lines.task_id[:8], 0))
         if lines.missing:
             self.missing[label] = lines.missing
         for line in lines.lines:
@@ -67,7 +66,6 @@ class OutputBook:
             row = OutputRow(
                 line.time if position is None else self.rows[position].time,
                 label,
-                letter,
                 ink,
                 shown,
                 line.stream == "stderr",

@@ -14,7 +14,6 @@ from swarmtui.commands.query.headline import Replicas
 from swarmtui.commands.query.service_health import Kind, Standing, Trouble, crash_loop_of, standings_of, troubles_of
 from swarmtui.console.model.jobs import job_row
 from swarmtui.console.model.record_book import RecordBook
-from swarmtui.console.model.service_book import Mark
 from swarmtui.console.model.services import Outages, ServiceRow, ServiceState, TaskRow, brief, service_row, task_rows
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
 from swarmtui.objects.crashing import End, crash_loop, ends_of
@@ -39,7 +38,7 @@ class _Entry:
     """The rows for one service name. Tasks may outlive their `service`. `paths` and `waits` are by task ID."""
 
     service: Service | None
-    mark: Mark | None
+    ink: int
     tasks: Sequence[Task]
     paths: Mapping[str, str]
     waits: Mapping[str, str]
@@ -47,8 +46,8 @@ class _Entry:
 
     @cached_property
     def task_rows(self) -> tuple[TaskRow, ...]:
-        marks = {self.service.id: self.mark} if self.service and self.mark else {}
-        return task_rows(self.tasks, marks, self.around.names, self.around.outages, self.paths, self.waits)
+        inks = {self.service.id: self.ink} if self.service else {}
+        return task_rows(self.tasks, inks, self.around.names, self.around.outages, self.paths, self.waits)
 
     @cached_property
     def _standing(self) -> Standing:
@@ -61,7 +60,6 @@ class _Entry:
 
     @cached_property
     def _progress(self) -> ServiceRow:
-        assert self.mark is not None
         (service, own, convergence), nodes, outages = self._standing, self.around.nodes, self.around.outages
         down = down_nodes(nodes)
         halted = down | {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
@@ -69,7 +67,7 @@ class _Entry:
         _running, wanted = replica_counts(service, own, down)
         completed = 0 if service.is_job else completed_count(own)
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
-        row = service_row(service, replicas, list(self.task_rows), *self.mark)
+        row = service_row(service, replicas, list(self.task_rows), self.ink)
         if self.around.is_swarm:
             row = attrs.evolve(row, address="")  # its ports are not on this machine
             if row.state is ServiceState.UPDATING:  # Docker's message has no numbers
@@ -100,7 +98,7 @@ class ServiceTable:
     def __init__(
         self,
         records: RecordBook,
-        marks: Mapping[str, Mark],
+        inks: Mapping[str, int],
         paths: Mapping[str, str],
         around: Surroundings,
         changed_at: float,
@@ -118,7 +116,7 @@ class ServiceTable:
             service, own = services.get(name), tasks[name]
             waits = {task.id: text for task in own if (text := why_not_running(task, known))}
             own_paths = {task.id: paths[task.id] for task in own if task.id in paths}
-            entry = _Entry(service, marks[service.id] if service else None, own, own_paths, waits, around)
+            entry = _Entry(service, inks[service.id] if service else 0, own, own_paths, waits, around)
             self._entries[name] = reusable[name] if reusable.get(name) == entry else entry
         self.tasks_by_service = {name: entry.task_rows for name, entry in self._entries.items()}
         self.tasks = tuple(chain.from_iterable(self.tasks_by_service.values()))

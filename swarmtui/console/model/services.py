@@ -51,11 +51,10 @@ class ServiceState(enum.Enum):
 
 @attrs.frozen
 class ServiceRow:
-    """`letter` and `ink` mark the service's blocks wherever they appear."""
+    """`ink` colours the service's name wherever it appears."""
 
     id: str
     name: str
-    letter: str
     ink: int
     mode: str
     running: int
@@ -95,7 +94,6 @@ class TaskRow:
     id: str
     name: str
     service: str
-    letter: str
     ink: int
     node: str
     state: TaskState
@@ -200,14 +198,14 @@ class Outages:
 
 def task_rows(
     tasks: Iterable[Task],
-    marks: Mapping[str, tuple[str, int]],
+    inks: Mapping[str, int],
     node_names: Mapping[str, str],
     outages: Outages,
     paths: Mapping[str, str],
     waits: Mapping[str, str] = {},
 ) -> tuple[TaskRow, ...]:
-    """Every task worth a row: all that are wanted, and of each slot the last few that ended. `marks` gives the letter
-    and ink by service id, `waits` by task id what it waits for. Sorted by service, slot, the newest attempt first."""
+    """Every task worth a row: all that are wanted, and of each slot the last few that ended. `inks` are
+    by service id, `waits` by task id what it waits for. Sorted by service, slot, the newest attempt first."""
     slots: dict[tuple[str, int, str], list[Task]] = defaultdict(list)
     for task in tasks:
         slots[(task.service_name, task.slot, "" if task.slot else task.node_id)].append(task)
@@ -228,7 +226,6 @@ def task_rows(
                 since = outages.died[node]
             elif past and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING:
                 since = 0.0  # of an order to stop no time is kept
-            letter, ink = marks.get(task.service_id, ("?", 0))
             if (made_of := (task.service_id, task.service_spec_version)) not in versions:
                 versions[made_of] = version_of(task.spec)
             rows.append(
@@ -236,8 +233,7 @@ def task_rows(
                     id=task.id,
                     name=task.name_on(node or "?"),  # a short id where the node is not known: the column is narrow
                     service=task.service_name,
-                    letter=letter,
-                    ink=ink,
+                    ink=inks.get(task.service_id, 0),
                     node=node,
                     state=task.status.state,
                     desired=task.desired_state,
@@ -262,14 +258,13 @@ def _is_past(task: Task) -> bool:
     return task.status.state.is_terminal or task.desired_state > TaskState.RUNNING
 
 
-def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], letter: str, ink: int) -> ServiceRow:
+def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink: int) -> ServiceRow:
     """The row of a service that is not in trouble; `tasks` are its own."""
     state, text = _progress(service, replicas, tasks)
     spec = service.spec
     return ServiceRow(
         id=service.id,
         name=service.name,
-        letter=letter,
         ink=ink,
         mode=service.mode.WORD,
         running=replicas.running,

@@ -1,0 +1,82 @@
+"""The pure drawing functions, compared as text."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from hypothesis import given
+from hypothesis import strategies as st
+
+from swarmtui.console.drawing.cluster import cluster_rows
+from swarmtui.console.drawing.ink import Line, length_of, to_ascii
+from swarmtui.console.drawing.log_boxes import Box, BoxRow, Entry, log_boxes
+from swarmtui.console.drawing.node_card import Card, Standing, node_card, word_rows
+from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row
+from swarmtui.console.panes.output_view import wrapped
+
+
+def text_of(lines: Sequence[Line]) -> list[str]:
+    return ["".join(text for text, _ in line).rstrip() for line in lines]
+
+
+def test_cards_links_and_a_wall_can_be_read_without_colours() -> None:
+    leader = Card("n1", Standing.LEADER, "◆ LEADER", 3, votes=(True, True, False), tasks=(("web", ""),))
+    follower = Card("n2", Standing.FOLLOWER, "follower", 3, timer=0.6, follows="n1", link_label="voted")
+    dead = Card("n3", Standing.DEAD, "✗ KILLED", 2, is_selected=True)
+    assert text_of(cluster_rows([[leader, follower], [dead]], 49, 1, ["", "cut off"])) == [
+        "┏━ n1 ━━━━━━━━┓ ╭─ n2 ────────╮ ╳ ╭╌ ▸ n3 ╌╌╌╌╌╌╮",
+        "┃ ◆ LEADER    ┃ │ follower    │ ╳ ╎ ✗ KILLED    ╎",
+        "┃ votes ●●○   ┃ │ timer ▮▮▮▯▯ │ ╳ ╎             ╎",
+        "┃ web         ┃ │             │ ╳ ╎             ╎",
+        "┗━━━━ term 3 ━┛ ╰──── term 3 ─╯ ╳ ╰╌╌╌╌ term 2 ╌╯",
+        "       ┖──────── voted ╯        ╳     cut off",
+    ]
+
+
+def test_every_standing_has_a_border_of_its_own_in_ascii() -> None:
+    standings = (Standing.LEADER, Standing.FOLLOWER, Standing.CANDIDATE, Standing.DEAD)
+    tops = {to_ascii(text_of(node_card(Card("n1", standing, "role"), 15))[0]) for standing in standings}
+    assert len(tops) == len(standings)
+    assert "?" not in "".join(tops)
+
+
+@given(st.text(max_size=30).filter(str.isprintable), st.integers(9, 30), st.integers(0, 10**12), st.integers(0, 9))
+def test_a_card_is_exactly_as_large_as_asked(name: str, width: int, term: int, tasks: int) -> None:
+    card = Card(name, Standing.CANDIDATE, "▲ candidate", term, votes=(True,) * 7, tasks=((name, ""),) * tasks)
+    assert [length_of(line) for line in node_card(card, width, 2)] == [width] * 6
+
+
+def test_tasks_that_do_not_fit_are_counted() -> None:
+    words = [(word, "") for word in ("agent", "web", "ticker", "db", "cache")]
+    assert text_of(word_rows(words, 11, 2)) == ["agent web", "ticker +2"]
+
+
+def test_boxes_differ_by_shape_and_left_out_entries_are_marked() -> None:
+    old, new = Box(Entry.COMMITTED, 1), Box(Entry.COMMITTED, 3)
+    rows = [
+        BoxRow((("n1", ""),), (old, new, Box(Entry.UNCOMMITTED, 3, is_changed=True)), (("leader", ""),)),
+        BoxRow((("n2", ""),), (old, Box(Entry.CONFLICTING, 2), Box(Entry.MISSING))),
+        BoxRow((("n3", ""),), (Box(Entry.COMPACTED), new, Box(Entry.UNKNOWN))),
+    ]
+    assert text_of(log_boxes([4, 5, 90], rows, 40)) == [
+        "index  4   5     90",
+        "n1    [1] [3] …▸(3)  leader",
+        "n2    [1] !2! …  ·",
+        "n3     ▤  [3] …  ?",
+    ]
+
+
+def test_a_failover_leaves_a_gap_in_the_graph() -> None:
+    seconds = [Second(), *[Second(3, "n1", 1)] * 4, Second(2, "n2", 2, is_outage=True), *[Second(1, "n2", 2)] * 4]
+    assert text_of([*bar_rows(seconds, 10, 1), leader_row(seconds, 10)]) == ["·████╳▃▃▃▃", " n1 ━ n2 ━"]
+
+
+def test_output_is_wrapped_between_words() -> None:
+    assert wrapped("connection to database lost", 20) == ("connection to ", "database lost")
+
+
+@given(st.text("ab 日", max_size=80), st.integers(2, 30))
+def test_wrapping_loses_nothing(text: str, width: int) -> None:
+    pieces = wrapped(text, width)
+    assert "".join(pieces) == text
+    assert all(length_of([(piece, "")]) <= width for piece in pieces)

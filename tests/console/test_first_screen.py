@@ -1,0 +1,237 @@
+"""The first screen answers a newcomer's questions: who leads, do writes work, what is broken, what runs where, which key."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+
+import attrs
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from swarmtui.console.app import ConsoleApp
+from swarmtui.console.arrangement import NODES, Needs, arrange
+from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, Layout
+from swarmtui.console.modals.text import TextPage
+from swarmtui.console.model.observations import MarkSeen, NodeLost
+from swarmtui.console.model.row_filter import RowFilter
+from swarmtui.console.panes.log_figure import log_figure
+from swarmtui.console.view import View
+from swarmtui.objects.states import TaskState
+from swarmtui.wire.host_calls import FaultReport, Power
+from tests.console.fake_cluster import FakeCluster
+from tests.console.fake_nodes import fake_manifest
+from tests.console.raft_rules import forbidden_statements
+from tests.console.scenes import go_on
+from tests.console.test_keys import asked, settle, shown
+
+
+async def after(app, cluster, pilot, seconds: int = 2) -> list[str]:
+    await go_on(app, cluster, seconds)
+    await settle(app, pilot)
+    await settle(app, pilot)
+    return shown(app).splitlines()
+
+
+def on_cluster(scene, managers: int, workers: int, size: tuple[int, int] = (80, 24)) -> None:
+    cluster = FakeCluster(fake_manifest(managers, workers))
+    app = ConsoleApp(cluster.manifest, cluster, now=lambda: cluster.now, paint_interval_s=None, ascii_only=False)
+
+    async def perform() -> None:
+        async with app.run_test(size=size) as pilot:
+            await cluster.observed()
+            cluster.open()
+            await scene(app, cluster, pilot)
+
+    asyncio.run(perform())
+
+
+def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
+    async def scene(app, cluster, pilot):
+        lines = await after(app, cluster, pilot)
+        assert "n1 leads term 7 · writes work · 5 of 5 up, 3 needed" in lines[0]
+        assert lines[2].count("follower") == 4
+        assert lines[4].count("agent web") == 5
+        assert sum("[7] [7] [7]" in line for line in lines) == 5
+        assert "press  K  to kill the leader" in shown(app)
+        assert [ink for _, ink in app.cluster.key_bar._lines[0]].count("key") == 8
+        await pilot.press("K")
+        lines = await after(app, cluster, pilot)
+        assert "Try it" not in shown(app)
+        assert "╳ 96 ms gap" in shown(app)
+        assert lines[7].count("voted") == 3
+        assert lines[-1].split()[:5] == ["H", "heal", "R", "start", "n1"]
+
+    ui(scene)
+
+
+def test_a_wall_parts_the_sides_and_the_place_where_the_logs_part_stays_in_sight(ui) -> None:
+    async def scene(app, cluster, pilot):
+        cluster.order("partition", "n1", "n4")
+        lines = await after(app, cluster, pilot, 40)
+        assert re.findall(r"n\d|╳", lines[1]) == ["n2", "n3", "n5", "╳", "n1", "n4"]
+        assert re.search(r"n1 .*\[7\] !7! !7! .* ! conflicts", shown(app))
+
+    ui(scene)
+
+
+def test_earlier_faults_stay_in_the_timeline_of_a_large_screen(ui) -> None:
+    async def scene(app, cluster, pilot):
+        for order in (("kill", "n1"), ("heal",), ("pause", "n5")):
+            cluster.order(*order)
+            await after(app, cluster, pilot)
+        assert re.findall(r"│ \d\d:\d\d:\d\d  (n\d \w+)", shown(app)) == ["n5 paused", "n1 started", "n1 killed"]
+        assert all(title in shown(app) for title in ("Writes", "Services", "Events"))
+
+    ui(scene, size=(160, 48))
+
+
+def test_one_manager_shows_no_raft_until_asked_and_a_crash_once() -> None:
+    async def scene(app, cluster, pilot):
+        task = next(task for task in cluster.tasks.values() if task.service_name == "ticker")
+        cluster.change(task, TaskState.FAILED, "task: non-zero exit (1): KeyError: 'SMTP_HOST'")
+        cluster.say_records()
+        lines = await after(app, cluster, pilot)
+        assert not re.search(r"(?i)leader|leads|term|needed|writes|quorum|n1", shown(app))
+        assert "ticker failed: exit 1: KeyError: 'SMTP_HOST'" in lines[0]
+        assert shown(app).count("KeyError") == 1
+        assert re.search(r"● web +:8080", shown(app))
+        assert app.cluster.output_view.window >= 18
+        await pilot.press("v")
+        assert "n1 leads term 7" in (await after(app, cluster, pilot))[0]
+
+    on_cluster(scene, 1, 0)
+
+
+def test_more_than_seven_managers_get_a_table() -> None:
+    async def scene(app, cluster, pilot):
+        await after(app, cluster, pilot)
+        assert re.search(r"▸◆ n1 +LEADER +7 +ready +active +agent web", shown(app))
+
+    on_cluster(scene, 9, 0, (120, 36))
+
+
+def test_colon_describes_commands_before_anything_is_typed(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.press("colon")
+        await settle(app, pilot)
+        assert re.search(r"kill +Kill nodes", shown(app))
+        await pilot.press(*"service s")
+        await settle(app, pilot)
+        assert re.search(r"service scale +Scale", shown(app))
+        assert "Kill nodes" not in shown(app)
+        await pilot.press("escape")
+        await settle(app, pilot)
+        assert "Commands" not in shown(app)
+
+    ui(scene)
+
+
+def test_help_opens_with_the_legend(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.press("question_mark")
+        await asked(app, pilot, TextPage)
+        assert "[3] committed" in shown(app)
+
+    ui(scene)
+
+
+def test_repeated_events_share_a_row_until_the_user_scrolls(ui) -> None:
+    async def scene(app, cluster, pilot):
+        for number in range(30):
+            cluster.event("n4", "election", f"pre-vote asked again ({number} ms)", what="pre-vote asked again")
+        await pilot.press("5")
+        await settle(app, pilot)
+        assert "×30 pre-vote asked again (29 ms)" in shown(app)
+        await pilot.press("up")
+        assert app.cluster.event_stream.count == 30
+
+    ui(scene)
+
+
+def test_tables_are_sorted_by_keys(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.press("2")
+        await settle(app, pilot)
+        await pilot.press("greater_than_sign", "greater_than_sign")
+        assert [service.name for service in app.cluster.service_list.services] == ["web", "ticker", "flaky", "agent"]
+        await pilot.press("less_than_sign", "less_than_sign")
+        assert app.cluster.service_list.sorting.order == ("", False)
+
+    ui(scene)
+
+
+def test_a_defect_behind_a_key_is_reported(ui) -> None:
+    async def scene(app, cluster, pilot):
+        async def broken(words):
+            raise KeyError("n1")
+
+        cluster.run = broken
+        await pilot.press("K")
+        await settle(app, pilot)
+        assert "internal error: KeyError" in next(iter(app._notifications)).message
+
+    ui(scene)
+
+
+@pytest.mark.parametrize(("order", "cause"), [("abc", "n3 n4 killed"), ("", "n4 killed")])
+def test_one_command_is_one_incident_however_long_it_takes(observed, order: str, cause: str) -> None:
+    cluster = observed.cluster
+    for number, name in enumerate(("n3", "n4"), 1):
+        cluster.nodes[name].power = Power.KILLED
+        cluster.faults.append(FaultReport(number, "kill", f"kill {name}", cluster.now, None, (name,), order=order))
+        cluster.say_host()
+        cluster.step(2.0)
+    assert observed.picture().banner.cause == cause
+
+
+def test_an_entry_is_not_drawn_committed_on_the_few_nodes_that_the_console_hears(observed) -> None:
+    cluster, model = observed.cluster, observed.model
+    for name in ("n3", "n4"):
+        cluster.say(NodeLost(name, "connection closed"))
+    for member in cluster.managers[:2]:
+        member.log[149], member.commit = 7, 149
+        cluster.say(MarkSeen(member.name, cluster.mark(member)))
+    for member in cluster.managers:
+        cluster.ask_log(member.name, 100, 149)
+    view = View(observed.picture(), model.log, (), model.output, observed.now)
+    figure = log_figure(view, 76, 8)
+    assert [row.boxes[-1].entry.name for row in figure.rows] == ["COMMITTED"] * 2 + ["UNKNOWN"] * 2 + ["MISSING"]
+    assert not list(forbidden_statements(view, figure))
+    wrong = attrs.evolve(
+        figure, rows=[*figure.rows[:2], *(attrs.evolve(row, boxes=figure.rows[4].boxes) for row in figure.rows[2:])]
+    )
+    assert "committed on a minority" in next(forbidden_statements(view, wrong))
+
+
+def test_locating_a_hit_gives_up_on_a_slow_pattern() -> None:
+    search = RowFilter(r"web|(\w+\s?)+$")
+    assert search.offset_in("a" * 60 + "!") == 0
+    assert search.problem == "pattern too slow"
+
+
+@given(st.data(), st.sampled_from(Layout), st.integers(60, 220), st.integers(7, 60), st.sampled_from(PANES))
+def test_panes_fill_the_screen_without_overlap(data, layout: Layout, width: int, height: int, active: int) -> None:
+    if layout is Layout.SWARM:
+        active, height = max(2, active), max(14, height)  # it has no log, and no lesson takes room
+    needs = Needs(
+        layout=layout,
+        width=width,
+        height=height,
+        active=active,
+        lower=active if active in (OUTPUT, EVENTS) else EVENTS,
+        is_full=False,
+        nodes=range(6, data.draw(st.integers(7, 9))),
+        shows_nodes=False,
+        is_at_nodes=True,
+        managers=data.draw(st.integers(1, 9)),
+        lists_entries=data.draw(st.booleans()),
+        services=data.draw(st.none() | st.integers(0, 30)),
+        programs_width=25,
+        notice=data.draw(st.integers(0, 2)),
+    )
+    regions = arrange(needs)
+    assert {NODES, active} <= regions.keys()
+    assert sum(region.area for region in regions.values()) == width * height
+    assert not any(one is not other and one.overlaps(other) for one in regions.values() for other in regions.values())
