@@ -56,7 +56,7 @@ def _node(node: NodeRow, picture: Picture) -> list[str]:
             fields.append(("voted for", standing.vote or "nobody in this term"))
             fields.append(("follows", "" if standing.follows == node.name else standing.follows or "nobody"))
         if node.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED):  # a follower talks with its leader only
-            fields.append(("reaches", f"{node.reached}/{picture.quorum.voters} managers, including itself"))
+            fields.append(("reaches", f"{len(node.reached)}/{picture.quorum.voters} managers, including itself"))
     lines = [*_fields(fields), "", "tasks"]
     return lines + ([f"  {_task_line(task)}" for task in node.tasks] or ["  none"])
 

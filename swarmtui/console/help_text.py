@@ -24,15 +24,15 @@ from swarmtui.console.model.capabilities import LOCAL_CLUSTER, Capabilities
 
 LEGEND = (
     "NODES",
-    "  ┏━┓ ◆ LEADER    accepts writes; its line leads to the followers it reaches",
+    "  ┏━┓ ◆ LEADER    accepts writes, and sends them along its line",
     "  ╭─╮ follower    starts an election when its timer ▮▮▮▯▯ runs out",
-    "  ╔═╗ ▲ candidate asks for votes ●●○○○;  △ pre-vote  asks if it could win",
+    "  ╔═╗ ▲ candidate asks for votes ●●○○○; a △ pre-vote is a trial",
     "      ◆ LEADER?   claims to lead, but has no quorum or a stale term",
     "  ╭╌╮ ✗ KILLED  ■ STOPPED  ‖ PAUSED  ? silent (may still be running)",
     "  ╳   a partition     web×2  two tasks     web?  may still be running",
     "",
     "REPLICATED LOG: a row per manager, a box per entry, a colour per term",
-    "  [3] committed, from term 3     (3) stored, but not known to be committed",
+    "  [3] committed, from term 3     (3) stored, not yet known committed",
     "  !3! conflicts with a committed entry, and will be overwritten",
     "   ·  missing    ?  not reported    ▤  in a snapshot    …  left out",
     "  1 lists the entries; no change: the write was rejected or a duplicate",

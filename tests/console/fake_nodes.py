@@ -266,7 +266,7 @@ class FakeNodes:
         for slot in range(1, 6):
             self.place("web", slot, names[(slot - 1) % len(names)], BEGAN - 480 + slot)
         self.place("ticker", 1, names[-1], BEGAN - 470)
-        self.place("flaky", 1, names[-2], BEGAN - 31)
+        self.place("flaky", 1, names[-2:][0], BEGAN - 31)
 
     def place(self, service: str, slot: int, node: str, since: float, state: TaskState = TaskState.RUNNING) -> Task:
         self._serial += 1

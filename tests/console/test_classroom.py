@@ -71,8 +71,8 @@ def test_three_broken_nodes_are_all_named_on_a_narrow_screen(ui) -> None:
             cluster.step(1.0, writes=1)
         app.paint()
         await settle(app, pilot)
-        line = app.cluster.status._lines[2]
-        assert "".join(text for text, _ in line).startswith(" faults  ✗ n6 n5 n4 killed 1s  R on each")
+        assert shown(app).splitlines()[2].count("✗ KILLED") == 2
+        assert "n6 ✗ KILLED" in shown(app)
 
     ui(scene, size=(80, 24))
 
@@ -83,7 +83,7 @@ def test_a_long_filter_is_cut_and_never_silent(ui) -> None:
             await pilot.resize_terminal(*size)
             await pilot.press("slash", *"no row of this pane holds that", "enter")
             await settle(app, pilot)
-            row = "".join(text for text, _ in app.cluster.tabs._lines[0])
+            row = "".join(text for text, _ in app.cluster.log_grid._lines[0])
             assert "/no row of" in row, size
             assert len(row) <= size[0]
             await pilot.press("escape")
@@ -95,19 +95,17 @@ def test_a_filter_is_told_also_beside_the_last_order(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("5", "slash", *"web", "enter", "0", "down", "K")
         await settle(app, pilot)
-        row = "".join(text for text, _ in app.cluster.tabs._lines[0])
-        assert "/web · " in row
-        assert "$ swarmtui kill n2" in row
+        assert "/web · " in shown(app)
+        assert "$ swarmtui kill n2" in shown(app)
 
     ui(scene, size=(100, 30))
 
 
-def test_a_tab_is_where_it_is_seen_when_its_neighbours_have_lost_their_names(ui) -> None:
+def test_a_click_on_the_name_of_a_hidden_pane_shows_it(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("slash", *"a filter", "enter")
         await settle(app, pilot)
-        row = "".join(text for text, _ in app.cluster.tabs._lines[0])
-        await pilot.click("TabRow", offset=(row.index("3") + 1, 0))
+        await pilot.click(offset=(shown(app).splitlines()[-2].index("Tasks"), 18))
         await settle(app, pilot)
         assert app.cluster.active == 3
 
@@ -119,32 +117,22 @@ def test_the_chosen_row_is_marked_by_a_sign_and_not_by_its_ground_alone(ui) -> N
         await pilot.press("3", "down", "down")
         await settle(app, pilot)
         rows = ["".join(text for text, _ in line) for line in app.cluster.task_list._lines]
-        assert [row for row in rows if row.startswith("▸")] == [rows[3]]
-        assert app.cluster.target.name in rows[3]
-        assert "▹◆ n1" in shown(app)
-        assert "▸◆ n1" not in shown(app)
+        assert [row for row in rows if row[1] == "▸"] == [rows[4]]
+        assert app.cluster.target.name in rows[4]
+        assert "▸ n1" not in shown(app)
         await pilot.press("0")
         await settle(app, pilot)
         rows = ["".join(text for text, _ in line) for line in app.cluster.task_list._lines]
-        assert not [row for row in rows if row.startswith("▸")]  # now keys act upon the node
-        assert "▸◆ n1" in shown(app)
+        assert not [row for row in rows if row[1] == "▸"]  # now keys act upon the node
+        assert "▸ n1" in shown(app)
 
     ui(scene)
 
 
-def test_the_key_for_details_stands_beside_the_keys_that_change(ui) -> None:
-    async def scene(app, cluster, pilot):
-        assert "enter detail" in shown(app)
-
-    ui(scene, size=(80, 24))
-
-
-def test_every_change_key_is_whole_on_the_narrowest_screen(ui) -> None:
+def test_every_key_in_the_bar_is_whole_on_the_narrowest_screen(ui) -> None:
     async def scene(app, cluster, pilot):
         bar = "".join(text for text, _ in app.cluster.key_bar._lines[0])
-        assert bar.strip() == "n1 ▸ K kill S stop P pause R restart X partition D drain"
-        tabs = "".join(text for text, _ in app.cluster.tabs._lines[0])
-        assert "2 Services" in tabs  # that the newest is first is worth no name of a pane
+        assert " ".join(bar.split()) == "K kill n1 X partition : command ? help q quit"
 
     ui(scene, size=(60, 20))
 
@@ -231,7 +219,7 @@ def test_the_rest_of_a_long_row_is_a_key_away(ui) -> None:
         await pilot.press(*["right"] * 6)
         await settle(app, pilot)
         assert "that is the end" in shown(app)
-        assert "←96" in "".join(text for text, _ in app.cluster.tabs._lines[0])
+        assert "←96" in "".join(text for text, _ in app.cluster.event_stream._lines[0])
         await pilot.press(*["left"] * 9)
         await settle(app, pilot)
         assert "n4: why why" in shown(app)

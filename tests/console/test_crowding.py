@@ -51,7 +51,7 @@ def test_slow_motion_does_not_hide_a_partition(ui):
         cluster.now += 1
         screen = await seen(app, pilot)
         assert "SLOW 100x" in screen
-        assert "n1 n2 / n3" in screen.splitlines()[2]
+        assert "╳" in screen.splitlines()[2]
 
     ui(scene)
 

@@ -39,11 +39,11 @@ def test_deploy_a_bad_version_read_why_go_back_scale_and_look_inside(tmp_path):
         with on_terminal(
             cluster, "up", 120, 35, SHELL="/bin/sh", BROWSER=browser, XDG_CONFIG_HOME=str(tmp_path / "own")
         ) as terminal:
-            terminal.type("", "2/2 services running", " MB ", "job done", f"127.0.0.1:{port}")
+            terminal.type("", "2 running", " MB", "job done", f":{port}")
             file.write_text(FILE.format(version="v2", port=port))
-            terminal.type("U", "▌ web: update paused", "!KeyError: 'v2'")
+            terminal.type("U", "▌ web: update paused", "! KeyError: 'v2'")
             terminal.type("B", "web rolled back", "HEALTHY")
-            terminal.type("N3\r", "web scaled to 3", "3/3")
+            terminal.type("N3\r", "web scaled to 3", "×3")
             terminal.type("o", "in the browser")
             assert (tmp_path / "opened").read_text() == f"http://127.0.0.1:{port}/\n"
             terminal.type("E", "exit returns to the console")
@@ -52,9 +52,9 @@ def test_deploy_a_bad_version_read_why_go_back_scale_and_look_inside(tmp_path):
             terminal.type("\r", "HEALTHY")
             terminal.type("x", f"at=127.0.0.1:{port}", "enter returns")
             terminal.type("\r", "HEALTHY")
-            terminal.type("3:kv put a 91\r", "written as version", "━ 3 Tasks")
-            terminal.type("0:kv get a\r", "a is 91", "━ 0 Nodes")
-            terminal.type(":logs worker\r", "━ 4 Output", " worker ━")
+            terminal.type("3:kv put a 91\r", "written as version", "━ Tasks")
+            terminal.type("0:kv get a\r", "a is 91", "▸ n1")
+            terminal.type(":logs worker\r", "━ Output: worker")
             terminal.type("q", "shop keeps running")
     finally:
         ended(cluster)

@@ -39,18 +39,22 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
         cluster.say(UsageSeen(tuple(TaskUsage(task.id, 3.0, 20 * 2**20) for task in web)))
         await pilot.press("v", "end")
         screen = await see(app, pilot, "GET / 200")
+        assert re.search(r"▸● web +:8080 ×5 +15% 100 MB", screen)
+        await pilot.press("f")
+        screen = await see(app, pilot, "127.0.0.1:8080")
         row = next(line for line in screen.splitlines() if "127.0.0.1:8080" in line)
         assert row.split()[1:7] == ["web", "5/5", "15%", "100", "MB", "0"]
         assert len(cluster.listened) == len(cluster.tasks)
-        assert app.cluster.task_list.chosen().name == "web.1"
+        await pilot.press("f", "3")
+        await see(app, pilot, "web.1")
+        await pilot.press("2")
         cluster.answers["service rollback web"] = Answer(0, ("web",))
         await pilot.press("N", "3", "enter")
         await see(app, pilot, "web=3 done")
         await pilot.press("B")
-        await see(app, pilot, "$ swarmtui service rollback web\n▌ swarmtui service rollback web\n")
-        lines = screen_text(app).splitlines()
+        lines = (await see(app, pilot, "web rolled back")).splitlines()
         assert cluster.ran == [("service", "scale", "web=3"), ("service", "rollback", "web")]
-        assert "web rolled back" in lines[app.cluster.banner.region.bottom - 1]  # it covers no pane
+        assert "web rolled back" in lines[-2]  # above the keys
         cluster.change(web[1], TaskState.FAILED, "task: non-zero exit (1): KeyError")
         cluster.say_records()
         await pilot.press("p")
@@ -67,7 +71,7 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
 def test_output_wraps_fills_the_screen_and_stays_where_it_is_read(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
-        assert "Nodes" not in await see(app, pilot, "GET / 200")
+        assert "LEADER" not in await see(app, pilot, "GET / 200")
         cluster.prints("x" * 100 + "END")
         await see(app, pilot, "END")
         await pilot.press("w", "s")
@@ -75,23 +79,23 @@ def test_output_wraps_fills_the_screen_and_stays_where_it_is_read(ui):
         cluster.prints(*["more"] * 2950)  # the oldest lines are dropped
         assert (await see(app, pilot, "2,950 newer")).splitlines()[4:] == before.splitlines()[4:]
         await pilot.press("end", "escape")
-        assert "more" in await see(app, pilot, "Nodes")
+        assert "more" in await see(app, pilot, "LEADER")
 
     ui(scene)
 
 
-def test_nothing_moves_when_a_fault_begins_and_only_differences_are_bright(ui):
+def test_nothing_moves_when_a_fault_begins_and_a_dead_log_fades(ui):
     async def scene(app, cluster, pilot):
-        def is_bright():
-            return any(ink.endswith("-cell") for line in app.cluster.log_grid._lines for _, ink in line)
+        def is_faded():
+            return any("-cell" in ink for line in app.cluster.log_grid._lines for _, ink in line)
 
-        await see(app, pilot, "committed 5/5")
+        await see(app, pilot, "[7] [7]")
         before = [widget.region for widget in app.cluster.query(LineWidget)]
-        assert not is_bright()
+        assert not is_faded()
         cluster.order("kill", "n1")
-        await see(app, pilot, "committed 4/5")
+        await see(app, pilot, "killed")
         assert [widget.region for widget in app.cluster.query(LineWidget)] == before
-        assert is_bright()
+        assert is_faded()
 
     ui(scene)
 

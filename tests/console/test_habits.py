@@ -12,8 +12,10 @@ from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.test_developer_keys import see
 
 
-def test_a_service_has_one_colour_in_badge_head_and_row(ui):
+def test_a_service_has_one_colour_in_badge_and_row(ui):
     async def scene(app, cluster, pilot):
+        await pilot.press("2")
+        await pilot.pause()
         view, pane = app.view(), app.cluster.panes[2]
         cases = [(state, None) for state in ServiceState if state is not ServiceState.IN_TROUBLE]
         cases += [(ServiceState.IN_TROUBLE, Trouble("agent", kind, "why", "")) for kind in Kind]

@@ -50,7 +50,7 @@ def test_every_title_sorts(ui, number: int) -> None:
 
 def test_a_click_in_the_key_bar_presses_the_key(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.click(offset=place_of(app, "n1 ▸"))
+        await pilot.click(offset=(58, 23))  # between the keys
         await pilot.click(offset=place_of(app, "pause", beside="kill"))
         await press(app, pilot, "down")
         assert cluster.ran == [("pause", "n1")]

@@ -168,8 +168,8 @@ def test_partition_shows_both_sides_and_asks_before_it_loses_the_quorum(ui) -> N
         assert cluster.ran == [("partition", "n1", "n2")]
         text = shown(app)
         assert "LEADER?" in text
-        assert "n1 claims" in text
-        assert text.count("╳ cut") == 2
+        assert "no quorum" in text
+        assert text.count("╳") >= 7
 
     ui(scene)
 
@@ -404,7 +404,7 @@ def test_watching_only_hides_what_changes(ui) -> None:
         await pilot.pause()
         assert cluster.ran == []
         assert not app.screen.is_modal
-        assert "WATCH" in shown(app)
+        assert "read-only" in shown(app)
         assert "kill" not in shown(app)
 
     ui(scene, watch=True)
@@ -429,10 +429,10 @@ def test_a_small_window_says_how_large_it_must_be(ui) -> None:
         await pilot.resize_terminal(160, 48)
         await settle(app, pilot)
         text = shown(app)
-        assert all(title in text for title in ("1 Raft", "2 Services", "3 Tasks", "5 Events"))
+        assert all(title in text for title in ("log <1>", "Services <2>", "Tasks <3>", "Events <5>"))
         await pilot.resize_terminal(80, 24)
         await settle(app, pilot)
-        assert app.cluster.tabs.size.height == 1
+        assert not app.cluster.service_list.display
 
     ui(scene)
 
@@ -443,7 +443,7 @@ def test_ascii_only_where_the_terminal_can_do_no_more(ui) -> None:
         cluster.step(1.0, writes=1)
         await settle(app, pilot)
         assert shown(app).isascii()
-        assert "X n1 KILLED" in shown(app)
+        assert "X KILLED" in shown(app)
 
     ui(scene, ascii_only=True)
 

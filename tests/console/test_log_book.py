@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from swarmtui.console.feed import BUFFERED_MAX, Buffer
 from swarmtui.console.model.event_book import EVENTS_MAX, EventBook, matching
 from swarmtui.console.model.fold import Model
@@ -209,17 +207,16 @@ def event(seq: int, time: float, text: str = "x", kind: str = "task") -> Event:
 def test_events_of_several_nodes_stand_in_the_order_of_time() -> None:
     book = EventBook()
     for seq, time in enumerate((1.0, 3.0, 2.0, 4.0)):
-        book.add(event(seq, time), 5.0)
+        book.add(event(seq, time))
     assert [e.time for e in book.events] == [1.0, 2.0, 3.0, 4.0]
 
 
 def test_events_are_bounded_and_counted() -> None:
     book = EventBook()
     for seq in range(EVENTS_MAX + 100):
-        book.add(event(seq, 100.0 + seq / 1000), 100.0 + seq / 1000)
+        book.add(event(seq, 100.0 + seq / 1000))
     assert len(book.events) == EVENTS_MAX
     assert book.count == EVENTS_MAX + 100
-    assert book.rate(105.0) == pytest.approx(1000.0, rel=0.01)
 
 
 def test_a_filter_wants_all_words() -> None:
@@ -231,7 +228,7 @@ def test_a_filter_wants_all_words() -> None:
 def test_output_of_several_tasks_is_merged_by_time() -> None:
     book = OutputBook()
     book.begin("web")
-    book.label("a", "web.1@n1", "w", 0)
+    book.label("a", "web.1@n1", 0)
     book.add(OutputLines("a", (OutputLine(1.0, "stdout", "one"), OutputLine(3.0, "stderr", "three"))))
     book.add(OutputLines("b", (OutputLine(2.0, "stdout", "two"),), missing=""))
     assert [(row.text, row.error) for row in book.rows] == [("one", False), ("two", False), ("three", True)]

@@ -68,10 +68,10 @@ def test_a_held_view_has_rows_up_to_the_highest_last_index(ui):
         line = LogLine(node.last, node.term, "transactions", "put a = 1", 9, True)
         cluster.say(LogSeen("n1", LogLines((line,), 1, node.last, node.last)))
         cluster.say(MarkSeen("n1", attrs.evolve(cluster.mark(node), last=node.last + 5)))
-        await pilot.press("space")
+        await pilot.press("space", "1")
         app.paint()
         await pilot.pause()
         assert "waiting 0/" not in screen_text(app)
-        assert [str(node.last + 5), "…"] in [row.split()[:2] for row in screen_text(app).splitlines()]
+        assert [str(node.last + 5), "…"] in [row.strip("┃").split()[:2] for row in screen_text(app).splitlines()]
 
     ui(scene)

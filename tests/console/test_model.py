@@ -90,10 +90,9 @@ def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
         "n1 killed → n3 leads term 8 after 83 ms",
         "writes stopped for 96 ms",
         "1 of 2 tasks replaced in 0.6 s, agent waits for n1",
-        "1 more may fail",
     )
     assert picture.banner.settled
-    assert [(fault.text, fault.heals) for fault in picture.faults] == [("n1 killed", "R")]
+    assert [fault.text for fault in picture.faults] == ["n1 killed"]
 
 
 def test_a_global_service_loses_no_last_replica_with_its_nodes(observed) -> None:
@@ -110,7 +109,6 @@ def test_a_follower_that_dies_stops_no_writes(observed) -> None:
         "n4 killed → n1 still leads term 7",
         "writes continued",
         "1 of 2 tasks replaced in 0.6 s, agent waits for n4",
-        "1 more may fail",
     )
 
 
@@ -131,12 +129,7 @@ def test_healing_is_summed_up_too(observed) -> None:
     observed.picture()
     observed.cluster.order("start", "n4")
     observed.cluster.step(0.3)
-    assert observed.picture().banner.parts == (
-        "n4 started → back after 0.3 s",
-        "n1 leads term 7",
-        "5 of 5 up",
-        "2 may fail",
-    )
+    assert observed.picture().banner.parts == ("n4 started → back after 0.3 s",)
     observed.cluster.order("partition", "n5")
     observed.cluster.step(1.0)
     observed.cluster.order("heal")

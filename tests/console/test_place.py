@@ -40,7 +40,7 @@ def test_no_key_meets_the_neighbour_of_what_has_gone(ui) -> None:
         cluster.services = tuple(service for service in cluster.services if service.name != "flaky")
         cluster.say_records(reset=True)
         await settle(app, pilot)
-        assert "select a target ▸ ↑ ↓ here 0 nodes" in " ".join(shown(app).split())
+        assert "↑ ↓ select" in " ".join(shown(app).split())
         await pilot.press("K")
         await settle(app, pilot)
         assert cluster.ran == []
@@ -71,7 +71,7 @@ def test_where_nothing_is_chosen_change_keys_do_nothing(ui) -> None:
             await settle(app, pilot)
             assert cluster.ran == []
             assert not app.screen.is_modal
-            assert "select a target ▸ 0 nodes 2 services 3 tasks" in " ".join(shown(app).split())
+            assert "0 nodes e why" in " ".join(shown(app).split())
         await pilot.press("0", "K")
         await settle(app, pilot)
         assert cluster.ran == [("kill", "n1")]
@@ -114,13 +114,13 @@ def test_one_title_is_filled_whatever_has_the_focus(ui) -> None:
             for key in ("0", "1", "2", "3", "4", "5", "tab", "tab", "escape", "colon", "escape"):
                 await pilot.press(key)
                 await settle(app, pilot)
-                assert len(" ".join(places(app)).split()) in (1, 2), (size, key, places(app))
+                assert len(places(app)) == 1, (size, key, places(app))
             app.cluster.set_focus(None)  # as when the terminal itself loses it
             await settle(app, pilot)
             assert places(app)
         await pilot.press("0")
         await settle(app, pilot)
-        assert places(app) == ["0 Nodes"]
+        assert places(app) == ["▸ n1"]
 
     ui(scene)
 
@@ -153,7 +153,7 @@ def test_a_held_view_asks_before_it_kills_what_it_shows(ui) -> None:
         await settle(app, pilot)
         assert cluster.ran == [("kill", "n4")]
         assert "HELD" not in shown(app)
-        assert "✗ n4 KILLED" in shown(app)
+        assert "✗ KILLED" in shown(app)
 
     ui(scene)
 
@@ -229,7 +229,7 @@ def test_the_keys_name_what_carries_the_cursor_from_the_first_picture_on(ui) -> 
     async def scene(app, cluster, pilot):
         app.cluster.nodes.chosen, app.cluster.nodes._followed = "n4", True
         app.paint()
-        assert "n1 ▸ K kill" in " ".join(shown(app).split())
-        assert "▸◆ n1 LEADER" in shown(app)
+        assert "K kill n1" in " ".join(shown(app).split())
+        assert "┏━ ▸ n1 " in shown(app)
 
     ui(scene)

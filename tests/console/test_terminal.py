@@ -14,12 +14,12 @@ def test_a_shell_ends_with_its_task(tmp_path):
     (cluster.directory / "Procfile").write_text("idle: sleep 1000\n")
     try:
         with on_terminal(cluster, "up", 120, 35, SHELL="/bin/sh") as terminal:
-            terminal.type("", "1/1 services running")
+            terminal.type("", "1 running")
             terminal.type("E", "exit returns to the console")
             terminal.type("trap '' TERM; stty raw; echo in=$SWARMTUI_SERVICE\r", "in=idle")
             cluster.run("kill", "idle.1")
             terminal.type("", "idle.1 exited", "\nenter returns")
-            terminal.type("\r", "no faults")
+            terminal.type("\r", "Output: all")
     finally:
         ended(cluster)
 
@@ -34,11 +34,11 @@ def test_a_container_has_its_usage_and_a_shell_with_a_terminal(tmp_path):
         cluster.environment["DOCKER_HOST"] = engine.address
         try:
             with on_terminal(cluster, "up", 120, 35) as terminal:
-                terminal.type("", "1/1 services running", " MB ")
+                terminal.type("", "1 running")
                 terminal.type("E", "/ # ")
                 terminal.type("test -t 0 && echo is=$((6 * 7))\r", "=42")
                 cluster.run("kill", "db.1")
                 terminal.type("", "enter returns")
-                terminal.type("\r", "2 Services")
+                terminal.type("\r", "━ Services")
         finally:
             ended(cluster)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, length_of
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit, length_of
 
 ROUND, HEAVY, DOUBLE, DASHED = "╭╮╰╯─│", "┏┓┗┛━┃", "╔╗╚╝═║", "╭╮╰╯╌╎"
 """The four corners, the horizontal stroke and the vertical stroke."""
@@ -24,7 +24,7 @@ def framed(
     strokes: str = ROUND,
     ink: str = "frame",
 ) -> list[Line]:
-    """Returns exactly `height` lines of `width` cells. Details stand at the right and are dropped if they do not fit."""
+    """Returns exactly `height` lines of `width` cells. Details stand at the right and are cut to fit."""
     top_left, top_right, bottom_left, bottom_right, across, down = tuple(strokes)
     inner, side = max(0, width - FRAME_CELLS), (down, ink)
     lines = [((top_left, ink), *_edge(title, detail, inner, across, ink), (top_right, ink))]
@@ -45,6 +45,8 @@ def padded(line: Line, width: int) -> Line:
 def _edge(title: Sequence[Span], detail: Sequence[Span], width: int, stroke: str, ink: str) -> Line:
     pen = Pen(width).write(stroke if length_of(title) < width else "", ink).spans(title)
     kept = list(detail)
-    while kept and length_of(kept) + 2 > pen.room:
+    while len(kept) > 1 and length_of(kept) + 2 > pen.room:
         kept.pop()
+    if kept and length_of(kept) + 2 > pen.room:
+        kept = [(fit(kept[0][0], pen.room - 2), kept[0][1])]
     return pen.write(stroke * (pen.room - length_of(kept) - 1), ink).spans(kept).write(stroke * pen.room, ink).line()

@@ -13,6 +13,7 @@ import attrs
 from swarmtui.console.drawing.ink import Line, Pen, Span, last_digits, length_of, term_ink
 
 TERM_DIGITS_MAX = 4  # in a new epoch terms have many digits, of which the last ones tell them apart
+INDEX_DIGITS_MAX = 9
 ELISION = "… "
 LEGEND: tuple[Span, ...] = ((" [term] committed ", "quiet"), (" (term) not yet ", "quiet"))
 
@@ -62,11 +63,7 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
     cell = box_width(max((box.term for row in rows for box in row.boxes), default=0))
     labels = max([len("index"), *(length_of(row.label) for row in rows)])
     skips = [position > 0 and index > indexes[position - 1] + 1 for position, index in enumerate(indexes)]
-    header = Pen(width).field("index", labels, "quiet")
-    for index, skip in zip(indexes, skips, strict=True):
-        number = last_digits(index, cell - 1).center(cell - 1)
-        header.write(f"{' ' * len(ELISION) * skip} {number}", "quiet")
-    lines = [header.line()]
+    lines = [_index_row(Pen(width).field("index", labels, "quiet"), indexes, skips, cell)]
     for row in rows:
         pen = Pen(width).spans(row.label).to(labels)
         for box, skip in zip(row.boxes, skips, strict=True):
@@ -79,6 +76,18 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
             lines.append((("╳" * pen.column, "error"),) if row.is_behind_wall else ())
         lines.append(pen.skip(2).spans(row.note).line())
     return lines
+
+
+def _index_row(pen: Pen, indexes: Sequence[int], skips: Sequence[bool], cell: int) -> Line:
+    """Numbers that are wider than a box are written above every second or fourth box."""
+    digits = min(INDEX_DIGITS_MAX, len(str(max(indexes, default=0))))
+    every, column = 1 if digits < cell else 2 if digits < 2 * cell else 4, pen.column
+    for index, skip in zip(indexes, skips, strict=True):
+        column += len(ELISION) * skip
+        if index % every == 0 and pen.column <= column:
+            pen.to(column + 1).write(last_digits(index, max(digits, cell - 1)).center(cell - 1), "quiet")
+        column += cell
+    return pen.line()
 
 
 def box_span(box: Box, width: int, is_faded: bool = False) -> Span:

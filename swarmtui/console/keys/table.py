@@ -139,7 +139,7 @@ QUIET_KEYS: tuple[Key, ...] = (
         "<  >",
         "sort(-1)",
         "",
-        "sort services or tasks by the previous or next column",
+        "sort services or tasks by another column",
     ),
     Key("view.sort", "greater_than_sign", "", "sort(1)", "", ""),
     Key("habit.k9s", "s", "s", "work('as_in_k9s')", "", "as in k9s: scale a service, shell in a task, follow"),

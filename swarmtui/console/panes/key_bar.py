@@ -98,6 +98,8 @@ class KeyBar(LineWidget):
         if self.is_output or target is None:
             if self.has_choice:
                 yield ARROWS, "select"
+            elif not self.is_output:
+                yield "0", "nodes"
             yield from (self._entry(key, key.bar, view) for key in (OF_OUTPUT if self.is_output else OF_ROWS))
             return
         is_named = False

@@ -34,15 +34,9 @@ class StatusLine(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
         pen, corner = _start(view, width), _corner(view, says_live=self.shows_raft)
-        if self.shows_raft or not picture.quorum.health.takes_writes:
-            pen.write(*badge(picture, answers=view.answers))
-            clauses = _cluster_clauses(picture) if self.shows_raft else []
-        elif trouble := whole_trouble(view, width):
-            pen.write(*trouble)
-            clauses = _service_clauses(picture)
-        else:
-            pen.write(*badge(picture, answers=view.answers))
-            clauses = _service_clauses(picture)
+        trouble = None if self.shows_raft else whole_trouble(view, width)
+        pen.write(*trouble or badge(picture, answers=view.answers))
+        clauses = _cluster_clauses(picture) if self.shows_raft else _service_clauses(picture)
         for position, clause in enumerate(clauses):
             if length_of([*clause, *corner]) + 3 + bool(position) > pen.room:
                 break
@@ -82,7 +76,7 @@ def _corner(view: View, *, says_live: bool) -> list[Span]:
             spans.append((" WRITE ", "warn-fill"))
     if view.is_recording:
         spans.append((" REC ", "bad-fill"))
-    return spans + ([state] if (state := connection_span(view)) else [(" LIVE ", "quiet")] * says_live)
+    return spans + ([state] if (state := connection_span(view)) else [(" LIVE ", "quiet")] * (says_live and not spans))
 
 
 def connection_span(view: View) -> Span | None:
@@ -125,6 +119,8 @@ def _cluster_clauses(picture: Picture) -> list[Clause]:
 
 
 def _service_clauses(picture: Picture) -> list[Clause]:
+    if not picture.quorum.health.takes_writes:
+        return []
     running = sum(service.running > 0 for service in picture.services)
     clauses: list[Clause] = [[(f"{running} running", "")]] if picture.has_records else []
     counts = Counter(service.state for service in picture.services)
