@@ -148,7 +148,7 @@ class ClusterScreen(Screen[None]):
             return ()
         return (
             (" Try it: press ", ""),
-            (f" {key} ", "title-focus"),
+            (key, "key"),
             (" to kill the leader, and watch the election.", ""),
         )
 

@@ -23,9 +23,9 @@ SERVICES, REPLICAS, RUNS = 500, 10, 3
 IDLE_S = 30
 KEYS = {  # the key, what it puts on the screen, and the keys that undo it
     "help": ("?", "Keys and symbols", "\r"),
-    "last service": ("G", "app499 ▸", "g"),
+    "last service": ("G", "app499", "g"),
     "details": ("\r", "spec, without defaults", "\r"),
-    "tasks pane": ("3", "app000.1 ▸", "2"),
+    "tasks pane": ("3", "▸app000.1", "2"),
     "hold": (" ", "space live", " "),
 }
 
@@ -57,7 +57,7 @@ async def populate(context: str) -> None:
 def measure(swarm: RealSwarm, run: int) -> dict[str, float]:
     figures = {}
     with on_terminal(RealCluster(Path(swarm.directory)), f"--docker {swarm.context}", 160, 48) as terminal:
-        figures["first picture (s)"] = terminal.seconds_until("", "app000 ▸")
+        figures["first picture (s)"] = terminal.seconds_until("", " app000 ")
         watch(terminal, 5)
         children = psutil.Process().children(recursive=True)
         (console,) = (one for one in psutil.Process().children() if "swarmtui" in one.cmdline())

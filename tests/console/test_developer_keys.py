@@ -1,6 +1,7 @@
 """A developer's day: layouts, columns, output, keys for services, own keys, answers."""
 
 import asyncio
+import re
 
 import attrs
 import pytest

@@ -91,6 +91,7 @@ def test_one_manager_shows_no_raft_until_asked_and_a_crash_once() -> None:
     async def scene(app, cluster, pilot):
         task = next(task for task in cluster.tasks.values() if task.service_name == "ticker")
         cluster.change(task, TaskState.FAILED, "task: non-zero exit (1): KeyError: 'SMTP_HOST'")
+        cluster.tasks[task.id] = attrs.evolve(cluster.tasks[task.id], desired_state=TaskState.SHUTDOWN)
         cluster.say_records()
         lines = await after(app, cluster, pilot)
         assert not re.search(r"(?i)leader|leads|term|needed|writes|quorum|n1", shown(app))

@@ -50,12 +50,12 @@ def test_every_title_sorts(ui, number: int) -> None:
 
 def test_a_click_in_the_key_bar_presses_the_key(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.click(offset=(58, 23))  # between the keys
-        await pilot.click(offset=place_of(app, "pause", beside="kill"))
+        await pilot.click(offset=(place_of(app, ": command")[0] - 2, 23))  # between the keys
+        await pilot.click(offset=place_of(app, "pause", beside="quit"))
         await press(app, pilot, "down")
         assert cluster.ran == [("pause", "n1")]
         assert app.cluster.nodes.chosen == "n2"
-        await pilot.click(offset=place_of(app, "?", beside="help"))
+        await pilot.click(offset=place_of(app, "?", beside="quit"))
         await pilot.pause()
         assert app.screen is not app.cluster
 

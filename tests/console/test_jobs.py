@@ -17,10 +17,10 @@ FAILS = {"program": Program(ends=0.1, code=1), "restart": RestartPolicy(RestartC
 @pytest.mark.parametrize(
     ("mode", "how", "after_s", "text", "word", "line"),
     [
-        (ReplicatedJobMode(5, 2), {}, 1.5, "2/5 completed", "HEALTHY", "5/5 services running"),
+        (ReplicatedJobMode(5, 2), {}, 1.5, "2/5 completed", "HEALTHY", "5 running"),
         (ReplicatedJobMode(5, 2), {}, 4, "5/5 completed", "HEALTHY", "4 running · 1 complete"),
         (NIGHTLY, {}, 1, "next 2024-10-0", "HEALTHY", "4 running · 1 scheduled"),
-        (NIGHTLY, FAILS, 7, "0/1 completed, 1 failed, next", "job FAILED", "job failed"),
+        (NIGHTLY, FAILS, 7, "0/1 completed, 1 failed, next", "job FAILED", "✗ job: "),
         (ReplicatedJobMode(), {"cpus": 99}, 1, "no node fits", "job STUCK", "job: no node fits"),
     ],
 )
