@@ -41,7 +41,7 @@ LEGEND = (
 SERVICE_LEGEND = (
     "SERVICES AND TASKS",
     "  ● running   ◐ starting   ↻ restarting   ■ stopped   ✓ complete",
-    "  ✗ failed, or crashing: exited three times in a row within 30 s each",
+    "  ✗ failed, or crashing: exited three times in a row",
     "  ! in Output, a line on standard error",
     "  path in Tasks: N new  A assigned  P preparing  S starting  R running",
     "                 C complete  F failed  X shut down",

@@ -361,4 +361,5 @@ async def summary(context: Context, outcome: Outcome) -> str:
     running = counted(status.tasks.get("running", 0), "task")
     names = ", ".join(sorted({trouble.service for trouble in outcome.troubles}))
     stands = f"{status.name} is running, but there are problems with {names}" if names else f"{status.name} is up"
-    return f"{stands}: leader {status.leader}, {ready} of {len(status.nodes)} nodes ready, {running} running"
+    leader = f"leader {status.leader}, " if status.quorum.voters > 1 else ""
+    return f"{stands}: {leader}{ready} of {len(status.nodes)} nodes ready, {running} running"

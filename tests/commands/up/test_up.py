@@ -607,7 +607,7 @@ async def test_a_bare_cluster_here_is_resumed(order, empty, tmp_path, autojump_c
     (tmp_path / ".swarmtui").chmod(0o700)
     (tmp_path / ".swarmtui" / "cluster.json").write_text("{}")
     out = await order("up -d")
-    assert texts(out) == [f"{empty.cluster.manifest.name} is up: leader n1, 1 of 1 nodes ready, 0 tasks running"]
+    assert texts(out) == [f"{empty.cluster.manifest.name} is up: 1 of 1 nodes ready, 0 tasks running"]
     (tmp_path / ".swarmtui").chmod(0o777)  # others may write there: it is not believed
     assert "built-in default" in texts(await order("up -d"))[0]
 
