@@ -113,7 +113,7 @@ def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> N
         picture = console.picture
         assert picture.node(leader).condition is NodeCondition.KILLED
         assert picture.leadership.term > term
-        assert picture.faults[0].heals == "R"
+        assert picture.faults[0].text == f"{leader} killed"
         await console.pilot.press("R")
         await console.whole()
         await console.until(
