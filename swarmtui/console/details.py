@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from textwrap import TextWrapper
 
+from swarmtui.console.drawing.ink import one_line
 from swarmtui.console.keys.commands import Target
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.panes.columns import usage_values
-from swarmtui.console.panes.ink import one_line
 from swarmtui.console.panes.task_list import task_look
 from swarmtui.objects.records import Service
 from swarmtui.util.durations import clock_text, elapsed
@@ -23,7 +23,7 @@ def detail_lines(target: Target, picture: Picture, *, utc: bool = False, is_shar
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
         return _node(node, picture)
     if target.kind == "service" and (service := picture.service(target.name)) is not None:
-        return _service(service, picture, is_shared or bool(picture.swarm))
+        return _service(service, picture, is_shared or not picture.can.is_local)
     if target.kind == "task" and (task := picture.task(target.id)) is not None:
         return _fields(_task_fields(task, picture, utc))
     return [f"{target.name} no longer exists"]
@@ -40,7 +40,7 @@ def _node(node: NodeRow, picture: Picture) -> list[str]:
         ("pid", str(node.pid) if node.pid and node.condition.answers else ""),
         ("availability", node.availability.value),
     ]
-    if picture.swarm and (record := node.record) is not None:
+    if not picture.can.is_local and (record := node.record) is not None:
         about = record.description
         fields += [
             ("status", f"{record.status.state}: {record.status.message}".removesuffix(": ")),
@@ -56,7 +56,7 @@ def _node(node: NodeRow, picture: Picture) -> list[str]:
             fields.append(("voted for", standing.vote or "nobody in this term"))
             fields.append(("follows", "" if standing.follows == node.name else standing.follows or "nobody"))
         if node.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED):  # a follower talks with its leader only
-            fields.append(("reaches", f"{node.reached}/{picture.quorum.voters} managers, including itself"))
+            fields.append(("reaches", f"{len(node.reached)}/{picture.quorum.voters} managers, including itself"))
     lines = [*_fields(fields), "", "tasks"]
     return lines + ([f"  {_task_line(task)}" for task in node.tasks] or ["  none"])
 
@@ -76,7 +76,7 @@ def _service(service: ServiceRow, picture: Picture, hides_values: bool) -> list[
             ("address", service.address),
             ("ports", service.ports),
             *_usage(tasks, picture),
-            ("restarts", "" if picture.swarm else str(service.restarts)),
+            ("restarts", str(service.restarts) if picture.can.is_local else ""),
             ("id", service.id),
         ]
     )
@@ -111,7 +111,7 @@ def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, 
         ("desired", task.desired.word.lower()),
         ("why", task.why),
         ("exit code", "" if task.exit_code is None else str(task.exit_code)),
-        ("restarts", "" if picture.swarm else str(task.restarts)),
+        ("restarts", str(task.restarts) if picture.can.is_local else ""),
         ("version", task.version),
         *_usage([task], picture),
         ("node", task.node or "none yet"),

@@ -404,4 +404,5 @@ async def summary(context: Context, outcome: Outcome, refused: int) -> str:
         stands = f"{status.name} is running, but some changes were not applied"
     else:
         stands = f"{status.name} is running, but not on all nodes" if outcome.lost_nodes else f"{status.name} is up"
-    return f"{stands}: leader {status.leader}, {ready} of {len(status.nodes)} nodes ready, {running} running"
+    leader = f"leader {status.leader}, " if status.quorum.voters > 1 else ""
+    return f"{stands}: {leader}{ready} of {len(status.nodes)} nodes ready, {running} running"

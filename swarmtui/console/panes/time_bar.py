@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from itertools import groupby
 
+from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, to_ascii
 from swarmtui.console.model.event_book import seen_text
-from swarmtui.console.panes.ink import Line, Pen, Span, one_line, to_ascii
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import TimeView, View
 from swarmtui.util.durations import clock_text
@@ -28,7 +28,7 @@ class TimeBar(LineWidget):
             []
             if view.time is None
             else [
-                keys_line(view.time, width, is_swarm=bool(view.picture.swarm)),
+                keys_line(view.time, width, is_swarm=not view.picture.can.shows_raft),
                 track_line(view.time, width, utc=view.utc),
             ]
         )
