@@ -23,6 +23,7 @@ from swarmtui.project.compose.secrets import ValueSource, read_source
 from swarmtui.project.compose.service import Surroundings
 from swarmtui.project.compose.volumes import is_path
 from swarmtui.project.export.cluster_toml import escaped
+from swarmtui.project.export.conversions import Conversion
 from swarmtui.project.export.stack_schema import (
     DECLARED,
     LATER_VERSIONS,
@@ -51,6 +52,7 @@ class SwarmFile:
     left_out: frozenset[str]
     built: frozenset[str]
     sources: tuple[ValueSource, ...]
+    conversions: tuple[Conversion, ...] = ()
 
 
 def swarm_file(
