@@ -20,6 +20,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+import httpcore
 import pytest
 
 from tests.container_engine import IMAGE, START_LIMIT_S, STOP_LIMIT_S, busybox_archive, why_none
@@ -139,6 +140,11 @@ class RealSwarm:
         """Creates a service of `IMAGE` that runs a shell command, and returns its ID without waiting for tasks."""
         quick = ("--detach", "--no-resolve-image", "--stop-grace-period", "0s", "--network", "host")
         return self.docker("service", "create", "--name", name, *quick, *options, IMAGE, "sh", "-c", command)
+
+    def get(self, path: str) -> Any:
+        """Returns what the Engine API answers, without the defaults that the docker command asks for."""
+        with httpcore.ConnectionPool(uds=str(self.nodes[0].socket)) as pool:
+            return json.loads(pool.request("GET", f"http://docker{path}").content)
 
     def running_tasks(self, service: str) -> set[str]:
         columns = "{{.ID}} {{.DesiredState}} {{.CurrentState}}"
