@@ -6,7 +6,8 @@ from collections.abc import Iterator, Sequence
 
 from textual import events
 
-from swarmtui.console.drawing.ink import Line, Pen, one_line, shorten
+from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
+from swarmtui.console.drawing.ink import Line, one_line, shorten
 from swarmtui.console.keys.commands import Target
 from swarmtui.console.keys.table import (
     KEY_BY_ID,
@@ -22,12 +23,7 @@ from swarmtui.console.panes.list_pane import LEFT_BUTTON
 from swarmtui.console.view import View
 from swarmtui.objects.states import Availability
 
-KEYS_MAX = 8
-ROOMY_WIDTH = 100
 ARROWS = "↑ ↓"
-
-Entry = tuple[str, str]
-"""A key as it is shown, and its word."""
 
 
 def _keys(*ids: str) -> tuple[Key, ...]:
@@ -67,27 +63,17 @@ class KeyBar(LineWidget):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         last = [entry for key in ALWAYS if all(entry := self._entry(key, key.bar, view))]
-        entries = [entry for entry in dict.fromkeys(self._entries(view)) if all(entry)][: KEYS_MAX - len(last)]
-        while entries and _length([*entries, *last]) + len(entries) + len(last) > width:
-            entries.pop()
-        gap = 2 if width >= ROOMY_WIDTH else 1
-        pen, heal = Pen(width), self._entry(HEAL, "heal", view)
-        for entry in entries:
-            pen.write(f" {entry[0]} ", "key").write(entry[1], "good" if entry == heal else "").skip(gap)
-        pen.to(width - _length(last) - gap * len(last))
-        for shown, word in last:
-            pen.write(f" {shown} ", "key").write(word, "quiet").skip(gap)
-        return [pen.line()]
+        entries = [entry for entry in dict.fromkeys(self._entries(view)) if all(entry)]
+        return [key_row(entries, last, width, self._entry(HEAL, "heal", view))]
 
     def on_click(self, event: events.Click) -> None:
         """A click on a key or on its word presses the key."""
-        hit = self.drawn_up_to(event.x, event.y)[-2:]
-        shown = next((text.strip() for text, ink in hit if ink == "key"), "")
+        shown = clicked_key(self.drawn_up_to(event.x, event.y))
         if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a double click would pause and resume
             names = {key.shown: key.key for key in KEYS if key.bar} | {own.shown: own.key for own in self.own_keys}
             self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))
 
-    def _entries(self, view: View) -> Iterator[Entry]:
+    def _entries(self, view: View) -> Iterator[KeyHint]:
         """The most useful first."""
         target = self.target
         if self.is_searching:
@@ -111,12 +97,8 @@ class KeyBar(LineWidget):
                 word, is_named = f"{word} {shorten(one_line(target.name), 14)}", True
             yield shown, word
 
-    def _entry(self, key: Key, word: str, view: View) -> Entry:
+    def _entry(self, key: Key, word: str, view: View) -> KeyHint:
         return shown_key(key, self.own_keys), word if key.is_offered(watch=view.watch, can=view.picture.can) else ""
-
-
-def _length(entries: Sequence[Entry]) -> int:
-    return sum(len(shown) + len(word) + 2 for shown, word in entries)
 
 
 def key_word(key_id: str, word: str, target: Target | None, view: View) -> str:

@@ -21,6 +21,7 @@ class Row:
     detail: str = ""  # follows the text, less prominently
     ink: str = PLAIN
     lost: bool = False  # the message never arrived
+    in_flight: bool = False  # the message has not arrived yet
     glyph: str = "●"  # marks an event on its lifeline
 
 
@@ -43,10 +44,11 @@ def _draw_row(row: Row, columns: dict[str, int], width: int) -> Line:
     elif target is None or target == source:
         left, mark = source, row.glyph
     else:
-        shaft = ("┄" if row.lost else "─") * (abs(target - source) - 2)
+        shaft = ("┄" if row.lost else "╌" if row.in_flight else "─") * (abs(target - source) - 2)
+        right_head, left_head = ("✗", "✗") if row.lost else ("▹", "◃") if row.in_flight else ("▸", "◂")
         if source < target:
-            left, mark = source, "├" + shaft + ("✗" if row.lost else "▸")
+            left, mark = source, "├" + shaft + right_head
         else:
-            left, mark = target + 1, ("✗" if row.lost else "◂") + shaft + "┤"
+            left, mark = target + 1, left_head + shaft + "┤"
     pen = Pen(width).write(lifelines[:left], "faint").write(mark, row.ink).write(lifelines[left + len(mark) :], "faint")
     return pen.write(one_line(row.text), row.ink).skip().write(one_line(row.detail), "quiet").line()

@@ -1,0 +1,52 @@
+"""Draws the two rows that enclose every screen: the header and the keys."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from swarmtui.console.drawing.frame import padded
+from swarmtui.console.drawing.ink import Line, Pen, Span, length_of
+
+KEYS_MAX = 8
+ROOMY_WIDTH = 100
+
+Clause = Sequence[Sequence[Span]]
+"""The ways to say one thing, the longest first."""
+
+KeyHint = tuple[str, str]
+"""A key as it is shown, and its word."""
+
+
+def header_row(start: Sequence[Span], clauses: Sequence[Clause], corner: Sequence[Span], width: int) -> Line:
+    """Returns the start, as many clauses as fit, and the corner at the right edge."""
+    pen = Pen(width).spans(start)
+    for position, forms in enumerate(clauses):
+        gap = (" · " if position else "  "), "quiet"
+        clause = next((form for form in forms if length_of([gap, *form, *corner]) <= pen.room), None)
+        if clause is None:
+            break
+        pen.write(*gap).spans(clause)
+    return (*padded(pen.line(), width - length_of(corner)), *corner)
+
+
+def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advised: KeyHint | None = None) -> Line:
+    """Returns the first of the `hints` that fit, and all of `last` at the right edge: at most `KEYS_MAX` together."""
+    hints = list(hints[: KEYS_MAX - len(last)])
+    while hints and _length([*hints, *last]) + len(hints) + len(last) > width:
+        hints.pop()
+    pen, gap = Pen(width), 2 if width >= ROOMY_WIDTH else 1
+    for shown, word in hints:
+        pen.write(f" {shown} ", "key").write(word, "good" if (shown, word) == advised else "").skip(gap)
+    pen.to(width - _length(last) - gap * len(last))
+    for shown, word in last:
+        pen.write(f" {shown} ", "key").write(word, "quiet").skip(gap)
+    return pen.line()
+
+
+def clicked_key(line_to_click: Line) -> str:
+    """Returns the key that was clicked in a `key_row`, given its spans up to the click, or ""."""
+    return next((text.strip() for text, ink in line_to_click[-2:] if ink == "key"), "")
+
+
+def _length(hints: Sequence[KeyHint]) -> int:
+    return sum(len(shown) + len(word) + 2 for shown, word in hints)
