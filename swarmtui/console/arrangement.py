@@ -16,7 +16,6 @@ SPACIOUS = 42  # rows from which the log's rows are spaced
 TABLE_EDGES = 3  # rows: a frame and a header
 LIST_ROWS_MIN = 8
 STORY_ROWS_MIN, STORY_ROWS = 2, 5
-SERVICES_SHOWN_MAX = 10
 
 Regions = dict[int, Region]
 
@@ -81,23 +80,24 @@ def _narrow_raft(needs: Needs, area: Region) -> Regions:
 
 
 def _wide_raft(needs: Needs, area: Region) -> Regions:
-    """The nodes and the log across the screen; below them writes and what happened, beside services and one more pane."""
+    """From the top: the nodes, the log, writes, what happened beside the services, and one more pane.
+
+    The graph gives way to a pane that the user has chosen.
+    """
     is_spacious = area.height >= SPACIOUS
     log = needs.managers + TABLE_EDGES + (needs.managers - 1) * is_spacious
     if needs.lists_entries:
         log = max(log, area.height - needs.nodes[-1] - 2 * STORY_ROWS - 2)
-    _, area = area.split_horizontal(int(area.height >= TALL))
     regions, area = _stacked(area, [(NODES, needs.nodes[-1]), (RAFT, log)])
-    left, right = area.split_vertical(area.width // 2)
-    writes = 0 if area.height <= 2 * STORY_ROWS + 2 else 7 if is_spacious else 5
-    regions |= _stacked(left, [(WRITES, writes), (STORY, left.height)])[0]
-    services = min(SERVICES_SHOWN_MAX, right.height // 3, max(1, needs.services or 0)) + TABLE_EDGES
-    if needs.services is None and needs.active != SERVICES:
-        services = 0
-    return (
-        regions
-        | _stacked(right, [(SERVICES, services), (TASKS if needs.active == TASKS else needs.lower, right.height)])[0]
-    )
+    story = min(area.height // 2, STORY_ROWS + (5 if is_spacious else 2))
+    writes = 0 if needs.active in (TASKS, OUTPUT, EVENTS) else 7 if is_spacious else 5
+    if area.height - story - writes < STORY_ROWS:
+        writes = int(bool(writes) and area.height - story > STORY_ROWS)
+    lower = TASKS if needs.active == TASKS else needs.lower
+    regions |= _stacked(area, [(WRITES, writes), (STORY, story), (lower, area.height)])[0]
+    if needs.services is not None or needs.active == SERVICES:
+        regions[STORY], regions[SERVICES] = regions[STORY].split_vertical(area.width // 2)
+    return regions
 
 
 def _services(needs: Needs, area: Region) -> Regions:

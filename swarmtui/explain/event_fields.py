@@ -5,6 +5,8 @@ Its clusters and recordings have these facts only in the text for people. This i
 
 from __future__ import annotations
 
+import re
+
 from swarmtui.objects.events import Event
 
 OLD_BEGINNINGS = {
@@ -43,3 +45,8 @@ def pace_in(fault_text: str) -> float:
 def changed_nothing(entry_text: str) -> bool:
     """Log lines are stored as text, in every version."""
     return entry_text.startswith("no change: ")
+
+
+def without_condition(entry_text: str) -> str:
+    """Returns `put a = 1` for the compare-and-swap `put a = 1 if version 7`."""
+    return re.sub(r" if version \d+(?=[,;]|$)", "", entry_text)

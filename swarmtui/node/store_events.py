@@ -51,6 +51,8 @@ def _tell(store: Store, events: Events, term: int, change: Change) -> None:
     if text and record is not None:
         name = getattr(record, "name", record.id)
         data = {"name": name, **_availability(change.before, change.after)}
+        if isinstance(record, Task):
+            data["state"] = record.status.state.name.lower()
         events.tell(record.TABLE, text, term=term, index=change.index, object=record.id, data=data)
 
 

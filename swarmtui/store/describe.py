@@ -149,26 +149,28 @@ def _update(record: Record, store: Store | None) -> str:
     return f"update {_title(record)}"
 
 
-_TO_DO = {
-    TaskState.RUNNING: "to run",
-    TaskState.COMPLETE: "to run to completion",
-    TaskState.SHUTDOWN: "to stop",
-    TaskState.REMOVE: "to be removed",
+_ORDERS = {
+    TaskState.RUNNING: "start",
+    TaskState.COMPLETE: "start",
+    TaskState.SHUTDOWN: "stop",
+    TaskState.REMOVE: "stop and remove",
 }
 
 
 def _advance(operation: Advance, store: Store | None) -> str:
     task = store.get(Task, operation.task_id) if store is not None else None
     name = _task_name(task, store) if task is not None else operation.task_id[:ID_SHOWN]
-    words = []
-    status = operation.status
+    lines = []
+    status, desired = operation.status, operation.desired_state
     if status is not None and operation.node_id and status.state is TaskState.ASSIGNED:
-        words.append(f"assigned to {_node_name(operation.node_id, store)}")
+        lines.append(f"task {name} assigned to {_node_name(operation.node_id, store)}")
     elif status is not None:
-        words.append(status.state.name.lower() + _colon(status.error))
-    if operation.desired_state is not None:
-        words.append(_TO_DO.get(operation.desired_state, f"to be {operation.desired_state.name.lower()}"))
-    return f"task {name} {' '.join(words)}"
+        lines.append(f"task {name} {status.state.name.lower()}{_colon(status.error)}")
+    if desired is not None:
+        lines.append(
+            f"{_ORDERS[desired]} task {name}" if desired in _ORDERS else f"task {name} to be {desired.name.lower()}"
+        )
+    return ", ".join(lines) or f"task {name}"
 
 
 def _colon(text: str) -> str:

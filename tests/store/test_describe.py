@@ -53,7 +53,7 @@ N3 = Node(id="abcdefghijklmnop", spec=NodeSpec("n3"))
         (Advance("t1", TaskStatus(TaskState.ASSIGNED), node_id=N3.id), "task web.2 assigned to n3"),
         (Advance("t1", TaskStatus(TaskState.RUNNING)), "task web.2 running"),
         (Advance("t1", TaskStatus(TaskState.FAILED, error="exit 1")), "task web.2 failed: exit 1"),
-        (Advance("t1", desired_state=TaskState.SHUTDOWN), "task web.2 to stop"),
+        (Advance("t1", desired_state=TaskState.SHUTDOWN), "stop task web.2"),
         (Advance("unknown-to-this-store", TaskStatus(TaskState.RUNNING)), "task unknown-to-t running"),
     ],
 )

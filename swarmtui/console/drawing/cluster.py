@@ -73,7 +73,8 @@ def _links(cards: Sequence[Card], columns: Sequence[int], card_width: int) -> Li
             cells[end] = corners[0 if end == ends[0] else 2 if end == ends[-1] else 1], ink
         for card in linked:
             middle = middles[card.name]
-            label = f" {card.link_label} " if 0 < len(card.link_label) <= card_width - 5 else ""
+            labels = card.link_label, card.link_label.partition(" ")[0]
+            label = next((f" {text} " for text in labels if 0 < len(text) <= card_width - 5), "")
             text = label or ("◂" if middle < origin else "▸")
             start = middle + 1 if middle < origin else middle - len(text)
             cells[start : start + len(text)] = [(letter, ink) for letter in text]

@@ -70,8 +70,7 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
             if skip:
                 pen.write(ELISION[::-1], "quiet")
             pen.write(*(("▸", "key") if box.is_changed else (" ", "")))
-            text, ink = box_span(box, cell - 1, row.is_faded)
-            pen.write(text, f"{ink}-edge" if box.entry is Entry.COMMITTED and not spaced else ink)
+            pen.write(*box_span(box, cell - 1, is_faded=row.is_faded, is_solid=spaced))
         if spaced and len(lines) > 1:
             lines.append((("╳" * pen.column, "error"),) if row.is_behind_wall else ())
         lines.append(pen.skip(2).spans(row.note).line())
@@ -90,11 +89,12 @@ def _index_row(pen: Pen, indexes: Sequence[int], skips: Sequence[bool], cell: in
     return pen.line()
 
 
-def box_span(box: Box, width: int, is_faded: bool = False) -> Span:
+def box_span(box: Box, width: int, *, is_faded: bool = False, is_solid: bool = True) -> Span:
+    """Solid boxes that lie directly on top of each other would merge, so those are only tinted."""
     if box.entry in SIGNS:
         sign, ink = SIGNS[box.entry]
         return sign.center(width), ink
     term = last_digits(box.term, width - 2).rjust(width - 2)
     if box.entry is Entry.COMMITTED:
-        return f"[{term}]", term_ink(box.term, fill=not is_faded, cell=is_faded)
+        return f"[{term}]", f"{term_ink(box.term)}-{'faded' if is_faded else 'fill' if is_solid else 'tint'}"
     return (f"!{term}!", "bad") if box.entry is Entry.CONFLICTING else (f"({term})", term_ink(box.term))

@@ -33,7 +33,8 @@ class Standing(enum.Enum):
 class Card:
     """`timer` is the share of the election timeout that is left. `votes` has one item per voter, true for a vote
     received. The second row shows the `note`, or else the votes, or else the timer. `follows` names the node that this
-    one is linked to: its leader, or the candidate that it voted for. `link_label` is written on that link."""
+    one is linked to: its leader, or the candidate that it voted for. `link_label` is written on that link, or its first
+    word if there is little room."""
 
     name: str
     standing: Standing
@@ -51,8 +52,8 @@ class Card:
 def node_card(card: Card, width: int, task_rows: int = 0) -> list[Line]:
     """Returns `CARD_ROWS + task_rows` lines of `width` cells."""
     strokes, ink, role_ink = card.standing.value
-    margin = " " if width >= PADDED_WIDTH_MIN else ""
-    room = width - FRAME_CELLS - 2 * len(margin)
+    room = text_width(width)
+    margin = " " * ((width - FRAME_CELLS - room) // 2)
     role = card.role if len(card.role) <= room else card.role.split(" ", 1)[-1]
     rows: list[Line] = [((margin + fit(role, room) + margin, role_ink),)]
     rows += [((margin, ""), *row) for row in (_second_row(card, room), *word_rows(card.tasks, room, task_rows))]
@@ -66,15 +67,22 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> list[Line]:
     )
 
 
+def text_width(card_width: int) -> int:
+    return card_width - FRAME_CELLS - 2 * (card_width >= PADDED_WIDTH_MIN)
+
+
 def _second_row(card: Card, room: int) -> Line:
     pen = Pen(room)
     if card.note is not None:
         return pen.write(*card.note).line()
     if card.votes:
-        marks = [("●", card.standing.value[1]) if vote else ("○", "quiet") for vote in card.votes]
-        if len(marks) + len("votes ") > room:
-            return pen.write(f"{sum(card.votes)}/{len(marks)} votes").line()
-        return pen.write("votes ", "quiet").spans(marks).line()
+        verb, count, voters = "won" if card.standing is Standing.LEADER else "has", sum(card.votes), len(card.votes)
+        texts = (
+            f"{verb} {count} of {voters} votes",
+            f"{verb} {count} vote{'s' * (count != 1)}",
+            f"{count}/{voters} votes",
+        )
+        return pen.write(next((text for text in texts if len(text) <= room), texts[-1])).line()
     if card.timer is None:
         return ()
     cells = min(GAUGE_CELLS_MAX, pen.write("timer ", "quiet").room)

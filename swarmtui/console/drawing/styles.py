@@ -14,8 +14,7 @@ from textual.color import Color
 from swarmtui.console.drawing.ink import LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_book import SERVICE_INKS
 
-EDGE = "-edge"  # after any ink, adds a line below: it parts boxes that lie directly on top of each other
-CELL_STRENGTH = 0.34  # of a term's colour in a faded box
+CELL_STRENGTH, TINT_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.6  # of a term's colour
 
 
 @attrs.frozen
@@ -28,6 +27,16 @@ class Ink:
     bold: bool = False
     strike: bool = False
     strength: float = 1.0
+
+
+def _term_inks(term: str) -> dict[str, Ink]:
+    return {
+        term: Ink(term),
+        f"{term}-fill": Ink("term-ink", term, bold=True),
+        f"{term}-cell": Ink("foreground", term, strength=CELL_STRENGTH),
+        f"{term}-tint": Ink(term, term, bold=True, strength=TINT_STRENGTH),
+        f"{term}-faded": Ink(term, strength=FADED_STRENGTH),
+    }
 
 
 INKS: Mapping[str, Ink] = {
@@ -57,12 +66,7 @@ INKS: Mapping[str, Ink] = {
     "held-fill": Ink("alert-ink", "accent", bold=True),
     "quiet-fill": Ink("chip-ink", "chip"),
     "cursor": Ink(ground="cursor", bold=True),
-    **{f"term-{number}": Ink(f"term-{number}") for number in range(TERM_INKS)},
-    **{f"term-{number}-fill": Ink("term-ink", f"term-{number}", bold=True) for number in range(TERM_INKS)},
-    **{
-        f"term-{number}-cell": Ink("foreground", f"term-{number}", strength=CELL_STRENGTH)
-        for number in range(TERM_INKS)
-    },
+    **{name: ink for number in range(TERM_INKS) for name, ink in _term_inks(f"term-{number}").items()},
     **{f"service-{number}": Ink(f"service-{number}") for number in range(SERVICE_INKS)},
 }
 
@@ -70,8 +74,6 @@ INKS: Mapping[str, Ink] = {
 def style_of(name: str, variables: Mapping[str, str], *, has_256_colours: bool = False) -> Style:
     if name.startswith(LITERAL_INK):
         return Style.parse(name.removeprefix(LITERAL_INK))
-    if name.endswith(EDGE):
-        return style_of(name.removesuffix(EDGE), variables, has_256_colours=has_256_colours) + Style(underline=True)
     ink = INKS[name]
 
     def colour(variable: str, strength: float) -> Color:

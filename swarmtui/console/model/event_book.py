@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter, deque
 from collections.abc import Iterable, Reversible
 from itertools import islice
+from operator import attrgetter
 from typing import TypeVar
 
 from swarmtui.console.model.row_filter import row_filter
@@ -59,19 +60,36 @@ def matching(events: Iterable[Event], words: str, limit: int) -> list[Event]:
 
 
 def folded(events: Reversible[Event], limit: int) -> tuple[list[Event], dict[int, int]]:
-    """The last `limit` events without recent repetitions, oldest first, and how often each occurred, by its `id`."""
-    kept: list[Event] = []
+    """The last `limit` events that are news, oldest first, and how often each occurred, by its `id`.
+
+    Of a task's steps only the last one is kept, and of a pre-vote only the request and refusals.
+    """
+    kept: dict[tuple[object, ...], Event] = {}
     counts: Counter[int] = Counter()
-    newest: dict[tuple[str, str], Event] = {}
+    faults = 0  # what happens again after another fault is news
     for event in islice(reversed(events), FOLDED_MAX):
-        if event.kind == "fault":
-            newest.clear()  # what happens again after another fault is news
-        # The reasons for a pre-vote differ in their milliseconds, so typed fields say what is the same.
-        what = f"{event.data['what']} {event.data.get('to')} {event.term}" if "what" in event.data else event.text
-        first = newest.setdefault((event.node, what if event.kind == "election" else event.text), event)
-        if first is event:
-            if len(kept) == limit:
-                break
-            kept.append(event)
-        counts[id(first)] += 1
-    return kept[::-1], counts
+        faults += event.kind == "fault"
+        if event.data.get("what") == "pre-vote granted":
+            continue
+        subject = faults, *_subject(event)
+        if subject not in kept and len(kept) == limit:
+            break
+        newest = kept.setdefault(subject, event)
+        if not _is_task_step(event):
+            counts[id(newest)] += 1
+        elif newest.index and not event.index and newest.data["state"] == event.data["state"]:
+            kept[subject] = event  # the agent's own report, which the leader only repeats
+    return sorted(reversed(kept.values()), key=attrgetter("time")), counts
+
+
+def _is_task_step(event: Event) -> bool:
+    return event.kind == "task" and "state" in event.data
+
+
+def _subject(event: Event) -> tuple[object, ...]:
+    """Events with the same subject share a row."""
+    if _is_task_step(event):
+        return (event.object,)
+    if event.kind == "election" and "what" in event.data:  # the reasons for a pre-vote differ in their milliseconds
+        return event.node, event.data["what"], event.data.get("to"), event.term
+    return event.node, event.text

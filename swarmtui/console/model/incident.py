@@ -96,10 +96,11 @@ class Incident:
             parts = [f"{self._head()} → {minority_leader.sentence}", minority_leader.outlook]
         elif (writes := self._writes(now, quorum)) is not None:
             parts.append(writes)
+        if quorum.health is Health.NO_QUORUM:
+            missing = quorum.needed - quorum.up
+            parts += [f"{missing} manager{'s' * (missing > 1)} must come back", "other tasks keep running"]
         if self.loses_tasks and (self.slots or self.bound):
             parts.append(self._tasks(quorum))
-        if quorum.health is Health.NO_QUORUM:
-            parts += ["tasks keep running", f"{quorum.needed - quorum.up} must come back"]
         if quorum.health in (Health.NO_QUORUM, Health.UNKNOWN):
             ink = "bad"
         elif quorum.health in (Health.NO_LEADER, Health.ELECTING, Health.AT_RISK):

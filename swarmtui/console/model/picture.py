@@ -84,7 +84,7 @@ class Connection(enum.Enum):
 
 @attrs.frozen
 class Banner:
-    """What came of the last fault, as parts that a line joins by ` · `. `settled`: no figure will change any more.
+    """What came of the last fault, in parts. `settled`: no figure will change any more.
     `ink`: good | warn | bad."""
 
     parts: tuple[str, ...]

@@ -31,6 +31,6 @@ def badge(picture: Picture, *, answers: bool = True) -> Span:
     headline = picture.headline
     if headline.cause is Cause.QUORUM:
         glyph, ink = HEALTH_LOOKS[picture.quorum.health]
-        return f" {glyph} {headline.word} ", ink
+        return f" {glyph} {'DEGRADED' if picture.quorum.health is Health.MAY_FAIL else headline.word} ", ink
     glyph, ink = SERVICE_LOOKS[headline.cause]
     return f" {glyph} {shorten(headline.subject, SERVICE_NAME_MAX)} {headline.word} ", ink

@@ -19,6 +19,7 @@ from swarmtui.console.model.log_book import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.view import View
+from swarmtui.explain.event_fields import without_condition
 
 NAME_WIDTH_MAX = 10
 NOTE_WIDTH = 14
@@ -172,10 +173,12 @@ def _in_words(book: LogBook, picture: Picture, end: int, width: int, count: int)
         runs[-1].append((index, term, text))
     lines = []
     for run in runs:
-        (index, term, text), more = (
-            run[0],
-            f" ×{len(run)}{'+' * (run[-1][0] == end - WORDS_DEPTH + 1)}" * (len(run) > 1),
-        )
+        (index, term, text), is_longer = run[0], run[-1][0] == end - WORDS_DEPTH + 1
+        more = f", and {len(run) - 1}{'+' * is_longer} like it" if len(run) > 1 else ""
         pen = Pen(width).write(f"{index} ", term_ink(term))
-        lines.append(pen.write(shorten(one_line(text), max(1, pen.room - len(more)))).write(more, "quiet").line())
+        lines.append(
+            pen.write(shorten(one_line(without_condition(text)), max(1, pen.room - len(more))))
+            .write(more, "quiet")
+            .line()
+        )
     return lines

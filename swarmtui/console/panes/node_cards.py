@@ -22,6 +22,7 @@ STANDINGS = {
     NodeCondition.CANDIDATE: Standing.CANDIDATE,
     NodeCondition.PRE_CANDIDATE: Standing.CANDIDATE,
 }
+TASK_HEADINGS = CERTAIN, MAYBE, LOST = "", "maybe", "lost"
 AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
 
 
@@ -44,9 +45,11 @@ def card_of(node: NodeRow, picture: Picture, *, is_selected: bool) -> Card:
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
         votes=tuple(name in node.votes for name in picture.voters) if node.votes else (),
         note=_note(node, picture),
-        tasks=(*availability_words(node), *task_words(node.tasks)),
+        tasks=card_words(node),
         follows="" if source is None else one_line(source.name),
-        link_label="voted" if is_recent and source is not None and node.name in source.votes else "",
+        link_label=f"voted for {one_line(source.name)}"
+        if is_recent and source is not None and node.name in source.votes
+        else "",
         is_selected=is_selected,
     )
 
@@ -73,7 +76,7 @@ def _note(node: NodeRow, picture: Picture) -> Span | None:
         return "cut off", "bad"
     if node.condition is NodeCondition.LEADER and len(node.votes) < picture.quorum.needed:
         return f"hears {len(node.reached)}/{len(picture.voters)}", "quiet"
-    return None
+    return ("has no log", "quiet") if node.condition is NodeCondition.WORKER else None
 
 
 def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
@@ -87,22 +90,31 @@ def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
     return next((text for text in texts if len(text) <= width and voters), texts[-1])
 
 
+def card_words(node: NodeRow) -> tuple[Span, ...]:
+    return *availability_words(node), *task_words(node.tasks)
+
+
 def availability_words(node: NodeRow) -> list[Span]:
     return [(AVAILABILITIES[node.availability], "paused")] if node.availability in AVAILABILITIES else []
 
 
 def task_words(tasks: Sequence[TaskRow]) -> list[Span]:
-    """A word per service, with its number of tasks. Lost tasks are struck out, and those that may or may not run end in `?`."""
-    counts = Counter((task.service, *_task_look(task)) for task in tasks)
-    return [
-        (f"{one_line(service)}{f'×{count}' if count > 1 else ''}{sign}", ink)
-        for (service, sign, ink), count in counts.items()
-    ]
+    """A word per service, with its number of tasks. Those that may or may not run, and the lost, follow a heading."""
+    counts = Counter((*_task_look(task), task.service) for task in tasks)
+    words: list[Span] = []
+    for heading in TASK_HEADINGS:
+        group = [
+            (f"{one_line(service)}{f'×{count}' if count > 1 else ''}", ink)
+            for (own, ink, service), count in counts.items()
+            if own == heading
+        ]
+        words += [(heading, "quiet"), *group] if heading and group else group
+    return words
 
 
 def _task_look(task: TaskRow) -> tuple[str, str]:
     if task.lost:
-        return "", "struck"
+        return LOST, "struck"
     if task.is_unknown:
-        return "?", "warn"
-    return "", service_ink(task.ink) if task.is_running else "quiet"
+        return MAYBE, "quiet"
+    return CERTAIN, service_ink(task.ink) if task.is_running else "quiet"

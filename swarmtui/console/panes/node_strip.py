@@ -10,7 +10,8 @@ from textual.message import Message
 
 from swarmtui.console.drawing.cluster import card_places, cluster_rows
 from swarmtui.console.drawing.ink import Line, Pen, Span, length_of, one_line
-from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, word_rows
+from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, text_width, word_rows
+from swarmtui.console.layouts import TALL
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.panes.framed_pane import FramedPane
@@ -27,7 +28,10 @@ USUAL = (NodeCondition.FOLLOWER, NodeCondition.REACHABLE, NodeCondition.WORKER)
 
 
 class NodeStrip(FramedPane, can_focus=True):
-    """Its height decides the form: one row is a line, and cards get as many rows for tasks as are left."""
+    """Its height decides the form: one row is a line, and cards get the rows that their tasks need.
+
+    Spare rows become margins, so that the panes below stay in place when a task moves.
+    """
 
     class Chosen(Message):
         """Another node is selected."""
@@ -49,7 +53,8 @@ class NodeStrip(FramedPane, can_focus=True):
             rows = TABLE_EDGES + max(1, min(len(picture.nodes), most))
             return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1)
         least = CARD_ROWS + 1 + (sum(map(len, sides)) < len(picture.nodes))
-        return range(least, least + TASK_ROWS * bool(picture.services or not picture.has_records) + 1)
+        tasks = TASK_ROWS if picture.services or not picture.has_records else 1
+        return range(least, least + tasks + (screen_height >= TALL) + 1)
 
     def show(self, view: View) -> None:
         self._names = tuple(node.name for node in view.picture.nodes)
@@ -79,10 +84,18 @@ class NodeStrip(FramedPane, can_focus=True):
         workers = [node for node in picture.nodes if node.name not in names]
         self._names = (*names, *(node.name for node in workers))
         card_width, columns = card_places(list(map(len, sides)), width)
-        self._places = {name: Region(x, 0, card_width, height - 1) for name, x in zip(names, columns, strict=True)}
         cards = [[card_of(node, picture, is_selected=node.name == self._selected) for node in side] for side in sides]
+        spare = max(0, height - CARD_ROWS - 1 - bool(workers))
+        wrapped = (
+            word_rows(card.tasks, text_width(card_width), TASK_ROWS) for side in cards for card in side if card.tasks
+        )
+        task_rows = min(spare, max(map(len, wrapped), default=0))
+        top = int(spare > task_rows)
+        self._places = {
+            name: Region(x, top, card_width, CARD_ROWS + task_rows) for name, x in zip(names, columns, strict=True)
+        }
         captions = [caption_of(side, picture, card_width * len(side)) for side in sides]
-        lines = cluster_rows(cards, width, max(0, height - CARD_ROWS - 1 - bool(workers)), captions)
+        lines = [*[()] * top, *cluster_rows(cards, width, task_rows, captions)]
         return [*lines, self._line("workers", workers, width, len(lines), with_tasks=True)] if workers else lines
 
     def _table(self, picture: Picture, width: int, height: int) -> list[Line]:

@@ -21,7 +21,8 @@ from swarmtui.util.durations import clock_text, elapsed
 NAME_SHARE = 6  # of the line goes to the cluster's name at most: health and whether this is live must be read
 CONTEXT_SHARE = 4  # a Docker context gets more, because its name tells production from staging
 
-Clause = Sequence[Span]
+Clause = Sequence[Sequence[Span]]
+"""The ways to say one thing, the longest first."""
 
 
 class StatusLine(LineWidget):
@@ -37,10 +38,12 @@ class StatusLine(LineWidget):
         trouble = None if self.shows_raft else whole_trouble(view, width)
         pen.write(*trouble or badge(picture, answers=view.answers))
         clauses = _cluster_clauses(picture) if self.shows_raft else _service_clauses(picture)
-        for position, clause in enumerate(clauses):
-            if length_of([*clause, *corner]) + 3 + bool(position) > pen.room:
+        for position, forms in enumerate(clauses):
+            gap = (" · " if position else "  "), "quiet"
+            clause = next((form for form in forms if length_of([gap, *form, *corner]) <= pen.room), None)
+            if clause is None:
                 break
-            pen.write(" · " if position else "  ", "quiet").spans(clause)
+            pen.write(*gap).spans(clause)
         return [(*padded(pen.line(), width - length_of(corner)), *corner)]
 
 
@@ -103,26 +106,32 @@ def _cluster_clauses(picture: Picture) -> list[Clause]:
     if picture.connection is not Connection.LIVE:
         since = picture.connection_since
         is_stale = since is not None and picture.connection is Connection.STALE
-        return [[(f"last update {elapsed(picture.now - (since or 0))} ago", "")]] if is_stale else []
-    count = f"{quorum.up} of {quorum.voters} up, {quorum.needed} needed"
+        return [_says(f"last update {elapsed(picture.now - (since or 0))} ago")] if is_stale else []
     if quorum.health is Health.UNKNOWN:
-        return [[(quorum.sentence, "")]]
+        return [_says(quorum.sentence)]
+    state = "connected" if any(node.cut_off for node in picture.managers) else "up"
+    counts = [f"{quorum.up} of {quorum.voters} {noun}{state}" for noun in ("managers ", "")]
     if quorum.health.stops_writes:
-        return [[("no writes", "bad")], [(count, "")]]
+        needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is Health.NO_QUORUM]
+        return [_says("writes stopped", ink="bad"), _says(*needed, *counts)]
     term = [(f" term {lead.term}", term_ink(lead.term))] if picture.can.shows_raft else []
-    clauses: list[Clause] = [[(f"{one_line(lead.name)} leads", "leader"), *term], [("writes work", "")], [(count, "")]]
+    clauses = [[[(f"{one_line(lead.name)} leads", "leader"), *term]], _says("writes work"), _says(*counts)]
     if quorum.health is Health.AT_RISK:
-        clauses.append([("one more failure stops writes", "warn")])
-    elif quorum.health is Health.HEALTHY and quorum.may_fail:
-        clauses.append([(f"{quorum.may_fail} may fail", "quiet")])
+        clauses.append(_says("one more failure stops writes", ink="warn"))
+    elif quorum.may_fail:
+        clauses.append(_says(f"survives {quorum.may_fail} more failure{'s' * (quorum.may_fail > 1)}", ink="quiet"))
     return clauses
+
+
+def _says(*texts: str, ink: str = "") -> Clause:
+    return [[(text, ink)] for text in texts]
 
 
 def _service_clauses(picture: Picture) -> list[Clause]:
     if not picture.quorum.health.takes_writes:
         return []
     running = sum(service.running > 0 for service in picture.services)
-    clauses: list[Clause] = [[(f"{running} running", "")]] if picture.has_records else []
+    clauses = [_says(f"{running} running")] if picture.has_records else []
     counts = Counter(service.state for service in picture.services)
     idle = (ServiceState.STOPPED, ServiceState.COMPLETE, ServiceState.SCHEDULED)
-    return clauses + [[(f"{counts[state]} {state.name.lower()}", "quiet")] for state in idle if counts[state]]
+    return clauses + [_says(f"{counts[state]} {state.name.lower()}", ink="quiet") for state in idle if counts[state]]

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import re
 import textwrap
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
-from swarmtui.console.drawing.ink import Line, Pen, one_line
+from swarmtui.console.drawing.ink import Line, Pen, Span, one_line
 from swarmtui.console.model.picture import Banner, Connection, FaultRow, Picture
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.view import View
@@ -16,8 +15,6 @@ from swarmtui.util.durations import clock_text, elapsed
 FRAMED_ROWS_MIN = 4
 NOTICE_ROWS_MAX = 2
 TIME_WIDTH = len(" 12:01:07  ")
-BEFORE_UNIT = re.compile(r"(?<=\d) (?=m?s\b)")
-NO_BREAK = "\N{NO-BREAK SPACE}"
 BANNER_INKS = {"good": "", "warn": "warn", "bad": "error"}
 
 
@@ -36,10 +33,11 @@ class Story(FramedPane):
             return self.rows(view, width, height)
         room = height - FRAME_CELLS - bool(self.hint)
         rows = self.rows(view, width - FRAME_CELLS, room)
-        for banner in reversed(view.picture.earlier):
-            if len(rows) + 1 < room and self._is_shown(banner, view):
-                rows += [()] * bool(rows)
-                rows += _banner_rows(banner, view, width - FRAME_CELLS, room - len(rows), is_over=True)
+        earlier = [banner for banner in reversed(view.picture.earlier) if self._is_shown(banner, view)]
+        rows += [()] * (bool(rows and earlier) and len(rows) + 1 < room)
+        for position, banner in enumerate(earlier[: max(0, room - len(rows))], 1):
+            own = max(1, room - len(rows) - len(earlier) + position)
+            rows += _banner_rows(banner, view, width - FRAME_CELLS, own, is_over=True)
         if self.hint:
             rows += [()] * (len(rows) < room and (bool(rows) or room > 1)) + [self.hint]
         return self.in_frame(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened")
@@ -108,43 +106,43 @@ def _fault_row(fault: FaultRow, view: View, width: int) -> Line:
 
 
 def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: bool = False) -> list[Line]:
+    """The cause with its first step, and the other steps below. What does not fit is left out whole, from the end."""
     ink, text_width = "quiet" if is_over else BANNER_INKS[banner.ink], width - TIME_WIDTH - 1
-    time = f" {clock_text(banner.since, utc=view.utc)}  "
-    cause, steps, why = one_line(banner.cause), list(map(one_line, banner.steps)), list(map(one_line, banner.why))
-    listed = [_wrapped([step], text_width - 2, 2) for step in (*steps, *why)]
-    if room > NOTICE_ROWS_MAX and sum(map(len, listed)) < room:
-        lines = [Pen(width).write(time, "quiet").write(cause, "" if is_over else "strong").line()]
-        for number, step in enumerate(listed, 1):
-            signs = "╰ " if number == len(listed) else "├│"
-            for position, text in enumerate(step):
-                pen = Pen(width).to(TIME_WIDTH).write(f"{signs[position]} ", "frame")
-                lines.append(pen.write(text, ink if number <= len(steps) else "quiet").line())
-        return lines
-    rows = _wrapped(list(map(one_line, banner.parts)), text_width, min(room, max(NOTICE_ROWS_MAX, room - bool(why))))
-    lines = [Pen(width).to(TIME_WIDTH).write(text, ink).line() for text in rows]
-    if rows and rows[0].startswith(cause):
-        pen = Pen(width).write(time, "quiet").write(cause, "" if is_over else "strong")
-        lines[0] = pen.write(rows[0][len(cause) :], ink).line()
-    reasons = _wrapped(why, text_width, room - len(lines))
-    return lines + [Pen(width).to(TIME_WIDTH).write(text, "quiet").line() for text in reasons]
+    cause, steps = one_line(banner.cause), [(one_line(step), ink) for step in banner.steps]
+    steps += [(one_line(reason), "quiet") for reason in banner.why if not is_over]
+    head = Pen(width).write(f" {clock_text(banner.since, utc=view.utc)}  ", "quiet")
+    head.write(cause, "" if is_over else "strong")
+    if banner.steps and (room == 1 or len(f" → {steps[0][0]}") < head.room):
+        head.write(" → ", "quiet").write(*steps.pop(0))
+    lines, listed = [head.line()], _fitting(steps, text_width - 2, room - 1)
+    for number, (rows, own_ink) in enumerate(listed, 1):
+        signs = "╰ " if number == len(listed) else "├│"
+        for position, text in enumerate(rows):
+            lines.append(
+                Pen(width).to(TIME_WIDTH).write(f"{signs[position > 0]} ", "frame").write(text, own_ink).line()
+            )
+    return lines[:room]
+
+
+def _fitting(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[str], str]]:
+    """The rows and ink of each step that fits. Where rows are short, neighbours share one."""
+    listed = [(textwrap.wrap(text, max(width, 9)), ink) for text, ink in steps]
+    position = 0
+    while sum(len(rows) for rows, _ in listed) > room and position + 1 < len(listed):
+        (first, ink), (second, other_ink) = listed[position : position + 2]
+        both = "; ".join([*first, *second])
+        if ink == other_ink and len(first) == len(second) == 1 and len(both) <= width:
+            listed[position : position + 2] = [([both], ink)]
+        else:
+            position += 1
+    while sum(len(rows) for rows, _ in listed) > max(0, room):
+        listed.pop()
+    return listed
 
 
 def _paragraph(glyph: str, parts: Sequence[str], ink: str, width: int, most: int) -> list[Line]:
-    rows = _wrapped(parts, width - 4, most)
-    return [Pen(width).write(f" {' ' if at else glyph} {row}", ink).line() for at, row in enumerate(rows)]
-
-
-def _wrapped(parts: Sequence[str], width: int, most: int) -> list[str]:
-    """The parts joined by ` · ` in at most `most` rows, broken between parts if possible and else between words."""
-    if most <= 0:
-        return []
-    rows: list[str] = []
-    for part in parts:
-        if rows and (len(rows) == most or len(f"{rows[-1]} · {part}") <= width):
-            rows[-1] += f" · {part}"
-        else:
-            rows.append(part)
-    if all(len(row) <= width for row in rows):
-        return rows
-    text = BEFORE_UNIT.sub(NO_BREAK, " · ".join(parts))
-    return [row.replace(NO_BREAK, " ") for row in textwrap.wrap(text, max(width, 9), max_lines=most, placeholder=" …")]
+    """A row for each part or, if they do not fit so, running text."""
+    rows = list(parts)
+    if len(rows) > most or any(len(row) > width - 4 for row in rows):
+        rows = textwrap.wrap("; ".join(parts), max(width - 4, 9), max_lines=max(1, most), placeholder=" …")
+    return [Pen(width).write(f" {' ' if at else glyph} {row}", ink).line() for at, row in enumerate(rows[:most])]
