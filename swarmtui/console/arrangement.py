@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import attrs
 from textual.geometry import Region
 
-from swarmtui.console.layouts import OUTPUT, RAFT, SERVICES, TALL, TASKS, Layout
+from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TALL, TASKS, Layout
 
 NODES, WRITES, STORY = 0, 6, 7  # beside the numbers of the five list panes
 

@@ -52,7 +52,7 @@ def _tell(store: Store, events: Events, term: int, change: Change) -> None:
         name = getattr(record, "name", record.id)
         data = {"name": name, **_availability(change.before, change.after)}
         if isinstance(record, Task):
-            data["state"] = record.status.state.name.lower()
+            data["recorded"] = record.status.state.name.lower()
         events.tell(record.TABLE, text, term=term, index=change.index, object=record.id, data=data)
 
 

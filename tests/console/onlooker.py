@@ -48,7 +48,7 @@ from swarmtui.sim.scheduling_state import WALL
 from swarmtui.store import Resync, Watch
 from swarmtui.wire.host_calls import HostReport, NodePower, Power
 from swarmtui.wire.node_calls import LinkFault, Mark, NodeReport
-from tests.console.raft_rules import forbidden_statements
+from tests.console.raft_rules import forbidden_statements, frame_of
 
 SAMPLE_S = 0.02
 BRIEF_S = 0.002
@@ -407,7 +407,7 @@ class Onlooker:
         """What is drawn obeys Raft, and every filled box is the entry that was really committed."""
         view = View(picture, self.model.log, (), self.model.output, picture.now)
         figure, committed = log_figure(view, 76, 8), self.cluster.observer.committed
-        for statement in forbidden_statements(view, figure):
+        for statement in forbidden_statements(frame_of(view), picture.voters):
             self.lie(statement, picture)
         for row in figure.rows:
             for index, box in zip(figure.indexes, row.boxes, strict=True):

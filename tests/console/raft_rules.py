@@ -1,70 +1,104 @@
-"""Finds statements in one frame of the console that Raft forbids, whatever the cluster is doing."""
+"""Reads one frame of the console as a user does, and finds statements that Raft forbids, whatever the cluster is doing."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
-from swarmtui.console.drawing.log_boxes import Box, Entry
-from swarmtui.console.drawing.node_card import Standing
-from swarmtui.console.panes.log_figure import LogFigure
+from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.panes.log_grid import state_text
-from swarmtui.console.panes.node_cards import card_of
+from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.view import View
 
-HELD = (Entry.COMMITTED, Entry.UNCOMMITTED, Entry.CONFLICTING)
+WIDTH = 180  # at which nothing is abbreviated
 LISTED_ENTRIES = 20
+CARD_TOP = re.compile(r"[╭┏╔]\S (\w+) \S+?[╮┓╗]")
+BOX = re.compile(r"\[\s*\d+\]|\(\s*\d+\)|!\s*\d+!|[·?▤]")
 
 
-def forbidden_statements(view: View, figure: LogFigure) -> Iterator[str]:
-    yield from _of_cards(view)
-    yield from _of_boxes(view, figure)
-    yield from _of_words(view)
+class Frame(NamedTuple):
+    """The text of the header, the cards, the figure of the log and the states in the list of entries."""
+
+    header: str
+    cards: str
+    log: str
+    states: str
 
 
-def _of_cards(view: View) -> Iterator[str]:
+def frame_of(view: View) -> Frame:
     picture = view.picture
-    cards = [card_of(node, picture, is_selected=False) for node in picture.managers]
-    leaders = [card for card in cards if card.standing is Standing.LEADER]
+    names = [node.name for node in picture.managers]
+    rows = view.log.rows(names, picture.voters, picture.leadership.name, view.log.last, LISTED_ENTRIES)
+    panes = StatusLine().draw(view, WIDTH, 1), NodeStrip().draw(view, WIDTH, 7), log_figure(view, 76, 8).lines
+    texts = ("\n".join("".join(text for text, _ in line) for line in lines) for lines in panes)
+    return Frame(*texts, "\n".join(map(state_text, rows)))
+
+
+def forbidden_statements(frame: Frame, voters: Sequence[str]) -> Iterator[str]:
+    cards = _cards(frame.cards)
+    yield from _of_leaders(frame.header, cards)
+    yield from _of_votes(cards)
+    yield from _of_boxes(frame.log, voters)
+    for copies, of in re.findall(r"committed (\d+)/(\d+)", frame.states):
+        if 2 * int(copies) <= int(of):
+            yield f"an entry is listed as committed on {copies} of {of}"
+
+
+def _cards(text: str) -> dict[str, str]:
+    """The text of each card, by name."""
+    lines = text.strip("\n").splitlines()
+    return {
+        top[1]: "\n".join(line[top.start() : top.end()] for line in lines[1:-1]) for top in CARD_TOP.finditer(lines[0])
+    }
+
+
+def _term(card: str) -> int:
+    return int(found[1]) if (found := re.search(r" term (\d+) ", card)) else 0
+
+
+def _of_leaders(header: str, cards: dict[str, str]) -> Iterator[str]:
+    leaders = [(name, _term(card)) for name, card in cards.items() if "LEADER " in card]
+    named = [(name, int(term)) for name, term in re.findall(r"(\w+) leads term (\d+)", header)]
     if len(leaders) > 1:
         yield "two nodes are drawn as the leader"
-    for leader in leaders:
-        if leader.note is None and sum(leader.votes) < picture.quorum.needed:
-            yield f"{leader.name} leads with the votes of a minority"
-    for voter in picture.voters:
-        terms = [node.term for node in picture.managers if voter in node.votes]
-        if len(terms) != len(set(terms)):
-            yield f"{voter} votes twice in one term"
+    elif cards and named != leaders:
+        yield f"the header names {named} as the leader, and the cards show {leaders}"
+    if "writes work" in header:
+        count = re.search(r"(\d+) of (\d+) managers", header)
+        if not named or count is None or 2 * int(count[1]) <= int(count[2]):
+            yield "writes work without a leader that has a majority"
+    claims = Counter(_term(card) for card in cards.values() if "LEADER" in card)
+    yield from (f"term {term} has two leaders" for term, count in claims.items() if count > 1)
 
 
-def _of_boxes(view: View, figure: LogFigure) -> Iterator[str]:
-    picture = view.picture
-    rows = {row.label[0][0][2:]: row.boxes for row in figure.rows}
-    for position, index in enumerate(figure.indexes):
-        column: dict[str, Box] = {name: boxes[position] for name, boxes in rows.items()}
-        terms = {box.term for box in column.values() if box.entry is Entry.COMMITTED}
+def _of_votes(cards: dict[str, str]) -> Iterator[str]:
+    cast: Counter[int] = Counter()
+    for name, card in cards.items():
+        for verb, count, voters in re.findall(r"(won|has) (\d+) of (\d+) votes", card):
+            cast[_term(card)] += int(count)
+            if verb == "won" and 2 * int(count) <= int(voters):
+                yield f"{name} won with the votes of a minority"
+            if cast[_term(card)] > int(voters):
+                yield f"a node votes twice in term {_term(card)}"
+
+
+def _of_boxes(log: str, voters: Sequence[str]) -> Iterator[str]:
+    labelled = (line[2:].partition(" ") for line in log.splitlines()[1:])
+    rows = {name: BOX.findall(boxes) for name, _, boxes in labelled if name}
+    for column in zip(*rows.values(), strict=True):
+        terms = {box[1:-1] for box in column if box.startswith("[")}
         if len(terms) > 1:
-            yield f"two entries are committed at {index}"
-        without = [
-            name
-            for name, box in column.items()
-            if name in picture.voters and (box.entry is Entry.MISSING or (box.entry in HELD and box.term not in terms))
-        ]
-        if terms and len(picture.voters) - len(without) < picture.quorum.needed:
-            yield f"entry {index} is committed on a minority: {column}"
+            yield f"two entries are committed at one index: {column}"
+        without = sum(
+            name in voters and box not in "?▤" and box[1:-1] not in terms
+            for name, box in zip(rows, column, strict=True)
+        )
+        if terms and 2 * (len(voters) - without) <= len(voters):
+            yield f"an entry is committed on a minority: {column}"
     for name, boxes in rows.items():
-        held = [box.term for box in boxes if box.entry in HELD]
+        held = [int(box[1:-1]) for box in boxes if len(box) > 1]
         if held != sorted(held):
             yield f"terms fall along the log of {name}: {held}"
-
-
-def _of_words(view: View) -> Iterator[str]:
-    picture = view.picture
-    header = "".join(text for text, _ in StatusLine().draw(view, 160, 1)[0])
-    if (count := re.search(r"writes work · (\d+) of \d+ up, (\d+) needed", header)) and int(count[1]) < int(count[2]):
-        yield f"a minority writes: {header}"
-    names = [node.name for node in picture.managers]
-    for row in view.log.rows(names, picture.voters, picture.leadership.name, view.log.last, LISTED_ENTRIES):
-        if (count := re.fullmatch(r"committed (\d+)/(\d+)", state_text(row))) and 2 * int(count[1]) <= int(count[2]):
-            yield f"entry {row.index} is listed as {count[0]}"

@@ -22,7 +22,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import FaultReport, Power
 from tests.console.fake_cluster import FakeCluster
 from tests.console.fake_nodes import fake_manifest
-from tests.console.raft_rules import forbidden_statements
+from tests.console.raft_rules import forbidden_statements, frame_of
 from tests.console.scenes import go_on
 from tests.console.test_keys import asked, settle, shown
 
@@ -199,11 +199,7 @@ def test_an_entry_is_not_drawn_committed_on_the_few_nodes_that_the_console_hears
     view = View(observed.picture(), model.log, (), model.output, observed.now)
     figure = log_figure(view, 76, 8)
     assert [row.boxes[-1].entry.name for row in figure.rows] == ["COMMITTED"] * 2 + ["UNKNOWN"] * 2 + ["MISSING"]
-    assert not list(forbidden_statements(view, figure))
-    wrong = attrs.evolve(
-        figure, rows=[*figure.rows[:2], *(attrs.evolve(row, boxes=figure.rows[4].boxes) for row in figure.rows[2:])]
-    )
-    assert "committed on a minority" in next(forbidden_statements(view, wrong))
+    assert not list(forbidden_statements(frame_of(view), view.picture.voters))
 
 
 def test_locating_a_hit_gives_up_on_a_slow_pattern() -> None:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import itertools
 import re
 
-from swarmtui.console.panes.story import _wrapped
+from swarmtui.console.panes.story import Story
+from swarmtui.console.view import View
 
 
 def test_faults_of_one_outage_count_from_its_start(observed):
@@ -61,7 +63,15 @@ def test_the_banner_names_a_term_without_a_winner(observed):
     assert observed.picture().banner.why[0] == "term 8 had no winner: n2 and n3 split the votes"
 
 
-def test_a_number_stays_with_its_unit_at_every_width():
-    parts = ["n3 killed: cluster recovered → n1 leads term 3 after 83 ms", "writes stopped for 0.9 s", "x " * 60]
-    for width in range(40, 120):
-        assert not any(re.search(r"(83|0\.9)( …)?$", row) for row in _wrapped(parts, width, 2))
+def test_what_happened_leaves_out_whole_steps_and_cuts_none(observed):
+    observed.cluster.order("kill", "n1")
+    observed.cluster.step(2.0)
+    picture, model = observed.picture(), observed.model
+    view = View(picture, model.log, (), model.output, observed.now)
+    steps = [*picture.banner.steps, *picture.banner.why]
+    for width, room in itertools.product(range(58, 120), range(2, 8)):
+        rows = ["".join(text for text, _ in row) for row in Story().rows(view, width, room)]
+        told = " ".join(re.sub("[;├│╰→]", "", " ".join(rows)).split()[1:])
+        assert len(rows) <= room
+        assert told in [" ".join(["n1 killed", *steps[:count]]).replace(";", "") for count in range(1, len(steps) + 1)]
+    assert told.endswith("voted for it")

@@ -77,13 +77,13 @@ def folded(events: Reversible[Event], limit: int) -> tuple[list[Event], dict[int
         newest = kept.setdefault(subject, event)
         if not _is_task_step(event):
             counts[id(newest)] += 1
-        elif newest.index and not event.index and newest.data["state"] == event.data["state"]:
+        elif "state" in event.data and newest.data.get("recorded") == event.data["state"]:
             kept[subject] = event  # the agent's own report, which the leader only repeats
-    return sorted(reversed(kept.values()), key=attrgetter("time")), counts
+    return sorted(kept.values(), key=attrgetter("time"), reverse=True)[::-1], counts
 
 
 def _is_task_step(event: Event) -> bool:
-    return event.kind == "task" and "state" in event.data
+    return event.kind == "task" and ("state" in event.data or "recorded" in event.data)
 
 
 def _subject(event: Event) -> tuple[object, ...]:
