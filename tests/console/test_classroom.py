@@ -71,7 +71,7 @@ def test_three_broken_nodes_are_all_named_on_a_narrow_screen(ui) -> None:
             cluster.step(1.0, writes=1)
         app.paint()
         await settle(app, pilot)
-        assert shown(app).splitlines()[2].count("✗ KILLED") == 2
+        assert max(line.count("✗ KILLED") for line in shown(app).splitlines()) == 2
         assert "n6 ✗ KILLED" in shown(app)
 
     ui(scene, size=(80, 24))

@@ -88,7 +88,7 @@ def test_output_wraps_fills_the_screen_and_stays_where_it_is_read(ui):
 def test_nothing_moves_when_a_fault_begins_and_a_dead_log_fades(ui):
     async def scene(app, cluster, pilot):
         def is_faded():
-            return any("-cell" in ink for line in app.cluster.log_grid._lines for _, ink in line)
+            return any("-faded" in ink for line in app.cluster.log_grid._lines for _, ink in line)
 
         await see(app, pilot, "[7] [7]")
         before = [widget.region for widget in app.cluster.query(LineWidget)]

@@ -21,12 +21,12 @@ def text_of(lines: Sequence[Line]) -> list[str]:
 
 def test_cards_links_and_a_wall_can_be_read_without_colours() -> None:
     leader = Card("n1", Standing.LEADER, "◆ LEADER", 3, votes=(True, True, False), tasks=(("web", ""),))
-    follower = Card("n2", Standing.FOLLOWER, "follower", 3, timer=0.6, follows="n1", link_label="voted")
+    follower = Card("n2", Standing.FOLLOWER, "follower", 3, timer=0.6, follows="n1", link_label="voted for n1")
     dead = Card("n3", Standing.DEAD, "✗ KILLED", 2, is_selected=True)
     assert text_of(cluster_rows([[leader, follower], [dead]], 49, 1, ["", "cut off"])) == [
         "┏━ n1 ━━━━━━━━┓ ╭─ n2 ────────╮ ╳ ╭╌ ▸ n3 ╌╌╌╌╌╌╮",
         "┃ ◆ LEADER    ┃ │ follower    │ ╳ ╎ ✗ KILLED    ╎",
-        "┃ votes ●●○   ┃ │ timer ▮▮▮▯▯ │ ╳ ╎             ╎",
+        "┃ won 2 votes ┃ │ timer ▮▮▮▯▯ │ ╳ ╎             ╎",
         "┃ web         ┃ │             │ ╳ ╎             ╎",
         "┗━━━━ term 3 ━┛ ╰──── term 3 ─╯ ╳ ╰╌╌╌╌ term 2 ╌╯",
         "       ┖──────── voted ╯        ╳     cut off",

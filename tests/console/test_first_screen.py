@@ -14,10 +14,13 @@ from swarmtui.console.app import ConsoleApp
 from swarmtui.console.arrangement import NODES, Needs, arrange
 from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, Layout
 from swarmtui.console.modals.text import TextPage
+from swarmtui.console.model.event_book import folded
 from swarmtui.console.model.observations import MarkSeen, NodeLost
 from swarmtui.console.model.row_filter import RowFilter
 from swarmtui.console.panes.log_figure import log_figure
+from swarmtui.console.panes.node_cards import task_words
 from swarmtui.console.view import View
+from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import FaultReport, Power
 from tests.console.fake_cluster import FakeCluster
@@ -50,9 +53,9 @@ def on_cluster(scene, managers: int, workers: int, size: tuple[int, int] = (80, 
 def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
     async def scene(app, cluster, pilot):
         lines = await after(app, cluster, pilot)
-        assert "n1 leads term 7 · writes work · 5 of 5 up, 3 needed" in lines[0]
-        assert lines[2].count("follower") == 4
-        assert lines[4].count("agent web") == 5
+        assert "n1 leads term 7 · writes work · 5 of 5 managers up" in lines[0]
+        assert lines[3].count("follower") == 4
+        assert lines[5].count("agent web") == 5
         assert sum("[7] [7] [7]" in line for line in lines) == 5
         assert "press K to kill the leader" in shown(app)
         assert [ink for _, ink in app.cluster.key_bar._lines[0]].count("key") == 8
@@ -60,6 +63,8 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
         lines = await after(app, cluster, pilot)
         assert "Try it" not in shown(app)
         assert "╳ 96 ms gap" in shown(app)
+        assert "◐ DEGRADED" in lines[0]
+        assert "won 4 votes" in shown(app)
         assert lines[7].count("voted") == 3
         assert lines[-1].split()[:5] == ["H", "heal", "R", "start", "n1"]
 
@@ -70,7 +75,7 @@ def test_a_wall_parts_the_sides_and_the_place_where_the_logs_part_stays_in_sight
     async def scene(app, cluster, pilot):
         cluster.order("partition", "n1", "n4")
         lines = await after(app, cluster, pilot, 40)
-        assert re.findall(r"n\d|╳", lines[1]) == ["n2", "n3", "n5", "╳", "n1", "n4"]
+        assert re.findall(r"n\d|╳", lines[2]) == ["n2", "n3", "n5", "╳", "n1", "n4"]
         assert re.search(r"n1 .*\[7\] !7! !7! .* ! conflicts", shown(app))
 
     ui(scene)
@@ -149,6 +154,32 @@ def test_repeated_events_share_a_row_until_the_user_scrolls(ui) -> None:
         assert app.cluster.event_stream.count == 30
 
     ui(scene)
+
+
+def test_a_task_has_one_row_of_events_which_its_own_node_reported() -> None:
+    steps = [
+        ("n1", "assigned", "a", {"recorded": "assigned"}),
+        ("n2", "started", "a", {"state": "running"}),
+        ("n1", "recorded as running", "a", {"recorded": "running"}),
+        ("n3", "started", "b", {"state": "running"}),
+        ("n1", "recorded as orphaned", "b", {"recorded": "orphaned"}),
+    ]
+    events = [
+        Event(at, node, at, "task", text, object=id, data=data) for at, (node, text, id, data) in enumerate(steps)
+    ]
+    assert folded(events, 10) == ([events[1], events[4]], {})
+
+
+def test_tasks_that_may_run_or_are_lost_are_named_so(observed) -> None:
+    cluster = observed.cluster
+    cluster.order("partition", "n2")
+    cluster.count_down("n2")
+    for name in ("n3", "n4", "n1"):
+        cluster.order("kill", name)
+    words = {node.name: " ".join(text for text, _ in task_words(node.tasks)) for node in observed.picture().nodes}
+    assert words["n2"].startswith("maybe agent web")
+    assert words["n1"].startswith("lost agent web")
+    assert words["n5"].startswith("agent web")
 
 
 def test_tables_are_sorted_by_keys(ui) -> None:
@@ -230,5 +261,5 @@ def test_panes_fill_the_screen_without_overlap(data, layout: Layout, width: int,
     )
     regions = arrange(needs)
     assert {NODES, active} <= regions.keys()
-    assert sum(region.area for region in regions.values()) in (width * height, width * (height - 1))  # a margin
+    assert sum(region.area for region in regions.values()) == width * height
     assert not any(one is not other and one.overlaps(other) for one in regions.values() for other in regions.values())

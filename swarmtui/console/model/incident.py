@@ -98,7 +98,7 @@ class Incident:
             parts.append(writes)
         if quorum.health is Health.NO_QUORUM:
             missing = quorum.needed - quorum.up
-            parts += [f"{missing} manager{'s' * (missing > 1)} must come back", "other tasks keep running"]
+            parts += [f"{missing} manager{'s' * (missing > 1)} must come back", "tasks keep running"]
         if self.loses_tasks and (self.slots or self.bound):
             parts.append(self._tasks(quorum))
         if quorum.health in (Health.NO_QUORUM, Health.UNKNOWN):
