@@ -98,6 +98,7 @@ class ClusterApp(ShareableApp):
         return dict(VARIABLE_DEFAULTS)
 
     def get_default_screen(self) -> ClusterScreen:
+        self.cluster.open_with(self.view())
         return self.cluster
 
     def on_load(self) -> None:
@@ -109,15 +110,10 @@ class ClusterApp(ShareableApp):
         loop = asyncio.get_running_loop()
         self._forget_signals = leave_on_signals(lambda number: loop.call_soon_threadsafe(self._leave_on_signal, number))
         self.app_resume_signal.subscribe(self, lambda _: self.action_redraw())
-        self.call_after_refresh(self._first_frame)
+        self.call_after_refresh(self.backend.start, self.observe)
         self.set_timer(FIRST_FRAME_S, self._on_first_frame)
         if self._paint_interval_s is not None:
             self.set_interval(self._paint_interval_s, self._paint_unless_flooded)
-
-    def _first_frame(self) -> None:
-        """What is known before any node was asked; the far side is asked once it is on the screen."""
-        self.paint()
-        self.call_after_refresh(self.backend.start, self.observe)
 
     def action_redraw(self) -> None:
         """After `fg` the terminal is empty, and on a shared server `wall` writes across it."""

@@ -47,6 +47,8 @@ MOVES = frozenset(("move", "page", "across", "home", "end", "next_pane", "previo
 class _Body(Container):
     """The room for the panes, which shrinks when a lesson or the bar of `--share` is mounted beside it."""
 
+    BLANK = True
+
     class Resized(Message, namespace="body"):
         pass
 
@@ -99,6 +101,7 @@ class ClusterScreen(Screen[None]):
         self._place: ListPane | NodeStrip = self.nodes
         self._lower = EVENTS  # which of output and events is shown below other panes
         self._view: View | None = None
+        self._is_show_due = False
         self._wants_nodes = False  # the user went to them
         self._arranged: Needs | None = None
         self._placed: dict[int, FramedPane] = {NODES: self.nodes, **self.panes, WRITES: self.writes, STORY: self.story}
@@ -171,8 +174,22 @@ class ClusterScreen(Screen[None]):
         if self._view is not None:
             self.show(self._view)
 
+    def _show_soon(self) -> None:
+        """Paint again after the next layout, once for all who ask until then."""
+        if not self._is_show_due:
+            self._is_show_due = self.call_after_refresh(self._show_if_due)
+
+    def _show_if_due(self) -> None:
+        self._is_show_due = False
+        self.show_again()
+
+    def open_with(self, view: View) -> None:
+        """Set the view for the first layout, so that no empty frame is laid out and painted before it."""
+        self._view = view
+
     def on_mount(self) -> None:
         self.use_layout(self.pane_layout)
+        self.show_again()
 
     def use_layout(self, layout: Layout) -> None:
         """Show it as it begins."""
@@ -183,7 +200,7 @@ class ClusterScreen(Screen[None]):
     def on_resize(self, event: events.Resize) -> None:
         self.set_class(event.size.width < WIDTH_MIN or event.size.height < HEIGHT_MIN, "-tiny")
         self._arrange()
-        self.call_after_refresh(self.show_again)
+        self._show_soon()
 
     def _arrange(self) -> None:
         """Shows the panes that belong on a screen of this size, each in its place."""
@@ -237,7 +254,7 @@ class ClusterScreen(Screen[None]):
             self.panes[number].take(self._view)
         if focus:  # now, not soon: the next key may be an order for what is chosen there
             self.set_focus(self.panes[number] if number else self.nodes)
-        self.call_after_refresh(self.show_again)
+        self._show_soon()
 
     @property
     def place(self) -> ListPane | NodeStrip:
@@ -315,7 +332,7 @@ class ClusterScreen(Screen[None]):
         for number, pane in self.panes.items():
             if pane is self.focused and number != self.active:
                 self.active = number
-        self.call_after_refresh(self.show_again)
+        self._show_soon()
 
     def on_body_resized(self) -> None:
         self._arrange()

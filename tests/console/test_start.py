@@ -67,7 +67,7 @@ def test_before_the_far_side_is_there_orders_say_so():
 def test_what_the_first_frame_needs_leaves_the_client_alone():
     code = (
         "import sys; import swarmtui.client.discovery, swarmtui.console.app, swarmtui.console.backend;"
-        "sys.exit(bool({'trio', 'cryptography', 'swarmtui.wire.rpc'} & set(sys.modules)))"
+        "sys.exit(bool({'trio', 'cryptography', 'swarmtui.wire.rpc', 'swarmtui.commands.framework.output'} & set(sys.modules)))"
     )
     assert subprocess.run([sys.executable, "-c", code]).returncode == 0
 

@@ -7,7 +7,8 @@ import pytest
 from swarmtui.commands.docker_swarm.deploy_health import STEADY_MAX_S, STUCK_S, ServiceHealth, TaskReport
 from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
 from swarmtui.commands.framework.errors import TryLater
-from swarmtui.commands.framework.output import Note, Recorder, SlotMark
+from swarmtui.commands.framework.output import Note, Recorder
+from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.docker_swarm.errors import NoLeader
 
 WEB = {"Spec": {"Mode": {"Replicated": {"Replicas": 1}}, "TaskTemplate": {}}}

@@ -11,9 +11,10 @@ from swarmtui.commands.docker_api.nodes import host_of
 from swarmtui.commands.docker_api.reads import versioned
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.inspect_json import engine_time
-from swarmtui.commands.query.listings import manager_status, natural
+from swarmtui.commands.query.listings import manager_status
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.states import NodeRole
+from swarmtui.util.natural_order import natural
 from swarmtui.version import __version__
 
 

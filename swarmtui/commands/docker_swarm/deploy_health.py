@@ -12,7 +12,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.commands.framework.output import SlotMark, SlotProgress
+from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 
 STEADY_MIN_S, STEADY_MAX_S = 1.0, 5.0  # the same tasks must run for the service's `monitor`, within these limits
 STUCK_S = 15.0  # longer than a removed service normally takes to free its ports and reservations

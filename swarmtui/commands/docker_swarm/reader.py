@@ -9,11 +9,11 @@ import trio
 from swarmtui.client.quorum import Quorum
 from swarmtui.client.status import ClusterStatus, NodeStatus
 from swarmtui.commands.framework.effects import View
-from swarmtui.commands.query.listings import natural
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import NodeState
+from swarmtui.util.natural_order import natural
 from swarmtui.wire.node_calls import Consistency, Records
 
 REST_FACTOR = 3  # a command that polls rests this many times as long as its last read took

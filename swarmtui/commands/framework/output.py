@@ -5,11 +5,12 @@ Field names are Docker's own (`ID`, `CurrentState`), since they are the keys of 
 
 from __future__ import annotations
 
-import enum
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 
 import attrs
+
+from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 
 
 @attrs.frozen
@@ -88,23 +89,6 @@ class Failure:
     """One of several targets failed; the others go on."""
 
     text: str
-
-
-class SlotMark(enum.StrEnum):
-    """How far a slot is, for its progress line."""
-
-    WAITING = "waiting"
-    MOVING = "moving"
-    RUNNING = "running"
-    FAILED = "failed"
-
-
-@attrs.frozen
-class SlotProgress:
-    name: str  # 1, 2 … of a replicated service, a node's name of a global one
-    mark: SlotMark
-    text: str  # `running`, `pending: no suitable node (…)`
-    trouble: bool = False  # the text says what went wrong: said also where there is no room for every slot
 
 
 @attrs.frozen

@@ -6,7 +6,8 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress, SlotMark
+from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress
+from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.query.convergence import Convergence
 from swarmtui.commands.query.service_health import Trouble
 from swarmtui.engine.image_pull import PULLING

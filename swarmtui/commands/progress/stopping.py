@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING
 import trio
 
 from swarmtui.commands.framework.errors import exit_code_of
-from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress, SlotMark
+from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress
+from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.datadir.layout import Layout
 
 if TYPE_CHECKING:

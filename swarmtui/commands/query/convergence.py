@@ -9,8 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import attrs
 
-from swarmtui.commands.framework.output import SlotMark, SlotProgress
-from swarmtui.commands.query.listings import natural
+from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.crashing import where_to_look
@@ -20,6 +19,7 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
 from swarmtui.objects.updates import is_only_restarted
+from swarmtui.util.natural_order import natural
 
 
 @attrs.frozen

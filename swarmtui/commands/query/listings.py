@@ -6,7 +6,6 @@ else than JSON (an indented name, a marked id), it is in the row's `cells`.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -22,6 +21,7 @@ from swarmtui.objects.jobs import job_words, run_of
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec, replicas_of
 from swarmtui.objects.states import TaskState
+from swarmtui.util.natural_order import natural
 
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
@@ -193,13 +193,6 @@ def task_listing(
 def shown_name(task: Task, node_names: Mapping[str, str]) -> str:
     """`web.2`; of a global service `agent.n6`, by the node's name where it is known."""
     return task.name_on(node_names.get(task.node_id, ""))
-
-
-def natural(text: str) -> list[tuple[int, int, str]]:
-    """A key by which web.2 sorts before web.10."""
-    return [
-        (0, int(part), "") if part.isdecimal() else (1, 0, part.lower()) for part in re.split(r"(\d+)", text) if part
-    ]
 
 
 def _service_ports(service: Service, shown: Shown) -> str:

@@ -8,14 +8,14 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.listings import number_words
+from swarmtui.commands.query.service_health import port_trouble_text
+from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import slot_ports
-from swarmtui.wire.host_calls import HostReport, PublishedPort
+from swarmtui.wire.host_calls import HostReport
 
 
 async def say_assigned_ports(context: Context) -> None:
     """Names the `PORT` of each Procfile line, which no file of the project shows."""
-    from swarmtui.commands.query.views import fetch  # loads trio, which the console's first frame does without
-
     services = (await fetch(context, "service")).services
     assigned = sorted((slot_ports(service.spec), service.name) for service in services if not service.stopped)
     if words := [f"{name} {number_words(ports)}" for ports, name in assigned if ports]:
@@ -29,12 +29,7 @@ def ports_not_yet(report: HostReport) -> list[int]:
 
 def ports_in_trouble(report: HostReport, ports: Collection[int] | None = None) -> list[str]:
     """One sentence for each port that is not as it should be; of `ports` alone, if they are given."""
-    return [port_words(one) for one in report.published if one.trouble and (ports is None or one.port in ports)]
-
-
-def port_words(port: PublishedPort) -> str:
-    """`port 8080 of web does not listen: Address already in use`."""
-    return f"port {port.port} of {port.service}{'' if port.listening else ' is not listening'}: {port.trouble}"
+    return [port_trouble_text(one) for one in report.published if one.trouble and (ports is None or one.port in ports)]
 
 
 async def say_ports_in_trouble(context: Context, ports: Collection[int]) -> None:

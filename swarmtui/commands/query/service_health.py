@@ -22,18 +22,17 @@ from typing import TYPE_CHECKING
 
 import attrs
 
-from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.query.convergence import Convergence, convergence_of, ways_on
-from swarmtui.commands.query.port_notes import port_words
 from swarmtui.objects.crashing import CrashLoop, crash_loop, ends_of, reason_of, where_to_look
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update, is_automatic_rollback
-from swarmtui.wire.host_calls import HostReport
+from swarmtui.wire.host_calls import HostReport, PublishedPort
 
-if TYPE_CHECKING:  # it loads trio, which the console's first frame does not wait for
+if TYPE_CHECKING:  # the console's first frame does not wait for trio and the command framework
+    from swarmtui.commands.framework.command import Context
     from swarmtui.commands.query.views import Tables
 
 _ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")  # Docker does not say why that task failed
@@ -122,6 +121,11 @@ def why_behind(service: Service, own: Iterable[Task], standing: Convergence) -> 
     return "; ".join(filter(None, [*standing.stuck, last]))
 
 
+def port_trouble_text(port: PublishedPort) -> str:
+    """`port 8080 of web is not listening: Address already in use`."""
+    return f"port {port.port} of {port.service}{'' if port.listening else ' is not listening'}: {port.trouble}"
+
+
 def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Trouble]:
     """One for each port that is to be listened to and cannot be. What is never listened to, as UDP, is no trouble."""
     forwarded = {
@@ -131,7 +135,7 @@ def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Troub
         if port.protocol == "tcp"
     }
     return [
-        Trouble(one.service, Kind.UNREACHABLE, port_words(one), "free it, or publish another one")
+        Trouble(one.service, Kind.UNREACHABLE, port_trouble_text(one), "free it, or publish another one")
         for one in report.published
         if one.trouble and not one.listening and (one.service, one.port) in forwarded
     ]

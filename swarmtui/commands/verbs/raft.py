@@ -9,11 +9,11 @@ import trio
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, exit_code_of
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row
-from swarmtui.commands.query.listings import natural
 from swarmtui.commands.query.targets import resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
+from swarmtui.util.natural_order import natural
 from swarmtui.wire.node_calls import (
     LOG_RANGE_MAX,
     GetStatus,

@@ -10,7 +10,8 @@ import attrs
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
-from swarmtui.commands.framework.output import Column, Listing, Note, Progress, Row, SlotMark, SlotProgress
+from swarmtui.commands.framework.output import Column, Listing, Note, Progress, Row
+from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.verbs.members import DETACH

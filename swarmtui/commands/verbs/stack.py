@@ -24,11 +24,11 @@ from swarmtui.commands.framework.effects import Effect, View, ending_services
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
-from swarmtui.commands.query.listings import natural
 from swarmtui.commands.query.views import show_tables
 from swarmtui.commands.verbs.service import GOES_ON, show_services
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.stacks import check_stack_name, stack_of
+from swarmtui.util.natural_order import natural
 
 COLUMNS = (Column("NAME", "Name"), Column("SERVICES", "Services"))
 STACK = positional("stack", reader=check_stack_name, completes=Completes.STACK)

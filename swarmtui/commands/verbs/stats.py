@@ -12,11 +12,12 @@ from swarmtui.commands.framework.command import Arguments, Command, Completes, C
 from swarmtui.commands.framework.docker_text import human_bytes, short_id
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.listing_options import NO_TRUNC
-from swarmtui.commands.query.listings import natural, shown_name
+from swarmtui.commands.query.listings import shown_name
 from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, resolve
 from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
+from swarmtui.util.natural_order import natural
 
 if TYPE_CHECKING:
     from swarmtui.agent.processes.usage import Usage

@@ -22,7 +22,8 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.errors import TryLater, exit_code_of
-from swarmtui.commands.framework.output import Note, ProgressLine, SlotMark
+from swarmtui.commands.framework.output import Note, ProgressLine
+from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.machine.silent_tasks import silent_tasks
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line

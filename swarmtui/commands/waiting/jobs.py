@@ -6,7 +6,8 @@ from collections.abc import Mapping
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Note, Progress, SlotMark, SlotProgress
+from swarmtui.commands.framework.output import Note, Progress
+from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STILL_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, ends_of, where_to_look

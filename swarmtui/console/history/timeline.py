@@ -98,9 +98,9 @@ class Timeline:
             chunk, self._fold_s = Chunk(self._model, moment, self._shift), 0.0
             self._chunks.append(chunk)
         chunk.add(moment, observation)
-        began = time.thread_time()
+        began = time.perf_counter()
         self._model.fold(observation, moment - chunk.shift)
-        self._fold_s += time.thread_time() - began
+        self._fold_s += time.perf_counter() - began
         if isinstance(observation, EventSeen):
             self._index(chunk, moment, observation.event)
         elif isinstance(observation, OpeningSeen) or (

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import zip_longest
+
 from rich.segment import Segment
 from rich.style import Style
 from textual.geometry import Region, Size
@@ -32,6 +34,9 @@ class LineWidget(Widget):
         self._strips: dict[tuple[Line, bool], Strip] = {}
         self._inks: dict[str, Style] = {}
         self._base: Style | None = None
+        self._drawn_size = Size()
+        self._cursor: int | None = None
+        self._was_place = False
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         """The lines to show, at most `height` of them. Overridden by each pane."""
@@ -52,19 +57,20 @@ class LineWidget(Widget):
 
     def show_lines(self, lines: list[Line]) -> None:
         """Repaint the lines that differ from those on the screen."""
-        width, height = self.size
-        old, old_cursor = self._lines, getattr(self, "_cursor", None)
-        cursor = self.cursor_line()
-        focus = self.is_place
-        self._lines, self._cursor = lines, cursor
-        changed = [
-            y for y in range(max(len(lines), len(old))) if y >= len(lines) or y >= len(old) or lines[y] != old[y]
-        ]
-        if cursor != old_cursor or focus != getattr(self, "_had_focus", None):
-            changed.extend(y for y in (cursor, old_cursor) if y is not None)
-        self._had_focus = focus
+        old, old_cursor, was_place = self._lines, self._cursor, self._was_place
+        self._keep(lines)
+        changed = {y for y, (before, now) in enumerate(zip_longest(old, lines)) if before != now}
+        if self._cursor != old_cursor or self.is_place != was_place:
+            changed.update(y for y in (self._cursor, old_cursor) if y is not None)
+        width, height = self._drawn_size
         if changed:
-            self.refresh(*(Region(0, y, width, 1) for y in sorted(set(changed)) if y < height))
+            self.refresh(*(Region(0, y, width, 1) for y in sorted(changed) if y < height))
+
+    def _keep(self, lines: list[Line]) -> None:
+        if (size := self.size) != self._drawn_size:
+            self._strips.clear()
+        self._lines, self._drawn_size = lines, size
+        self._cursor, self._was_place = self.cursor_line(), self.is_place
 
     def redraw(self) -> None:
         """Show the last view again: after a key that changed what is selected or how it is shown."""
@@ -75,8 +81,15 @@ class LineWidget(Widget):
         """The spans of line `y`, ending with the one at `x`: what a click there has hit."""
         return spans_up_to(self._lines[y], x) if 0 <= y < len(self._lines) else ()
 
+    def render_lines(self, crop: Region) -> list[Strip]:
+        """Draw for a new size now: Textual's Resize message only comes after a frame has been painted."""
+        size = self.size
+        if size and size != self._drawn_size:
+            self._keep(self._lines if self.view is None else self.draw(self.view, *size)[: size.height])
+        return super().render_lines(crop)
+
     def render_line(self, y: int) -> Strip:
-        width = self.size.width
+        width = self._drawn_size.width
         style = self._base
         if style is None:  # asking Textual costs more than drawing the line
             style = self._base = self.rich_style
@@ -122,10 +135,7 @@ class LineWidget(Widget):
         self._base = None
 
     def on_resize(self) -> None:
-        self._strips.clear()
-        self._lines = []
         self.redraw()
-        self.refresh()
 
     def get_content_width(self, container: Size, viewport: Size) -> int:
         return container.width

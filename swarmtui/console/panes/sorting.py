@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar
 
-from swarmtui.commands.query.listings import natural
 from swarmtui.console.drawing.ink import Span
+from swarmtui.util.natural_order import natural
 
 Row = TypeVar("Row")
 SortValues = Mapping[str, str | float]

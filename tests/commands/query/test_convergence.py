@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.commands.deploy.apply_file import ended_services
-from swarmtui.commands.framework.output import SlotMark
+from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.service_health import trouble_of
 from swarmtui.commands.query.views import Tables
