@@ -1,9 +1,10 @@
 """What the console costs: first frame, processor time at 1,000 events a second while it records, and how soon a key is answered.
 
-    python -m tests.bench.console_cost [events a second] [seconds]
+    python -m tests.bench.console_cost [events a second] [seconds] [--beside CHECKOUT]
 
 Runs the real application in a terminal of its own (a pty of 160x48), on a scripted cluster that is fed from within the same
-process, so its own cost of making events is counted too.
+process, so its own cost of making events is counted too. With `--beside`, another checkout of swarmtui takes turns with this one.
+Figures are medians of three rounds.
 """
 
 from __future__ import annotations
@@ -31,6 +32,7 @@ ROOT = Path(__file__).parents[2]
 COLUMNS, ROWS = 160, 48
 HELP_TEXT = b"Keys and symbols"
 KEYS_PRESSED = 10
+ROUNDS = 3
 
 
 def child(rate: float, seconds: float, report: Path) -> None:
@@ -79,7 +81,7 @@ def child(rate: float, seconds: float, report: Path) -> None:
 class Terminal:
     """A pty with the application in it."""
 
-    def __init__(self, arguments: list[str]) -> None:
+    def __init__(self, checkout: Path, arguments: list[str]) -> None:
         self.began = time.monotonic()
         main, side = pty.openpty()
         fcntl.ioctl(side, termios.TIOCSWINSZ, struct.pack("HHHH", ROWS, COLUMNS, 0, 0))
@@ -88,19 +90,19 @@ class Terminal:
             "TERM": "xterm-256color",
             "COLORTERM": "truecolor",
             "LANG": "C.UTF-8",
-            "PYTHONPATH": str(ROOT),
+            "PYTHONPATH": str(checkout),
         }
+        environment.pop("PYTHONDONTWRITEBYTECODE", None)  # or the first frame includes compiling
         self.process = subprocess.Popen(
-            [sys.executable, __file__, "--child", *arguments],
+            [sys.executable, checkout / Path(__file__).relative_to(ROOT), "--child", *arguments],
             stdin=side,
             stdout=side,
             stderr=side,
             env=environment,
-            cwd=ROOT,
+            cwd=checkout,
         )
         os.close(side)
         self.main = main
-        self.bytes_read = 0
 
     def until(self, text: bytes, limit_s: float) -> float:
         """Seconds until the text has come out."""
@@ -108,7 +110,6 @@ class Terminal:
         while time.monotonic() - began < limit_s:
             if select.select([self.main], [], [], 0.05)[0]:
                 piece = os.read(self.main, 65536)
-                self.bytes_read += len(piece)
                 seen = seen[-2000:] + piece
                 if text in seen:
                     return time.monotonic() - began
@@ -119,21 +120,16 @@ class Terminal:
         while (left := until - time.monotonic()) > 0:
             if select.select([self.main], [], [], left)[0]:
                 try:
-                    self.bytes_read += len(os.read(self.main, 65536))
+                    os.read(self.main, 65536)
                 except OSError:  # EIO: it has ended, as Linux says it
                     return
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("rate", type=float, nargs="?", default=1000.0, help="events a second (1000)")
-    parser.add_argument("seconds", type=float, nargs="?", default=10.0, help="for how long (10)")
-    arguments = parser.parse_args()
-    rate, seconds = arguments.rate, arguments.seconds
+def measure(checkout: Path, rate: float, seconds: float) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as folder:
         report = Path(folder) / "report.json"
-        terminal = Terminal([str(rate), str(seconds), str(report)])
-        terminal.until(b"up, 3 needed", 30)
+        terminal = Terminal(checkout, [str(rate), str(seconds), str(report)])
+        terminal.until(b"HEALTHY", 30)
         first_frame = time.monotonic() - terminal.began
         answers = []
         for _ in range(KEYS_PRESSED):
@@ -148,20 +144,33 @@ def main() -> None:
         watched_s = time.monotonic() - since
         watching = (sum(process.cpu_times()[:2]) - used) / watched_s if watched_s > 1 else float("nan")
         terminal.drain(max(0.0, first_frame + seconds + 1.0 - (time.monotonic() - terminal.began)))
-        written = terminal.bytes_read
         os.write(terminal.main, b"q")
         terminal.drain(1.0)
-        status = terminal.process.wait(10)
+        assert terminal.process.wait(10) == 0
         found = json.loads(report.read_text())
-    print(f"first frame after        {first_frame * 1000:6.0f} ms, from starting the interpreter (budget 700)")
-    print(f"observations             {found['events'] / seconds:6.0f} a second for {seconds:.0f} s")
-    print(f"processor time           {found['cpu'] * 100:6.1f} % of a core (budget 30), with the help opened ten times")
-    print(f"  while no key is pressed{watching * 100:6.1f} %")
-    print(
-        f"a key is answered after  {statistics.median(answers) * 1000:6.0f} ms in the median, {max(answers) * 1000:.0f} at worst (budget 100)"
-    )
-    print(f"written to the terminal  {written / 1024 / seconds:6.0f} KiB a second")
-    print(f"memory                   {found['rss_kb'] / 1024:6.0f} MiB at most; exit status {status}")
+    return {
+        "first frame with data, from starting Python (ms)": first_frame * 1000,
+        "CPU, with the help opened ten times (% of a core)": found["cpu"] * 100,
+        "CPU, with no key pressed (% of a core)": watching * 100,
+        "response to a key, median (ms)": statistics.median(answers) * 1000,
+        "response to a key, worst (ms)": max(answers) * 1000,
+        "peak memory (MiB)": found["rss_kb"] / 1024,
+    }
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("rate", type=float, nargs="?", default=1000.0, help="events a second (1000)")
+    parser.add_argument("seconds", type=float, nargs="?", default=10.0, help="for how long (10)")
+    parser.add_argument("--beside", type=Path, metavar="CHECKOUT", help="the baseline, such as a release's checkout")
+    arguments = parser.parse_args()
+    checkouts = [ROOT, *([arguments.beside.resolve()] if arguments.beside else [])]
+    rounds = [[measure(one, arguments.rate, arguments.seconds) for one in checkouts] for _ in range(ROUNDS)]
+    print(f"{'':50}{'this':>9}" + (f"{'baseline':>9}{'ratio':>9}" if arguments.beside else ""))
+    for name in rounds[0][0]:
+        medians = [statistics.median(run[name] for run in runs) for runs in zip(*rounds, strict=True)]
+        ratio = f"{medians[0] / medians[1]:9.2f}" if arguments.beside else ""
+        print(f"{name:50}" + "".join(f"{median:9.1f}" for median in medians) + ratio)
 
 
 if __name__ == "__main__":

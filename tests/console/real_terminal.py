@@ -20,7 +20,8 @@ _ON_ITS_TERMINAL = "import os, sys; os.login_tty(0); os.execv(sys.executable, [s
 
 
 class RealTerminal:
-    def __init__(self, descriptor: int, columns: int, rows: int) -> None:
+    def __init__(self, descriptor: int, pid: int, columns: int, rows: int) -> None:
+        self.pid = pid
         self.bytes_read = 0
         self._descriptor = descriptor
         self._screen = pyte.Screen(columns, rows)
@@ -33,6 +34,11 @@ class RealTerminal:
                 self.bytes_read += len(data)
                 self._stream.feed(data)
         return "\n".join(self._screen.display)
+
+    def discard(self) -> None:
+        """For long benchmarks: read what has come without the cost of emulating it."""
+        while select.select([self._descriptor], [], [], 0)[0]:
+            os.read(self._descriptor, 65536)
 
     def seconds_until(self, keys: str, text: str) -> float:
         """For benchmarks: the time from typing until the bytes arrive that put this text on the screen."""
@@ -71,7 +77,7 @@ def on_terminal(
     process = subprocess.Popen(argv, stdin=side, cwd=cluster.directory, env=environment)
     os.close(side)
     try:
-        yield RealTerminal(main, columns, rows)
+        yield RealTerminal(main, process.pid, columns, rows)
     finally:
         os.close(main)
         process.terminate()
