@@ -52,7 +52,7 @@ class Connections:
         self.nursery = nursery
         self._role = credentials.identity.role
         self._roster = Roster(directory, manifest, credentials, nursery)
-        self.host = HostClient(directory, credentials, nursery)
+        self.host = HostClient(directory, credentials, nursery, lambda: self.manifest)
         self.versions = VersionCheck(directory)
         self.suspects = Suspects(nursery, self.ask)
         self.leader = ""  # the name of whoever led when we last heard

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from pathlib import Path
 
 import trio
@@ -11,10 +11,12 @@ from swarmtui.client.arguments import as_names
 from swarmtui.client.compatibility import VersionCheck
 from swarmtui.client.errors import ClientError, NoHost, NotReached, Refused, Unknown
 from swarmtui.client.links import Link
+from swarmtui.client.targets import Names, resolve_end, resolve_sides
 from swarmtui.datadir.host_info import HostInfo, running_host
 from swarmtui.objects.identifiers import new_id
-from swarmtui.objects.manifest import NodeEntry
+from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import HOLD_S
+from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import HOST_ID, Credentials
 from swarmtui.wire.host_calls import (
@@ -26,10 +28,12 @@ from swarmtui.wire.host_calls import (
     HostReport,
     MakeNode,
     MoveNode,
+    PowerAction,
     PowerNode,
     ReadJournal,
     SetLink,
     SetPace,
+    SetTraffic,
     ShutDown,
     Undo,
 )
@@ -45,8 +49,13 @@ class HostClient:
     """`cluster.host`: control node processes and inject faults. Commands return a one-line message, and raise NoHost if
     the cluster is not running."""
 
-    def __init__(self, directory: Path, credentials: Credentials, nursery: trio.Nursery) -> None:
+    read_names: Callable[[], Awaitable[Names]]  # set by `ReplicatedState`, whose status needs this client first
+
+    def __init__(
+        self, directory: Path, credentials: Credentials, nursery: trio.Nursery, manifest: Callable[[], Manifest]
+    ) -> None:
         self._directory = directory
+        self._manifest = manifest
         self._nursery = nursery
         self._versions = VersionCheck(directory)
         self._link = Link("the host", HOST_ID, self._address, credentials, nursery)
@@ -66,15 +75,25 @@ class HostClient:
         assert isinstance(answer, HostReport)
         return answer
 
-    async def power(self, node: str, action: str, for_s: float | None = None, *, order: str = "") -> str:
-        """Kill, stop, start, restart, pause or resume a node, by name. The console shows calls with the same `order`
-        as one incident."""
+    async def power(self, node: str, action: PowerAction, for_s: float | None = None, *, order: str = "") -> str:
+        """Kill, stop, start, restart, pause or resume a node, given by name, ID or role, such as `leader`. The console
+        shows calls with the same `order` as one incident."""
+        if not self._are_nodes([node]):
+            end = resolve_end(node, await self.read_names())
+            if end.kind is not EndKind.NODE:
+                raise Refused("host", f"{end} is not a node; use cluster.tasks.signal for services and tasks")
+            node = end.name
         return await self._order(PowerNode(node, action, for_s, order))
 
     async def partition(self, groups: Sequence[Sequence[str]], for_s: float | None = None) -> str:
-        """Split the network into isolated groups of nodes. Unlisted nodes join the last group, or form a second group
-        if only one is given. The partition heals after `for_s` seconds, if given."""
-        return await self._order(CutLinks(tuple(as_names("each group", group) for group in groups), for_s))
+        """Split the network into isolated groups of nodes, or of services and tasks. Those that are not listed join
+        the last group, or form a second group if only one is given. The partition heals after `for_s` seconds, if
+        given. `report().faults` tells what it misses."""
+        sides = await self._sides([as_names("each group", group) for group in groups])
+        if any(end.kind is EndKind.SERVICE for side in sides for end in side):
+            rule = TrafficRule(sides if len(sides) > 1 else (*sides, ()), has_rest=True)
+            return await self._order(SetTraffic(rule, for_s))
+        return await self._order(CutLinks(tuple(tuple(end.name for end in side) for side in sides), for_s))
 
     async def link(
         self,
@@ -88,9 +107,24 @@ class HostClient:
         loss: float = 0.0,
         for_s: float | None = None,
     ) -> str:
-        """Cut the link between two nodes, or add delay or loss (0 to 1). Affects both directions unless `one_way` is
-        set."""
-        return await self._order(SetLink(source, target, one_way, cut, delay_ms, jitter_ms, loss, for_s))
+        """Cut the link between two nodes, or two services or tasks, or add delay. Between nodes it can also add
+        loss (0 to 1). Affects both directions unless `one_way` is set."""
+        (one,), (other,) = sides = await self._sides([[source], [target]])
+        if one.kind is EndKind.NODE:
+            return await self._order(SetLink(one.name, other.name, one_way, cut, delay_ms, jitter_ms, loss, for_s))
+        if loss:
+            raise Refused("host", "loss applies only to the nodes' own traffic; use a delay or a cut between services")
+        rule = TrafficRule(sides, None if cut else Delay(delay_ms, jitter_ms), one_way)
+        return await self._order(SetTraffic(rule, for_s))
+
+    async def _sides(self, sides: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
+        if self._are_nodes([word for side in sides for word in side]):
+            return tuple(tuple(End(EndKind.NODE, word) for word in side) for side in sides)
+        return resolve_sides(sides, await self.read_names())
+
+    def _are_nodes(self, words: Sequence[str]) -> bool:
+        """Names of nodes need no lookup, which takes a second while some nodes are silent."""
+        return {node.name for node in self._manifest().nodes}.issuperset(words)
 
     async def pace(
         self, factor: float | None = None, *, steps: int = 0, for_s: float | None = None, hold: bool = False
@@ -129,8 +163,14 @@ class HostClient:
         return await self._order(MoveNode(node, address))
 
     async def heal(self, nodes: Sequence[str] = ()) -> str:
-        """Undo all link faults, pauses and kills, or only those of the given nodes."""
-        return await self._order(Heal(as_names("nodes", nodes)))
+        """Undo all link faults, pauses and kills, or only those of the given nodes, services and tasks."""
+        words = as_names("nodes", nodes)
+        if self._are_nodes(words):
+            return await self._order(Heal(words))
+        names = await self.read_names()
+        ends = [resolve_end(word, names) for word in words]
+        services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
+        return await self._order(Heal(tuple(end.name for end in ends if end.kind is EndKind.NODE), services))
 
     async def undo(self) -> str:
         """Undo the most recent fault."""

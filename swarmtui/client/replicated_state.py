@@ -11,10 +11,11 @@ from swarmtui.client.following import Pauses, follow_records
 from swarmtui.client.hedged_requests import HedgedRequest
 from swarmtui.client.leader_finder import LeaderFinder
 from swarmtui.client.status import ClusterStatus, gather_status
+from swarmtui.client.targets import Names
 from swarmtui.client.writes import Writes
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction
-from swarmtui.objects.records import KeyValue
+from swarmtui.objects.records import KeyValue, Service, Task
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import (
     Consistency,
@@ -40,6 +41,7 @@ class ReplicatedState:
 
     def __init__(self, connections: Connections) -> None:
         self.connections = connections
+        connections.host.read_names = self.names
         self._writes = Writes(self.connections, LeaderFinder(self.connections))
 
     async def propose(self, *transactions: Transaction, timeout_s: float = PROPOSE_TIMEOUT_S) -> tuple[Outcome, ...]:
@@ -109,6 +111,13 @@ class ReplicatedState:
     async def status(self) -> ClusterStatus:
         """Everybody asked side by side, 300 ms each: what `swarmtui status` shows."""
         return (await self.status_with_sources())[0]
+
+    async def names(self) -> Names:
+        """What `targets.resolve` needs. While no manager answers, only the nodes are known."""
+        status, records, _ = await self.status_with_sources()
+        found = () if records is None else records.records
+        services = tuple(record for record in found if isinstance(record, Service))
+        return Names(status, services=services, tasks=tuple(record for record in found if isinstance(record, Task)))
 
     async def status_with_sources(self) -> tuple[ClusterStatus, Records | None, HostReport | None]:
         """`status`, the nodes, services and tasks that it was made from, and the host's report; None for what did not come."""

@@ -35,6 +35,7 @@ from swarmtui.wire.host_calls import (
     ReadJournal,
     SetLink,
     SetPace,
+    SetTraffic,
     ShutDown,
     Undo,
 )
@@ -81,6 +82,8 @@ class Answers:
                 return self._order(lambda: power.cut(call))
             case SetLink():
                 return self._order(lambda: power.set_link(call))
+            case SetTraffic():
+                return self._order(lambda: power.set_traffic(call))
             case SetPace():
                 return self._order(lambda: power.set_pace(call))
             case HoldPace():

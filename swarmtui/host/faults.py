@@ -7,17 +7,20 @@ A fault of the power (kill, pause, stop) names one node. A fault of links holds,
 enforce; both ends of a cut enforce it, a delay or a loss is the sender's. What is in force between two nodes is the sum:
 cut if any fault cuts, and the delay, jitter and loss of the latest fault that sets them.
 
+Every network fault also has a `TrafficRule`, which the host applies to tasks. A fault between services has only that.
+
 Pure: every method returns a new table. Times come from the caller, in seconds since the epoch.
 """
 
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import attrs
 
 from swarmtui.objects.slow_motion import PACE_MAX
+from swarmtui.objects.traffic import NODE_ROLES, Delay, End, EndKind, TrafficRule
 from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import DELAY_MS_MAX, LinkFault
 
@@ -72,6 +75,20 @@ class Fault:
     """The sides of a partition, as far as they are not healed; on the last are all nodes that were not named."""
     pace: float = 1.0
     order: str = ""
+    between_services: TrafficRule | None = None
+
+    @property
+    def traffic(self) -> TrafficRule | None:
+        """What this fault does to tasks; None unless it is a network fault."""
+        if not self.wires:
+            return self.between_services
+        if self.kind is FaultKind.PARTITION:
+            return TrafficRule(_node_sides(self.groups))
+        first = self.wires[0]
+        sides = _node_sides([[first.source], [first.target]])
+        if self.kind is FaultKind.CUT:
+            return TrafficRule(sides, one_way=not first.cut_in)
+        return TrafficRule(sides, Delay(first.delay_ms, first.jitter_ms), one_way=len(self.wires) == 1)
 
     @property
     def until(self) -> float | None:
@@ -90,6 +107,22 @@ class Fault:
         groups = tuple(tuple(name for name in group if name not in gone) for group in self.groups)
         text = f"{self.text}, healed: {' '.join(sorted(gone))}"
         return attrs.evolve(self, wires=wires, nodes=nodes, groups=groups, text=text)
+
+    def without_services(self, healed: Sequence[End], services: Collection[str]) -> Fault | None:
+        """This fault once these services and slots are healed; None if it then separates none of `services`."""
+        rule = self.between_services
+        if rule is None:
+            return self
+        gone = [end for end in healed if _concerns(rule, end)]
+        if not gone:
+            return self
+        sides = tuple(tuple(end for end in side if not any(one.includes(end) for one in gone)) for side in rule.sides)
+        rule = attrs.evolve(rule, sides=sides, healed=(*rule.healed, *gone))
+        listed = {end.name for end in (*rule.healed, *(end for side in sides for end in side)) if not end.slot}
+        has_last = bool(sides[-1]) or (rule.has_rest and not listed.issuperset(services))
+        if sum(map(bool, sides[:-1])) + has_last < 2:
+            return None
+        return attrs.evolve(self, between_services=rule, text=f"{self.text}, healed: {' '.join(map(str, gone))}")
 
     def joined_by(self, name: str) -> Fault:
         """This fault once there is a new node: on the side of a partition where all are that were not named."""
@@ -168,22 +201,29 @@ class FaultTable:
     ) -> FaultTable:
         """Frames from source to target, and back unless `one_way`, are delayed and lost."""
         self._pair(source, target)
-        if not 0.0 <= loss <= 1.0:
-            raise InvalidFault(f"invalid loss {loss:.0%}: must be between 0% and 100%")
-        for what, value in (("delay", delay_ms), ("jitter", jitter_ms)):
-            if not 0.0 <= value <= DELAY_MS_MAX:
-                raise InvalidFault(f"invalid {what} {value:g} ms: must be between 0 and {DELAY_MS_MAX:g} ms")
-        if not (delay_ms or jitter_ms or loss):
-            raise InvalidFault("a link fault needs a delay, a jitter or a loss")
+        amounts = _checked_amounts(delay_ms, jitter_ms, loss)
 
         def shaped(one: str, other: str) -> Wire:
             return Wire(one, other, delay_ms=delay_ms, jitter_ms=jitter_ms, loss=loss)
 
         wires = [shaped(source, target)] + ([] if one_way else [shaped(target, source)])
-        words = [f"delay={delay_ms:g}ms"] * bool(delay_ms) + [f"jitter={jitter_ms:g}ms"] * bool(jitter_ms)
-        words += [f"loss={loss * 100:g}%"] * bool(loss)
-        text = f"link {source} {target}" + (" --one-way " if one_way else " ") + " ".join(words)
+        text = f"link {source} {target}" + (" --one-way " if one_way else " ") + amounts
         return self._with(FaultKind.LINK, text, now, for_s, self._sorted({source, target}), wires)
+
+    def between_services(self, rule: TrafficRule, now: float, for_s: float | None = None) -> FaultTable:
+        """A partition, cut or link whose ends are services and slots."""
+        _check_sides(rule)
+        sides = [" ".join(map(self._word, side)) or "other tasks" for side in rule.sides]
+        one_way = ["--one-way"] * rule.one_way
+        if rule.has_rest:
+            kind, words = FaultKind.PARTITION, [" / ".join(sides)]
+        elif rule.delay is None:
+            kind, words = FaultKind.CUT, [*sides, *one_way]
+        else:
+            amounts = _checked_amounts(rule.delay.delay_ms, rule.delay.jitter_ms)
+            kind, words = FaultKind.LINK, [*sides, *one_way, amounts]
+        table = self._with(kind, " ".join([kind, *words]), now, for_s, ())
+        return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], between_services=rule)))
 
     def paced(self, pace: float, now: float, for_s: float | None = None) -> FaultTable:
         """Slow motion of all nodes, in place of any earlier one: one undo is back at full speed."""
@@ -209,6 +249,11 @@ class FaultTable:
         if not healed:
             return attrs.evolve(self, faults=())
         left = (fault.without(healed) for fault in self.faults)
+        return attrs.evolve(self, faults=tuple(fault for fault in left if fault is not None))
+
+    def heal_services(self, healed: Sequence[End], services: Collection[str]) -> FaultTable:
+        """Without the faults of some services and slots. `services` are the names of all that exist."""
+        left = (fault.without_services(healed, services) for fault in self.faults)
         return attrs.evolve(self, faults=tuple(fault for fault in left if fault is not None))
 
     def expire(self, now: float) -> FaultTable:
@@ -267,7 +312,8 @@ class FaultTable:
 
     def reports(self) -> tuple[FaultReport, ...]:
         return tuple(
-            FaultReport(f.id, f.kind.value, f.text, f.since, f.until, f.nodes, f.pace, f.order) for f in self.faults
+            FaultReport(f.id, f.kind.value, f.text, f.since, f.until, f.nodes, f.pace, f.order, f.traffic)
+            for f in self.faults
         )
 
     def links(self, ids: Mapping[str, str]) -> dict[str, tuple[LinkFault, ...]]:
@@ -305,6 +351,10 @@ class FaultTable:
         if name not in self.nodes:
             raise InvalidFault(f"no such node: {name}; the nodes are {' '.join(self.nodes)}")
 
+    def _word(self, end: End) -> str:
+        """As a command would have to name it."""
+        return f"service/{end}" if str(end) in (*self.nodes, *NODE_ROLES) else str(end)
+
     def _pair(self, source: str, target: str) -> None:
         self._known(source)
         self._known(target)
@@ -332,6 +382,45 @@ class FaultTable:
         else:
             whole[-1] |= rest
         return [self._sorted(group) for group in whole]
+
+
+def _node_sides(groups: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
+    return tuple(tuple(End(EndKind.NODE, name) for name in group) for group in groups)
+
+
+def _concerns(rule: TrafficRule, end: End) -> bool:
+    """Whether a task of this service or slot is on a side."""
+    named = [one for side in rule.sides for one in side]
+    if any(end.includes(one) for one in named):
+        return True
+    return not any(one.includes(end) for one in rule.healed) and (
+        rule.has_rest or any(one.includes(end) for one in named)
+    )
+
+
+def _check_sides(rule: TrafficRule) -> None:
+    ends = [end for side in rule.sides for end in side]
+    if rule.is_between_nodes:
+        raise InvalidFault("one fault names either nodes, or services and tasks")
+    if twice := [end for end in ends if ends.count(end) > 1]:
+        raise InvalidFault(f"{twice[0]} is named twice; it can only be on one side")
+    if rule.has_rest and (len(rule.sides) < 2 or not all(rule.sides[:-1])):
+        raise InvalidFault("a partition needs services or tasks on each side")
+    if not rule.has_rest and [len(side) for side in rule.sides] != [1, 1]:
+        raise InvalidFault("a link has two ends")
+
+
+def _checked_amounts(delay_ms: float, jitter_ms: float, loss: float = 0.0) -> str:
+    """The settings of a link, as the command takes them."""
+    if not 0.0 <= loss <= 1.0:
+        raise InvalidFault(f"invalid loss {loss:.0%}: must be between 0% and 100%")
+    for what, value in (("delay", delay_ms), ("jitter", jitter_ms)):
+        if not 0.0 <= value <= DELAY_MS_MAX:
+            raise InvalidFault(f"invalid {what} {value:g} ms: must be between 0 and {DELAY_MS_MAX:g} ms")
+    if not (delay_ms or jitter_ms or loss):
+        raise InvalidFault("a link fault needs a delay, a jitter or a loss")
+    words = [f"delay={delay_ms:g}ms"] * bool(delay_ms) + [f"jitter={jitter_ms:g}ms"] * bool(jitter_ms)
+    return " ".join(words + [f"loss={loss * 100:g}%"] * bool(loss))
 
 
 def _cut_off(one: str, other: str) -> list[Wire]:

@@ -35,6 +35,7 @@ from swarmtui.host.feed import Feed
 from swarmtui.host.forking.spawning import ForkServer, Spawn
 from swarmtui.host.journal import HostJournal
 from swarmtui.host.leftovers import end_leftovers, read_processes, write_processes
+from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
@@ -87,11 +88,13 @@ class Host:
         self._fork_server = fork_server
         self._command_socket = ""
         self._find_marked = partial(find_marked, manifest.id)
+        self._network = TaskNetwork(lambda: self._feed.best)
         self.power = NodeControl(
             manifest,
             self._read_faults(),
             make_supervisor=self._make_supervisor,
             calls=self._node_client,
+            tasks=self._network,
             events=events,
             save=self._save_faults,
             grace_s=self._feed.longest_grace_s,

@@ -17,11 +17,22 @@ import trio
 
 from swarmtui.host.events import HOST_NAME, YOU, EventRing
 from swarmtui.host.faults import Fault, FaultKind, FaultTable, InvalidFault
+from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.pacing import Pacing
 from swarmtui.host.supervisor import STOP_GRACE_S, NodeSupervisor, NotReached, PowerRefused
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import PACE_LIMIT_S, stepped
-from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, CutLinks, FaultReport, Heal, Power, PowerNode, SetLink, SetPace
+from swarmtui.wire.host_calls import (
+    CONNECTION_DRAIN_S,
+    CutLinks,
+    FaultReport,
+    Heal,
+    Power,
+    PowerNode,
+    SetLink,
+    SetPace,
+    SetTraffic,
+)
 from swarmtui.wire.node_calls import LinkFault, SetLinkFaults
 
 PUSH_LIMIT_S = 1.0  # an order about links answers after this even if a node has not confirmed it
@@ -52,6 +63,7 @@ class NodeControl:
         *,
         make_supervisor: Callable[[NodeEntry, Callable[[str], SetLinkFaults]], NodeSupervisor],
         calls: LinkCalls,
+        tasks: TaskNetwork,
         events: EventRing,
         save: Callable[[FaultTable], None],
         grace_s: Callable[[str], float] = lambda node_id: STOP_GRACE_S,
@@ -65,6 +77,8 @@ class NodeControl:
         self._nursery: trio.Nursery | None = None
         self._scopes: dict[str, trio.CancelScope] = {}  # of who is told about its links, by name
         self._calls = calls
+        self._tasks = tasks
+        tasks.set_faults(table.faults)
         self._events = events
         self._save = save
         self._grace_s = grace_s
@@ -82,7 +96,7 @@ class NodeControl:
 
     def faults(self) -> tuple[FaultReport, ...]:
         self._now()
-        return self._table.reports()
+        return tuple(map(self._tasks.with_findings, self._table.reports()))
 
     def _now(self) -> float:
         """The time of day. If the clock was set, the faults in force move with it: `--for 30s` means 30 s that pass."""
@@ -197,6 +211,12 @@ class NodeControl:
             )
         return await self._break(table)
 
+    async def set_traffic(self, order: SetTraffic) -> str:
+        """Partition, cut or delay between services. Raises InvalidFault."""
+        self._table.between_services(order.rule, self._now(), order.for_s)  # an invalid rule is refused as such
+        await self._tasks.prepare(order.rule)
+        return await self._break(self._table.between_services(order.rule, self._now(), order.for_s))
+
     async def set_pace(self, order: SetPace) -> str:
         """Slow motion. Raises InvalidFault."""
         pace = stepped(self._table.pace if order.factor is None else order.factor, order.steps)
@@ -217,12 +237,15 @@ class NodeControl:
         self._set(self._table.at_full_speed(), why)
 
     async def heal(self, order: Heal) -> str:
-        """Every fault, or every fault of some nodes. Nodes that ended by themselves are started too."""
-        names = [self._supervisor(name).node.name for name in order.nodes] or list(self.supervisors)
+        """Every fault, or every fault of some nodes, services and slots. Nodes that ended by themselves are started too."""
+        is_all = not (order.nodes or order.services)
+        names = list(self.supervisors) if is_all else [self._supervisor(name).node.name for name in order.nodes]
         unordered = [name for name in names if self.supervisors[name].power in UNORDERED]
-        healed = self._table.heal(order.nodes and names)
+        healed = self._table.heal() if is_all else self._table.heal(names) if names else self._table
+        healed = healed.heal_services(order.services, self._tasks.services())
+        named = " ".join([*names, *map(str, order.services)])
         changed = {fault.id for fault in self._table.changed(healed)}
-        partly = [f"{' '.join(names)} of {fault.text}" for fault in self._table.faults if fault.id in changed]
+        partly = [f"{named} of {fault.text}" for fault in self._table.faults if fault.id in changed]
         ended, refused = await self._end(healed)
         still = await self._power_on(unordered)
         started = [f"start {name}" for name in unordered if name not in still]
@@ -290,6 +313,7 @@ class NodeControl:
             return []
         self._save(table)
         self._pacing.want(table.pace)
+        self._tasks.set_faults(table.faults)
         ended = before.ended(table)
         for fault in before.begun(table):
             self._announce("begin", fault.text, fault, why)
@@ -302,7 +326,7 @@ class NodeControl:
         return ended
 
     def _announce(self, action: str, text: str, fault: Fault, why: str) -> None:
-        data = {
+        data: dict[str, object] = {
             "action": action,
             "id": fault.id,
             "kind": fault.kind.value,
@@ -310,11 +334,14 @@ class NodeControl:
             "until": fault.until,
             **({"sides": [list(group) for group in fault.groups]} if fault.groups else {}),
         }
+        if rule := fault.between_services:
+            data["services"] = [list(map(str, side)) for side in rule.sides]
         self._events.emit("fault", text, by=HOST_NAME if why else YOU, data=data)
 
     async def _break(self, table: FaultTable) -> str:
         self._set(table)
         await self._told_to_all()
+        await self._tasks.settled()
         return table.faults[-1].text
 
     async def _end(self, table: FaultTable) -> tuple[list[str], list[str]]:
@@ -329,6 +356,7 @@ class NodeControl:
         refused = await self._power_on(name for name in self.supervisors if name in powered)
         await self._pacing.reached()
         await self._told_to_all()
+        await self._tasks.settled()
         return list(refused.values())
 
     async def _power_on(self, names: Iterable[str]) -> dict[str, str]:

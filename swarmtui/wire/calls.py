@@ -24,6 +24,7 @@ from swarmtui.wire.host_calls import (
     ReadJournal,
     SetLink,
     SetPace,
+    SetTraffic,
     ShutDown,
     Undo,
 )
@@ -87,6 +88,7 @@ Call = (
     | MoveNode
     | CutLinks
     | SetLink
+    | SetTraffic
     | SetPace
     | HoldPace
     | ExpireTimer
@@ -134,6 +136,7 @@ ALLOWED: Mapping[PeerRole, tuple[type, ...]] = {
         MoveNode,
         CutLinks,
         SetLink,
+        SetTraffic,
         SetPace,
         HoldPace,
         ExpireTimer,

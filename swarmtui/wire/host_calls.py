@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Mapping
+from typing import ClassVar, Literal
 
 import attrs
 
 from swarmtui.objects.manifest import NodeEntry
+from swarmtui.objects.traffic import End, TrafficRule
 from swarmtui.wire.node_calls import LinkFault, RecordsChanged
 
 CONNECTION_DRAIN_S = 2.0  # the longest that a node waits for the answer to DrainTask
+
+PowerAction = Literal["kill", "stop", "start", "restart", "pause", "resume"]
 
 
 @attrs.frozen
@@ -44,6 +48,30 @@ class NodePower:
 
 
 @attrs.frozen
+class Bypass:
+    """A direct connection between two tasks, which a fault between them does not affect. `caller` and `target` are task
+    names; `published_port` is a port that swarmtui forwards to the same `port`, or 0."""
+
+    caller: str
+    target: str
+    port: int
+    published_port: int = 0
+
+    @property
+    def remedy(self) -> str:
+        if self.published_port:
+            return f"connect to its published port {self.published_port}"
+        return f'publish it as "PORT:{self.port}" with another PORT, and connect to that'
+
+    @property
+    def text(self) -> str:
+        return (
+            f"{self.caller} connects to {self.target} directly on port {self.port}, "
+            f"which this fault does not affect; {self.remedy}"
+        )
+
+
+@attrs.frozen
 class FaultReport:
     """One fault that is in force, as shown and undone. `id` rises. `kind`: kill, pause, stop, partition, cut, link, pace."""
 
@@ -55,6 +83,15 @@ class FaultReport:
     nodes: tuple[str, ...]
     pace: float | None = None  # of slow motion
     order: str = ""  # the same for all faults that one command caused
+    traffic: TrafficRule | None = None  # what a network fault does to tasks; `nodes` is empty if it names services
+    held: int = 0  # connections between tasks that this cut holds now
+    bypasses: tuple[Bypass, ...] = ()  # seen since it began; short connections can go unnoticed
+    gaps: tuple[str, ...] = ()  # other traffic that it does not affect, one sentence each
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """What this fault misses, and the remedy."""
+        return (*(bypass.text for bypass in self.bypasses), *self.gaps)
 
 
 @attrs.frozen
@@ -142,6 +179,16 @@ class SetLink:
 
 
 @attrs.frozen
+class SetTraffic:
+    """`partition`, `cut` or `link` between services and slots. Nodes are not told of it."""
+
+    WORD: ClassVar[str] = "faults between services"
+
+    rule: TrafficRule
+    for_s: float | None = None
+
+
+@attrs.frozen
 class SetPace:
     """Slow motion by this factor (None: as it is), and then so many `steps` slower. With a `holder` it lasts while HoldPace
     keeps coming."""
@@ -161,9 +208,10 @@ class HoldPace:
 
 @attrs.frozen
 class Heal:
-    """End every fault (of these nodes, if any are named): links, pauses, kills."""
+    """End every fault (of these nodes, services and slots, if any are named): links, pauses, kills."""
 
     nodes: tuple[str, ...] = ()
+    services: tuple[End, ...] = ()
 
 
 @attrs.frozen

@@ -33,7 +33,7 @@ class FakeHost:
         self.links: dict[str, tuple[LinkFault, ...]] = {}  # by the id of the node that enforces them
         self.published: tuple[PublishedPort, ...] = ()
 
-    async def report(self) -> HostReport:
+    async def report(self, timeout_s: float = 1.0) -> HostReport:
         manifest = self._cluster.manifest
         nodes = tuple(
             NodePower(node.id, node.name, node.role.value, node.address, 100, power, text, self.since)

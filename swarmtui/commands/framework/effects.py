@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING
 
 import attrs
 
+from swarmtui.client.targets import LIVE_MANAGER_STATES as LIVE_MANAGER_STATES
+from swarmtui.client.targets import Names
 from swarmtui.commands.framework.quorum import Health, quorum_of
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node, Service, Task
@@ -21,11 +23,9 @@ from swarmtui.objects.states import TaskState
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
 
-LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # of `status`: a voter that answers
-
 
 @attrs.frozen
-class View:
+class View(Names):
     """What is known of the cluster when an order is looked at: enough to find its targets and work out its effect."""
 
     status: ClusterStatus

@@ -1,75 +1,25 @@
-"""Resolves targets such as `n1`, `leader`, `web`, `web.2` or an ID prefix to nodes, services and tasks.
-
-A word is looked up in this order, and the first kind that knows it decides: exact names and ids; the roles `leader`,
-`follower` and `worker`; the beginning of an id, if only one object has it. So a service called worker is what `worker` means.
-A name that a node and a service share is refused rather than guessed: `node/n1` and `service/n1` say which, and `node/worker`
-is the node even where a service has that name.
-"""
+"""Finds the nodes, services and tasks that a command's words mean. `client.targets` has the rules."""
 
 from __future__ import annotations
 
-import enum
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 
-import attrs
-
-from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES, View
+from swarmtui.client import targets
+from swarmtui.client.errors import Refused
+from swarmtui.client.targets import EVERY_KIND as EVERY_KIND
+from swarmtui.client.targets import Kind as Kind
+from swarmtui.client.targets import NodeTarget as NodeTarget
+from swarmtui.client.targets import ServiceTarget as ServiceTarget
+from swarmtui.client.targets import Target as Target
+from swarmtui.client.targets import TaskTarget as TaskTarget
+from swarmtui.client.targets import node_names as node_names
+from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
-
-ROLES = ("leader", "follower", "worker")
-KIND_SEPARATOR = "/"  # no name has one
-
-
-class Kind(enum.StrEnum):
-    NODE = "node"
-    TASK = "task"
-    SERVICE = "service"
-
-
-@attrs.frozen
-class NodeTarget:
-    id: str
-    name: str
-    kind = Kind.NODE
-
-
-@attrs.frozen
-class TaskTarget:
-    task: Task
-    node_name: str  # "" while it is assigned to none
-    is_slot: bool = attrs.field(default=False, eq=False)  # named as `web.2`, not by its id
-    kind = Kind.TASK
-
-    @property
-    def id(self) -> str:
-        return self.task.id
-
-    @property
-    def name(self) -> str:
-        return self.task.name_on(self.node_name)
-
-
-@attrs.frozen
-class ServiceTarget:
-    service: Service
-    kind = Kind.SERVICE
-
-    @property
-    def id(self) -> str:
-        return self.service.id
-
-    @property
-    def name(self) -> str:
-        return self.service.name
-
-
-Target = NodeTarget | TaskTarget | ServiceTarget
-EVERY_KIND: tuple[Kind, ...] = tuple(Kind)
-KNOWN_MAX = 20  # names that a refusal lists
 
 
 class UnknownTarget(CommandFailed):
@@ -80,34 +30,23 @@ class AmbiguousTarget(CommandFailed):
     """More than one object could be meant."""
 
 
-def node_names(view: View) -> dict[str, str]:
-    """Name by id, of every node that is known."""
-    names = {node.id: node.name for node in view.nodes}
-    return names | {node.id: node.name for node in view.status.nodes}
+@contextmanager
+def as_command_errors() -> Iterator[None]:
+    """Turns the refusals of `client.targets` into the errors that commands handle."""
+    try:
+        yield
+    except targets.NoSuchTarget as error:
+        raise UnknownTarget(str(error)) from None
+    except targets.SeveralTargets as error:
+        raise AmbiguousTarget(str(error)) from None
+    except Refused as error:
+        raise CommandFailed(str(error)) from None
 
 
 def resolve(word: str, view: View, kinds: Collection[Kind] = EVERY_KIND) -> Target:
     """What `word` means among objects of these kinds. Raises UnknownTarget, AmbiguousTarget."""
-    kind, slash, name = word.partition(KIND_SEPARATOR)
-    if slash and kind in kinds:
-        return resolve(name, view, (Kind(kind),))
-    candidates = [target for target in _candidates(view) if target.kind in kinds]
-    matches = _newest_of_each([target for target in candidates if word in (target.name, target.id)])
-    if not matches and word in ROLES and Kind.NODE in kinds:
-        if (role := _role(word, view)) is None:
-            raise UnknownTarget(_no_such_role(word))
-        return role
-    if not matches and word:
-        matches = [target for target in candidates if target.id.startswith(word)]
-    if not matches:
-        raise UnknownTarget(_unknown(word, candidates, kinds))
-    if len(matches) > 1:
-        listed = ", ".join(f"{target.kind} {target.name} ({target.id[:12]})" for target in matches[:4])
-        forms = " or ".join(f"{target.kind}{KIND_SEPARATOR}{target.name}" for target in matches)
-        which = "a longer ID prefix" if len({target.kind for target in matches}) < len(matches) else forms
-        raise AmbiguousTarget(f"{word} is ambiguous ({len(matches)} matches found): {listed}; use {which}")
-    (target,) = matches
-    return attrs.evolve(target, is_slot=word == target.name) if isinstance(target, TaskTarget) else target
+    with as_command_errors():
+        return targets.resolve(word, view, kinds)
 
 
 def resolve_node(word: str, view: View) -> NodeTarget:
@@ -183,55 +122,6 @@ def live_tasks(view: View, target: ServiceTarget | TaskTarget) -> list[Task]:
 def live_task(view: View, target: TaskTarget) -> Task:
     """The task itself, unless it has no process while an earlier task of the slot that was named is still stopping."""
     return target.task if has_process(target.task) else next(iter(live_tasks(view, target)), target.task)
-
-
-def _candidates(view: View) -> list[Target]:
-    names = node_names(view)
-    return [
-        *(NodeTarget(id, name) for id, name in names.items()),
-        *(ServiceTarget(service) for service in view.services),
-        *(TaskTarget(task, names.get(task.node_id, "")) for task in view.tasks),
-    ]
-
-
-def _newest_of_each(targets: Sequence[Target]) -> list[Target]:
-    """A slot's name means its living task, else its newest."""
-    tasks = [target for target in targets if isinstance(target, TaskTarget)]
-    others: list[Target] = [target for target in targets if not isinstance(target, TaskTarget)]
-    if tasks:
-        others.append(
-            max(tasks, key=lambda target: (not target.task.status.state.is_terminal, target.task.spec_version))
-        )
-    return others
-
-
-def _role(word: str, view: View) -> NodeTarget | None:
-    """The node that leads; the first follower; the first worker that runs."""
-    for node in view.status.nodes:
-        leads = node.name == view.status.leader
-        follows = node.role == "manager" and node.state in LIVE_MANAGER_STATES and not leads
-        works = node.role == "worker" and node.state == "worker"
-        if {"leader": leads, "follower": follows, "worker": works}[word]:
-            return NodeTarget(node.id, node.name)
-    return None
-
-
-def _no_such_role(word: str) -> str:
-    if word == "leader":
-        return "there is no leader; specify a node, or try again after the election"
-    return f"no {word} is running; specify a node"
-
-
-def _unknown(word: str, candidates: Sequence[Target], kinds: Collection[Kind]) -> str:
-    wanted = [kind for kind in Kind if kind in kinds]
-    kind_words = " or ".join(filter(None, (", ".join(wanted[:-1]), wanted[-1])))
-    names = [target.name for target in candidates] + ([*ROLES] if Kind.NODE in kinds else [])
-    close = did_you_mean(word, names, cutoff=LOOSELY_SIMILAR)
-    known = sorted({target.name for target in candidates if target.kind is not Kind.TASK})
-    more = " …" if len(known) > KNOWN_MAX else ""
-    there = f"; available: {', '.join(known[:KNOWN_MAX])}{more}" if known else ""
-    hint = f"; {close}" if close else there
-    return f"no such {kind_words}: {word or repr(word)}{hint}"
 
 
 def _hint(word: str, names: Iterable[str]) -> str:

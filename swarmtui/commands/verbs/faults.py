@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
+import attrs
+
+from swarmtui.client.errors import ClientError
+from swarmtui.client.targets import means_node, resolve_end, resolve_sides, word_for
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -16,19 +20,19 @@ from swarmtui.commands.framework.command import (
     positional,
 )
 from swarmtui.commands.framework.effects import Effect, View, cutting, splitting
-from swarmtui.commands.framework.errors import WrongUsage
-from swarmtui.commands.framework.output import Line
+from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
+from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.quorum_advice import only_way
-from swarmtui.commands.query.targets import (
-    resolve_node,
-)
-from swarmtui.commands.query.views import fetch_view
+from swarmtui.commands.query.targets import as_command_errors, resolve_node
+from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.quantities import parse_duration_s
+from swarmtui.objects.traffic import End, EndKind
 from swarmtui.parsing.tables import nearest
 from swarmtui.wire.node_calls import DELAY_MS_MAX
 
 LINK_WORDS = ("delay", "jitter", "loss")
 SIDES = "/"  # between the groups of a partition
+REACH_TIMEOUT_S = 5.0
 
 
 def _positive(text: str) -> float:
@@ -38,59 +42,135 @@ def _positive(text: str) -> float:
     return seconds
 
 
-FOR = option(
-    "--for", "Undo automatically after this duration", metavar="DURATION", name="for_s", reader=_positive
-)  # ----------------------------------------------------------------------------------------------------------------- links
+FOR = option("--for", "Undo automatically after this duration", metavar="DURATION", name="for_s", reader=_positive)
 
 
-def groups_of(words: Sequence[str], view: View) -> list[tuple[str, ...]]:
-    """`A B / C D E` as groups of node names."""
-    groups: list[list[str]] = [[]]
+# ------------------------------------------------------------------------------------------------------------------ ends
+
+
+async def _view_for(context: Context, words: Sequence[str]) -> View:
+    """Reads services and tasks only if a word may mean one: faults between nodes work while every manager is down."""
+    view = await fetch_view(context)
+    words = [word for word in words if word != SIDES]
+    are_nodes = _are_nodes(words, view)
+    if are_nodes and all(means_node(word, view) for word in words):
+        return view
+    try:
+        tables = await fetch(context, "service", "task")
+    except (ClientError, TryLater):
+        if are_nodes:
+            return view
+        raise
+    return attrs.evolve(view, services=tables.services, tasks=tables.tasks)
+
+
+def _are_nodes(words: Sequence[str], view: View) -> bool:
+    try:
+        return all(resolve_node(word, view) for word in words)
+    except CommandFailed:
+        return False
+
+
+def groups_of(words: Sequence[str], view: View) -> tuple[tuple[End, ...], ...]:
+    """`A B / C D E` as groups of ends."""
+    written: list[list[str]] = [[]]
     for word in words:
         if word == SIDES:
-            groups.append([])
+            written.append([])
         else:
-            groups[-1].append(resolve_node(word, view).name)
+            written[-1].append(word)
+    with as_command_errors():
+        groups = resolve_sides(written, view)
     if not all(groups):
         raise WrongUsage("a group is empty; separate groups of nodes with /, for example: partition n1 n2 / n3 n4 n5")
-    members = [name for group in groups for name in group]
-    for name in members:
-        if members.count(name) > 1:
-            raise WrongUsage(f"{name} is named twice; a node can be in only one group")
-    if len(groups) == 1 and len(members) == len(view.status.nodes):
+    members = [end for group in groups for end in group]
+    for end in members:
+        if members.count(end) > 1:
+            raise WrongUsage(f"{end} is named twice; a {_noun(end)} can be in only one group")
+    if len(groups) == 1 and members[0].kind is EndKind.NODE and len(members) == len(view.status.nodes):
         raise WrongUsage("all nodes are in the same group; leave out the nodes of the other side")
-    return [tuple(group) for group in groups]
+    return groups
+
+
+def _link_words(arguments: Arguments) -> tuple[str, str]:
+    return arguments.text("source"), arguments.text("target")
+
+
+def _ends(arguments: Arguments, view: View) -> tuple[End, End]:
+    with as_command_errors():
+        (source,), (target,) = resolve_sides([[word] for word in _link_words(arguments)], view)
+    if source == target:
+        raise WrongUsage(f"a link needs two different {_noun(source)}s; both are {source}")
+    return source, target
+
+
+def _noun(end: End) -> str:
+    return "task" if end.slot else end.kind
+
+
+# -------------------------------------------------------------------------------------------------------------- breaking
 
 
 async def run_partition(context: Context, arguments: Arguments) -> None:
-    view = await fetch_view(context)
-    groups = groups_of(arguments.texts("nodes"), view)
-    text = await context.cluster.host.partition(groups, for_s=arguments.get("for_s"))
-    context.out.show(Line(text or " / ".join(" ".join(group) for group in groups), "Text"))
+    words = arguments.texts("nodes")
+    groups = groups_of(words, await _view_for(context, words))
+    text = await context.cluster.host.partition(
+        [[word_for(end) for end in group] for group in groups], for_s=arguments.get("for_s")
+    )
+    context.out.show(Line(text or " / ".join(" ".join(map(str, group)) for group in groups), "Text"))
+    await _show_reach(context, text)
 
 
 def partition_effect(view: View, arguments: Arguments) -> Effect:
-    return splitting(view, groups_of(arguments.texts("nodes"), view))
+    groups = groups_of(arguments.texts("nodes"), view)
+    if groups[0][0].kind is not EndKind.NODE:
+        return Effect()
+    return splitting(view, [[end.name for end in group] for group in groups])
 
 
 async def run_cut(context: Context, arguments: Arguments) -> None:
-    view = await fetch_view(context)
-    source, target = _ends(arguments, view)
-    one_way = arguments.flag("one_way")
-    await context.cluster.host.link(source, target, one_way=one_way, cut=True, for_s=arguments.get("for_s"))
-    context.out.show(Line(f"{source} {'->' if one_way else '<->'} {target}", "Text"))
+    await _set_link(context, arguments, {}, cut=True)
 
 
 def cut_effect(view: View, arguments: Arguments) -> Effect:
-    return cutting(view, [_ends(arguments, view)])
+    source, target = _ends(arguments, view)
+    return cutting(view, [(source.name, target.name)]) if source.kind is EndKind.NODE else Effect()
 
 
-def _ends(arguments: Arguments, view: View) -> tuple[str, str]:
-    source = resolve_node(arguments.text("source"), view).name
-    target = resolve_node(arguments.text("target"), view).name
-    if source == target:
-        raise WrongUsage(f"a link needs two different nodes; both are {source}")
-    return source, target
+async def _set_link(context: Context, arguments: Arguments, amounts: Mapping[str, float], *, cut: bool) -> None:
+    source, target = _ends(arguments, await _view_for(context, _link_words(arguments)))
+    one_way = arguments.flag("one_way")
+    text = await context.cluster.host.link(
+        word_for(source),
+        word_for(target),
+        one_way=one_way,
+        cut=cut,
+        delay_ms=amounts.get("delay_ms", 0.0),
+        jitter_ms=amounts.get("jitter_ms", 0.0),
+        loss=amounts.get("loss", 0.0),
+        for_s=arguments.get("for_s"),
+    )
+    context.out.show(Line(f"{source} {'->' if one_way else '<->'} {target}", "Text"))
+    await _show_reach(context, text)
+
+
+async def _show_reach(context: Context, text: str) -> None:
+    """Says what the fault with this text holds and what it misses."""
+    try:
+        report = await context.cluster.host.report(REACH_TIMEOUT_S)
+    except ClientError as error:
+        context.out.show(Note(f"warning: cannot tell what this fault misses: {error}"))
+        return
+    fault = next((fault for fault in reversed(report.faults) if fault.text == text), None)
+    if fault is None:  # its time is up already
+        return
+    if fault.traffic is None:
+        older = f"the cluster runs an older swarmtui ({report.version}), whose faults do not affect tasks"
+        context.out.show(Note(f"warning: {older}; upgrade it with: swarmtui up"))
+    if fault.held:
+        context.out.show(Note(f"{fault.held} connection{'' if fault.held == 1 else 's'} held"))
+    for warning in fault.warnings:
+        context.out.show(Note(f"warning: {warning}"))
 
 
 def parse_link_word(text: str) -> tuple[str, float]:
@@ -117,26 +197,13 @@ def _share(text: str) -> float:
 
 
 async def run_link(context: Context, arguments: Arguments) -> None:
-    view = await fetch_view(context)
-    source, target = _ends(arguments, view)
-    amounts: dict[str, float] = dict(arguments.values["amounts"])
-    one_way = arguments.flag("one_way")
-    await context.cluster.host.link(
-        source,
-        target,
-        one_way=one_way,
-        delay_ms=amounts.get("delay_ms", 0.0),
-        jitter_ms=amounts.get("jitter_ms", 0.0),
-        loss=amounts.get("loss", 0.0),
-        for_s=arguments.get("for_s"),
-    )
-    context.out.show(Line(f"{source} {'->' if one_way else '<->'} {target}", "Text"))
+    await _set_link(context, arguments, dict(arguments.values["amounts"]), cut=False)
 
 
 def link_effect(view: View, arguments: Arguments) -> Effect:
     """A link that loses everything is cut."""
     loses_all = dict(arguments.values["amounts"]).get("loss") == 1
-    return cutting(view, [_ends(arguments, view)]) if loses_all else Effect()
+    return cut_effect(view, arguments) if loses_all else Effect()
 
 
 # --------------------------------------------------------------------------------------------------------------- healing
@@ -146,8 +213,8 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
     words = arguments.texts("nodes")
     names: list[str] = []
     if words:
-        view = await fetch_view(context)
-        names = [resolve_node(word, view).name for word in words]
+        view = await _view_for(context, words)
+        names = [word_for(resolve_end(word, view)) for word in words]
     text = await context.cluster.host.heal(names) or "healed"
     healed, _, refused = text.partition("; ")
     if refused and (way := await only_way(context.cluster)):
@@ -160,53 +227,61 @@ async def run_undo(context: Context, arguments: Arguments) -> None:
 
 
 ONE_WAY = flag("--one-way", "From A to B only")
-NODES_OF_LINK = (
-    positional("source", completes=Completes.NODE, metavar="A"),
-    positional("target", completes=Completes.NODE, metavar="B"),
+ENDS_HELP = (
+    "Name either nodes, or services and tasks (web, web.2). A node's name or role (leader, follower, worker) always "
+    "means the node; write service/NAME for a service of that name. Tasks are affected when they connect through "
+    "published ports, and a warning names the direct connections that are not."
+)
+ENDS_OF_LINK = (
+    positional("source", completes=Completes.TARGET, metavar="A"),
+    positional("target", completes=Completes.TARGET, metavar="B"),
 )
 
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("partition",),
         summary="Split the network into isolated groups",
-        detail="Unlisted nodes, and nodes that join later, belong to the last group. If you give only one group, "
-        "the remaining nodes form a second.",
-        parameters=(FOR, YES, positional("nodes", repeated=True, completes=Completes.NODE, metavar="NODE|/")),
+        detail=f"{ENDS_HELP} Unlisted nodes or tasks, also those that come later, belong to the last group. If you "
+        "give only one group, they form a second.",
+        parameters=(FOR, YES, positional("nodes", repeated=True, completes=Completes.TARGET, metavar="TARGET|/")),
         run=run_partition,
         risk=Risk.FAULT,
         undo="heal",
         effect=partition_effect,
-        examples=("partition n1 n2 / n3 n4 n5", "partition leader --for 30s"),
+        examples=("partition n1 n2 / n3 n4 n5", "partition leader --for 30s", "partition etcd1 / etcd2 etcd3"),
     ),
     Command(
         name=("cut",),
-        summary="Cut the link between two nodes",
-        parameters=(ONE_WAY, FOR, YES, *NODES_OF_LINK),
+        summary="Cut the link between two nodes, services or tasks",
+        detail=ENDS_HELP,
+        parameters=(ONE_WAY, FOR, YES, *ENDS_OF_LINK),
         run=run_cut,
         risk=Risk.FAULT,
         undo="heal",
         effect=cut_effect,
+        examples=("cut n1 n2", "cut web db --for 10s"),
     ),
     Command(
         name=("link",),
-        summary="Make the link between two nodes slow or lossy",
+        summary="Make the link between two nodes, services or tasks slow or lossy",
+        detail=f"{ENDS_HELP} Loss applies only to the nodes' own traffic.",
         parameters=(
             ONE_WAY,
             FOR,
             YES,
-            *NODES_OF_LINK,
+            *ENDS_OF_LINK,
             positional("amounts", repeated=True, reader=parse_link_word, metavar="delay=|jitter=|loss="),
         ),
         run=run_link,
         risk=Risk.FAULT,
         undo="heal",
         effect=link_effect,
-        examples=("link n1 n2 delay=200ms jitter=50ms loss=10%",),
+        examples=("link n1 n2 delay=200ms jitter=50ms loss=10%", "link web db delay=100ms"),
     ),
     Command(
         name=("heal",),
-        summary="Undo all faults, or those of the given nodes",
-        parameters=(positional("nodes", required=False, repeated=True, completes=Completes.NODE, metavar="NODE"),),
+        summary="Undo all faults, or those of the given nodes, services or tasks",
+        parameters=(positional("nodes", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),),
         run=run_heal,
         risk=Risk.CHANGE,
     ),

@@ -51,7 +51,7 @@ from swarmtui.commands.waiting.stop_start import start_ended, start_service, sto
 from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.updates import Phase, phase_of
-from swarmtui.wire.host_calls import Power
+from swarmtui.wire.host_calls import Power, PowerAction
 from swarmtui.wire.task_calls import SignalTask
 
 BEGIN_WAIT_S = 5.0  # for a node that was started to answer or to end
@@ -68,7 +68,7 @@ _FOR_ALL: Mapping[str, tuple[Parameter, ...]] = {
 }
 
 
-async def _switch(context: Context, arguments: Arguments, action: str) -> None:
+async def _switch(context: Context, arguments: Arguments, action: PowerAction) -> None:
     """Does `action` to every target and goes on after one that failed."""
     words = arguments.texts("targets")
     known = {node.name: node.id for node in context.cluster.manifest.nodes}
@@ -113,7 +113,7 @@ async def _view_if_any(context: Context) -> View | None:
     return None
 
 
-async def _begin(context: Context, name: str, action: str) -> None:
+async def _begin(context: Context, name: str, action: PowerAction) -> None:
     """Starts a node. One that is refused says how to put another in its place, which takes a quorum."""
     try:
         await context.cluster.host.power(name, action)
@@ -208,14 +208,14 @@ async def _signal_task(context: Context, task: Task, names: Mapping[str, str], a
         raise CommandFailed(answer.refused)
 
 
-def _switcher(action: str) -> Callable[[Context, Arguments], Awaitable[None]]:
+def _switcher(action: PowerAction) -> Callable[[Context, Arguments], Awaitable[None]]:
     async def run(context: Context, arguments: Arguments) -> None:
         await _switch(context, arguments, action)
 
     return run
 
 
-def _power_command(action: str, summary: str, risk: Risk, undo: str, *, takes_for: bool = False) -> Command:
+def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, takes_for: bool = False) -> Command:
     effect = {"restart": restart_effect, "stop": stop_effect, "start": None, "resume": None}.get(action, switch_effect)
     return Command(
         name=(action,),

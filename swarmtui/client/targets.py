@@ -1,0 +1,239 @@
+"""Resolves targets such as `n1`, `leader`, `web`, `web.2` or an ID prefix to nodes, services and tasks.
+
+A word is looked up in this order, and the first kind that knows it decides: exact names and ids; the roles `leader`,
+`follower` and `worker`; the beginning of an id, if only one object has it. So a service called worker is what `worker` means.
+A name that a node and a service share is refused rather than guessed: `node/n1` and `service/n1` say which, and `node/worker`
+is the node even where a service has that name.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Collection, Sequence
+from typing import Protocol
+
+import attrs
+
+from swarmtui.client.errors import Refused
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.traffic import NODE_ROLES, End, EndKind, Place
+from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
+
+LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # of `status`: a voter that answers
+DISTINCT_PREFIX_MIN = 4  # a shorter name, such as db, can begin a node's random ID by chance
+KIND_SEPARATOR = "/"  # no name has one
+
+
+class Kind(enum.StrEnum):
+    NODE = "node"
+    TASK = "task"
+    SERVICE = "service"
+
+
+@attrs.frozen
+class NodeTarget:
+    id: str
+    name: str
+    kind = Kind.NODE
+
+
+@attrs.frozen
+class TaskTarget:
+    task: Task
+    node_name: str  # "" while it is assigned to none
+    is_slot: bool = attrs.field(default=False, eq=False)  # named as `web.2`, not by its id
+    kind = Kind.TASK
+
+    @property
+    def id(self) -> str:
+        return self.task.id
+
+    @property
+    def name(self) -> str:
+        return self.task.name_on(self.node_name)
+
+
+@attrs.frozen
+class ServiceTarget:
+    service: Service
+    kind = Kind.SERVICE
+
+    @property
+    def id(self) -> str:
+        return self.service.id
+
+    @property
+    def name(self) -> str:
+        return self.service.name
+
+
+Target = NodeTarget | TaskTarget | ServiceTarget
+EVERY_KIND: tuple[Kind, ...] = tuple(Kind)
+KNOWN_MAX = 20  # names that a refusal lists
+
+
+class NoSuchTarget(Refused):
+    """No object has this name or ID."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__("no-such-target", reason)
+
+
+class SeveralTargets(Refused):
+    """More than one object could be meant."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__("ambiguous-target", reason)
+
+
+class _NodeStatus(Protocol):
+    @property
+    def id(self) -> str: ...
+    @property
+    def name(self) -> str: ...
+    @property
+    def role(self) -> str: ...
+    @property
+    def state(self) -> str: ...
+
+
+class _Status(Protocol):
+    """The part of `ClusterStatus` that tells the roles. `status` needs the host's client, which needs this module."""
+
+    @property
+    def nodes(self) -> Sequence[_NodeStatus]: ...
+    @property
+    def leader(self) -> str | None: ...
+
+
+@attrs.frozen
+class Names:
+    """The objects that a word can mean."""
+
+    status: _Status
+    nodes: tuple[Node, ...] = ()
+    services: tuple[Service, ...] = ()
+    tasks: tuple[Task, ...] = ()
+
+
+def node_names(view: Names) -> dict[str, str]:
+    """Name by id, of every node that is known."""
+    names = {node.id: node.name for node in view.nodes}
+    return names | {node.id: node.name for node in view.status.nodes}
+
+
+def resolve(word: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) -> Target:
+    """What `word` means among objects of these kinds. Raises NoSuchTarget, SeveralTargets."""
+    kind, slash, name = word.partition(KIND_SEPARATOR)
+    if slash and kind in kinds:
+        return resolve(name, view, (Kind(kind),))
+    candidates = [target for target in _candidates(view) if target.kind in kinds]
+    matches = _newest_of_each([target for target in candidates if word in (target.name, target.id)])
+    if not matches and word in NODE_ROLES and Kind.NODE in kinds:
+        if (role := _role(word, view)) is None:
+            raise NoSuchTarget(_no_such_role(word, view))
+        return role
+    if not matches and word:
+        matches = [target for target in candidates if target.id.startswith(word)]
+    if not matches:
+        raise NoSuchTarget(_unknown(word, candidates, kinds))
+    if len(matches) > 1:
+        listed = ", ".join(f"{target.kind} {target.name} ({target.id[:12]})" for target in matches[:4])
+        forms = " or ".join(f"{target.kind}{KIND_SEPARATOR}{target.name}" for target in matches)
+        which = "a longer ID prefix" if len({target.kind for target in matches}) < len(matches) else forms
+        raise SeveralTargets(f"{word} is ambiguous ({len(matches)} matches found): {listed}; use {which}")
+    (target,) = matches
+    return attrs.evolve(target, is_slot=word == target.name) if isinstance(target, TaskTarget) else target
+
+
+def resolve_end(word: str, view: Names) -> End:
+    """What `word` means as an end of a network fault. These faults once took only nodes, so a node's name, ID or role
+    still wins over a service's name."""
+    if means_node(word, view):
+        return End(EndKind.NODE, resolve(word, view, (Kind.NODE,)).name)
+    match target := resolve(word, view):
+        case NodeTarget():
+            return End(EndKind.NODE, target.name)
+        case ServiceTarget():
+            return End(EndKind.SERVICE, target.name)
+        case TaskTarget(task):
+            return End(EndKind.SERVICE, task.service_name, Place.of(task, target.node_name).slot)
+
+
+def means_node(word: str, view: Names) -> bool:
+    """Whether an end of a fault is a node, whatever services there are."""
+    nodes = node_names(view)
+    if word in (*NODE_ROLES, *nodes.values()) or word.startswith(f"{Kind.NODE}{KIND_SEPARATOR}"):
+        return True
+    return len(word) >= DISTINCT_PREFIX_MIN and any(id.startswith(word) for id in nodes)
+
+
+def resolve_sides(sides: Sequence[Sequence[str]], view: Names) -> tuple[tuple[End, ...], ...]:
+    """The sides of one fault. Raises NoSuchTarget, SeveralTargets, or Refused if they mix nodes and services."""
+    ends = {word: resolve_end(word, view) for side in sides for word in side}
+    nodes = [word for word, end in ends.items() if end.kind is EndKind.NODE]
+    if nodes and len(nodes) < len(ends):
+        services = {service.name for service in view.services}
+        word = next((word for word in nodes if word in services), nodes[0])
+        hint = f"; write {Kind.SERVICE}{KIND_SEPARATOR}{word} for the service" if word in services else ""
+        raise Refused(
+            "mixed-targets", f"{word} means a node, and one fault names either nodes, or services and tasks{hint}"
+        )
+    return tuple(tuple(ends[word] for word in side) for side in sides)
+
+
+def word_for(end: End) -> str:
+    """A word that `resolve_end` takes for this end and no other."""
+    if end.kind is EndKind.NODE:
+        return end.name
+    return f"{Kind.TASK if end.slot else Kind.SERVICE}{KIND_SEPARATOR}{end}"
+
+
+def _candidates(view: Names) -> list[Target]:
+    names = node_names(view)
+    return [
+        *(NodeTarget(id, name) for id, name in names.items()),
+        *(ServiceTarget(service) for service in view.services),
+        *(TaskTarget(task, names.get(task.node_id, "")) for task in view.tasks),
+    ]
+
+
+def _newest_of_each(targets: Sequence[Target]) -> list[Target]:
+    """A slot's name means its living task, else its newest."""
+    tasks = [target for target in targets if isinstance(target, TaskTarget)]
+    others: list[Target] = [target for target in targets if not isinstance(target, TaskTarget)]
+    if tasks:
+        others.append(
+            max(tasks, key=lambda target: (not target.task.status.state.is_terminal, target.task.spec_version))
+        )
+    return others
+
+
+def _role(word: str, view: Names) -> NodeTarget | None:
+    """The node that leads; the first follower; the first worker that runs."""
+    for node in view.status.nodes:
+        leads = node.name == view.status.leader
+        follows = node.role == "manager" and node.state in LIVE_MANAGER_STATES and not leads
+        works = node.role == "worker" and node.state == "worker"
+        if {"leader": leads, "follower": follows, "worker": works}[word]:
+            return NodeTarget(node.id, node.name)
+    return None
+
+
+def _no_such_role(word: str, view: Names) -> str:
+    if word == "leader":
+        return "there is no leader; specify a node, or try again after the election"
+    is_service = any(service.name == word for service in view.services)
+    return f"no {word} is running; specify a node" + (f", or service/{word} for the service" if is_service else "")
+
+
+def _unknown(word: str, candidates: Sequence[Target], kinds: Collection[Kind]) -> str:
+    wanted = [kind for kind in Kind if kind in kinds]
+    kind_words = " or ".join(filter(None, (", ".join(wanted[:-1]), wanted[-1])))
+    names = [target.name for target in candidates] + ([*NODE_ROLES] if Kind.NODE in kinds else [])
+    close = did_you_mean(word, names, cutoff=LOOSELY_SIMILAR)
+    known = sorted({target.name for target in candidates if target.kind is not Kind.TASK})
+    more = " …" if len(known) > KNOWN_MAX else ""
+    there = f"; available: {', '.join(known[:KNOWN_MAX])}{more}" if known else ""
+    hint = f"; {close}" if close else there
+    return f"no such {kind_words}: {word or repr(word)}{hint}"

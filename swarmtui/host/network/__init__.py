@@ -1,0 +1,1 @@
+"""Applies network faults to tasks."""
