@@ -11,12 +11,12 @@ from swarmtui.client.arguments import as_names
 from swarmtui.client.compatibility import VersionCheck
 from swarmtui.client.errors import ClientError, NoHost, NotReached, Refused, Unknown
 from swarmtui.client.links import Link
-from swarmtui.client.targets import Names, resolve_end, resolve_sides
+from swarmtui.client.targets import Names, NoSuchTarget, resolve_end, resolve_sides
 from swarmtui.datadir.host_info import HostInfo, running_host
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import HOLD_S
-from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
+from swarmtui.objects.traffic import NODE_ROLES, Delay, End, EndKind, TrafficRule
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import HOST_ID, Credentials
 from swarmtui.wire.host_calls import (
@@ -78,12 +78,20 @@ class HostClient:
     async def power(self, node: str, action: PowerAction, for_s: float | None = None, *, order: str = "") -> str:
         """Kill, stop, start, restart, pause or resume a node, given by name, ID or role, such as `leader`. The console
         shows calls with the same `order` as one incident."""
-        if not self._are_nodes([node]):
-            end = resolve_end(node, await self.read_names())
-            if end.kind is not EndKind.NODE:
-                raise Refused("host", f"{end} is not a node; use cluster.tasks.signal for services and tasks")
-            node = end.name
-        return await self._order(PowerNode(node, action, for_s, order))
+        return await self._order(PowerNode(await self._node_name(node), action, for_s, order))
+
+    async def _node_name(self, word: str) -> str:
+        if self._are_nodes([word]):
+            return word
+        try:
+            end = resolve_end(word, await self.read_names())
+        except NoSuchTarget:
+            if word in NODE_ROLES:
+                raise
+            return word  # the host lists the nodes that it has
+        if end.kind is not EndKind.NODE:
+            raise Refused("host", f"{end} is not a node; use cluster.tasks.signal for services and tasks")
+        return end.name
 
     async def partition(self, groups: Sequence[Sequence[str]], for_s: float | None = None) -> str:
         """Split the network into isolated groups of nodes, or of services and tasks. Those that are not listed join

@@ -54,7 +54,7 @@ class FakeHost:
             started_at=self.started_at,
         )
 
-    async def power(self, node: str, action: str, for_s: float | None = None) -> str:
+    async def power(self, node: str, action: str, for_s: float | None = None, *, order: str = "") -> str:
         self._note(f"{action} {node}", for_s)
         if node in self.refuses:
             raise FakeRefused(self.refuses[node])

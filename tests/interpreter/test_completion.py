@@ -58,10 +58,10 @@ def offered(line: str, cluster: str = "") -> list[str]:
         ("kill --for ", []),  # a duration
         ("kill --for 5s w", ["web", "web.1"]),
         ("kill -y --y", []),
-        ("cut n1 ", ["n2"]),
+        ("cut n1 ", ["n2", "web", "web.1"]),
         ("cut n1 n2 ", []),
         ("link n1 n2 d", ["delay="]),
-        ("partition n1 ", ["/", "n2"]),
+        ("partition n1 ", ["/", "n2", "web", "web.1"]),
         ("kv get c", ["color", "count"]),
         ("kv put color ", []),
         ("raft snapshot s", ["save"]),
