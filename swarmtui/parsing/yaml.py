@@ -7,6 +7,7 @@ sees numbers and dates. It is imported when the first YAML file is read, and not
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import Any
 
 from swarmtui.parsing.located import Merge, Source, Written
@@ -21,8 +22,10 @@ _AFTER_INDENTATION = re.compile(r"\S.*")
 _MERGES = {"!reset": Merge.REMOVE, "!override": Merge.REPLACE}
 
 
-def read_yaml(text: str, source: Source) -> list[Written]:
-    """Returns a file's documents that are not empty, or else one empty table. Raises InvalidClusterFile."""
+def read_yaml(text: str, source: Source, unquoted: Callable[[str], str] | None = None) -> list[Written]:
+    """Returns a file's documents that are not empty, or else one empty table. Raises InvalidClusterFile.
+
+    `unquoted` makes the value of a date, or of a number other than a plain integer, from its text."""
     from ruamel.yaml import YAML
     from ruamel.yaml.error import MarkedYAMLError, YAMLError
 
@@ -45,7 +48,7 @@ def read_yaml(text: str, source: Source) -> list[Written]:
         raise InvalidClusterFile("", why, file=source.name) from None
     except RecursionError:
         raise InvalidClusterFile("", "is nested too deeply", file=source.name) from None
-    reader = _Reader(source)
+    reader = _Reader(source, unquoted)
     documents = (reader.read(root, 1, 0) for root in roots)
     return [one for one in documents if one.value is not None] or [Written({}, source, 1)]
 
@@ -92,8 +95,9 @@ def _why(error: Any, lines: list[str]) -> str:
 class _Reader:
     """From the library's nodes to values; aliases count each time that they stand for something."""
 
-    def __init__(self, source: Source) -> None:
+    def __init__(self, source: Source, unquoted: Callable[[str], str] | None) -> None:
         self._source = source
+        self._unquoted = unquoted
         self._count = 0
 
     def read(self, node: Any, line: int, depth: int) -> Written:
@@ -109,7 +113,7 @@ class _Reader:
         if node.id == "sequence":
             items = [self.read(item, item.start_mark.line + 1, depth + 1) for item in node.value]
             return Written(items, self._source, line, merge)
-        return Written(_scalar(node), self._source, line, merge)
+        return Written(_scalar(node, self._unquoted), self._source, line, merge)
 
     def _table(self, node: Any, depth: int) -> dict[str, Written]:
         own: dict[str, Written] = {}
@@ -141,7 +145,7 @@ class _Reader:
         return InvalidClusterFile("", why, line=line, file=self._source.name)
 
 
-def _scalar(node: Any) -> str | int | float | bool | None:
+def _scalar(node: Any, unquoted: Callable[[str], str] | None) -> str | int | float | bool | None:
     """A number only if it is written as one would write it again: `010` and `1_000` are texts, and `3.10` remembers its zero."""
     text: str = node.value
     kind = str(node.tag).removeprefix(_TAG)
@@ -151,6 +155,8 @@ def _scalar(node: Any) -> str | int | float | bool | None:
         return text.lower() == "true"
     if kind == "int" and len(text) <= DIGITS_MAX and text.removeprefix("-").isdecimal() and str(int(text)) == text:
         return int(text)
+    if unquoted and kind in ("int", "float", "timestamp"):
+        return unquoted(text)
     if kind == "float":
         try:
             return WrittenFloat(text)

@@ -67,8 +67,10 @@ class ProjectReader:
     environment: Mapping[str, str]
     _read_file: ReadFile | None
     _problems: Problems
+    _unquoted: Callable[[str], str] | None = None  # see `read_yaml`
     missing: set[str] = attrs.field(factory=set, init=False)
     names: list[str] = attrs.field(factory=list, init=False)
+    documents: list[Written] = attrs.field(factory=list, init=False)  # before they were merged
     _scopes: dict[tuple[Source, str], Scope] = attrs.field(factory=dict, init=False)  # of the files in `extends`
     _unresolved: Problems = attrs.field(factory=Problems, init=False)  # errors of `include` and `extends`
 
@@ -94,6 +96,7 @@ class ProjectReader:
         root: Written | None = None
         for file in files:
             for document in self._documents(file, directory, environment):
+                self.documents.append(document)
                 included = self._included(document, (*including, file.name))
                 own = self._with_bases(merged(included, document.without("include")), document, root)
                 root = own if root is None else merged(without_overridden(root, document), own)
@@ -110,7 +113,7 @@ class ProjectReader:
             return [read_procfile(file.text, source)]
         if not is_yaml(file.name):
             return [_with_own_profiles(self._filled(read_written_toml(file.text, source), ()))]
-        roots = read_yaml(file.text, source)
+        roots = read_yaml(file.text, source, self._unquoted)
         if only_services:
             roots = [root.with_value({}).with_keys(services=root.get("services")) for root in roots]
         return [without_repeats(self._in_words_of_cluster_file(self._filled(root, ()))) for root in roots]
