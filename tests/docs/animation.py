@@ -1,56 +1,65 @@
-"""Record the README's animation from the tour of `swarmtui demo`: `python -m tests.docs.animation`.
+"""Record the README's animation on the real demo cluster, in real time: `python -m tests.docs.animation`.
 
-It takes about three minutes, and needs cairosvg, Pillow and the font DejaVu Sans Mono.
+It takes about two minutes, and needs port 8080.
 """
 
 from __future__ import annotations
 
 import asyncio
 import io
-import os
-import tempfile
 import time
 from itertools import pairwise
-from pathlib import Path
 
 from PIL import Image
+from textual.strip import Strip
 
-from swarmtui.cli.lesson import check_command, run_command
-from swarmtui.commands.framework.command import Context, Place
-from swarmtui.commands.framework.output import Recorder
-from swarmtui.commands.machine.machine import ThisMachine
-from swarmtui.commands.teaching.catalogue import load_tour
-from swarmtui.commands.teaching.own_cluster import own_cluster
-from swarmtui.commands.teaching.player import Player
-from swarmtui.console.tour_app import TourApp
-from tests.cluster.conftest import ROOT
-from tests.docs.pictures import as_png
+from swarmtui.console.terminal.textual_internals import strips_of
+from tests.cluster.conftest import RealCluster
+from tests.console.test_live import Console
+from tests.docs.pictures import HISTORY_S, IMAGES, console_of, demo_files, running
+from tests.docs.screen_image import image_of
 
-FILE = ROOT / "docs/images/demo.gif"
+FILE = IMAGES / "demo.gif"
 BYTES_MAX = 1_500_000
+SECONDS_MAX = 20
 SIZE = (100, 30)
-CELL_PIXELS = 8
-FRAME_S = 0.6
-COLOURS = 127  # one more is needed for the pixels that a frame leaves unchanged
+FRAME_S = 0.2
+COLOURS = 255  # one more is needed for the pixels that a frame leaves unchanged
 PALETTE_SAMPLES = 12
 
+Frame = tuple[float, list[Strip]]
 
-async def record(app: TourApp) -> list[tuple[float, str]]:
-    """Return each frame's time and SVG. Rendering comes later, so that it does not slow the cluster."""
-    frames = []
-    async with app.run_test(size=SIZE):
-        while not app.course.page.is_last:
+
+async def play(console: Console, real: RealCluster) -> None:
+    """Kill the leader, cut off the next one, and heal."""
+    await asyncio.sleep(2)
+    await console.pilot.press("K")
+    await asyncio.sleep(4.5)
+    await asyncio.to_thread(real.run, "partition", "leader")
+    await asyncio.sleep(5)
+    await console.pilot.press("H")
+    await console.until("the end of the faults", lambda picture: not picture.faults)
+    await console.whole()
+    await asyncio.sleep(2.5)
+    await console.whole()
+
+
+async def record(real: RealCluster) -> list[Frame]:
+    """Return each frame with its time. They are drawn later, so that drawing does not slow the cluster."""
+    async with console_of(real, SIZE) as console:
+        await asyncio.sleep(HISTORY_S)
+        await console.whole()
+        playing, frames = asyncio.create_task(play(console, real)), []
+        while not playing.done():
+            frames.append((time.monotonic(), strips_of(console.app.screen)))
             await asyncio.sleep(FRAME_S)
-            if app.live_picture().has_records:
-                frames.append((time.monotonic(), app.export_screenshot(title="swarmtui demo", simplify=True)))
-    if app.course.page.is_off_course:
-        raise SystemExit(app.course.page.text)
+        await playing
     return frames
 
 
-def as_gif(frames: list[tuple[float, str]]) -> bytes:
+def as_gif(frames: list[Frame]) -> bytes:
     """All frames share one palette, so that each stores only the pixels that changed."""
-    images = [Image.open(io.BytesIO(as_png(svg, CELL_PIXELS))).convert("RGB") for _, svg in frames[:-1]]
+    images = [image_of(strips) for _, strips in frames[:-1]]
     width, height = images[0].size
     samples = Image.new("RGB", (width, height * PALETTE_SAMPLES))
     for at in range(PALETTE_SAMPLES):
@@ -64,19 +73,14 @@ def as_gif(frames: list[tuple[float, str]]) -> bytes:
 
 
 def main() -> None:
-    with tempfile.TemporaryDirectory() as home:
-        os.environ.update(XDG_CONFIG_HOME=home, XDG_STATE_HOME=home)
-        os.environ.pop("NO_COLOR", None)
-        context = Context(
-            out=Recorder(), place=Place(selector=None, start=Path(home), environment=os.environ), machine=ThisMachine()
-        )
-        tour, player = load_tour(check_command), Player(run_command)
-        with own_cluster(context, tour, player) as directory:
-            frames = asyncio.run(record(TourApp.for_cluster(directory, tour, player, ascii_only=False)))
-    size = FILE.write_bytes(as_gif(frames))
-    print(f"{FILE.name}: {frames[-1][0] - frames[0][0]:.0f} s, {size:,} bytes")
+    with running("demo", demo_files()) as real:
+        frames = asyncio.run(record(real))
+    seconds, size = frames[-1][0] - frames[0][0], FILE.write_bytes(as_gif(frames))
+    print(f"{FILE.name}: {seconds:.1f} s, {size:,} bytes")
     if size > BYTES_MAX:
         raise SystemExit(f"larger than {BYTES_MAX:,} bytes: raise FRAME_S or lower COLOURS")
+    if seconds > SECONDS_MAX:
+        raise SystemExit(f"longer than {SECONDS_MAX} s: record it again on a quiet machine")
 
 
 if __name__ == "__main__":

@@ -5,10 +5,11 @@ import asyncio
 from swarmtui.lab.run import Run
 from swarmtui.lab.screen.app import LabApp
 from swarmtui.lab.script import find_script
-from tests.docs.pictures import CELL_PIXELS, ROOT, as_png
+from tests.docs.pictures import IMAGES, ROOT
+from tests.docs.screen_image import screenshot
 
 
-async def draw() -> bytes:
+async def draw() -> None:
     run = Run(find_script("figure-8", ROOT).with_setting("without", "commit-own-term"))
     while not run.violations:
         run.go_to(run.position + 1)
@@ -16,8 +17,8 @@ async def draw() -> bytes:
     async with app.run_test(size=(150, 38)) as pilot:
         app.theme = "dark"
         await pilot.press("5")
-        return as_png(app.export_screenshot(), CELL_PIXELS)
+        screenshot(app).save(IMAGES / "lab.png", optimize=True)
 
 
 if __name__ == "__main__":
-    (ROOT / "docs/images/lab.png").write_bytes(asyncio.run(draw()))
+    asyncio.run(draw())

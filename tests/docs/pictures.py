@@ -1,80 +1,95 @@
-"""Regenerate the manual's pictures from the real demo cluster: `python -m tests.docs.pictures`.
+"""Regenerate the manual's pictures of the console from real clusters: `python -m tests.docs.pictures`.
 
-It takes about a minute, and needs port 8080, cairosvg and the font DejaVu Sans Mono.
+It takes about two minutes, and needs the ports 5000 and 8080.
 """
 
 from __future__ import annotations
 
 import asyncio
 import os
-import re
 import tempfile
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
-
-import cairosvg
 
 from swarmtui.client.discovery import read_manifest
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.live.cluster_link import ClusterLink
 from tests.cluster.conftest import ROOT, RealCluster, ended
 from tests.console.test_live import Console
+from tests.docs.screen_image import screenshot
 
-HISTORY_S = 45  # so that the lanes of the last minute have something to show
-CELL_PIXELS = 10
-FONT, ADVANCE = "DejaVu Sans Mono", 0.60205  # of its size is what a letter takes
-CELL = 12.2  # a cell's width in the SVG, for a font that is a little wider
-
-
-def as_png(svg: str, cell: int) -> bytes:
-    """The SVG of a screen as Textual exports it, with cells so many pixels wide: letters stand on whole pixels."""
-    svg = re.sub(r"@font-face\s*{.*?}", "", svg, flags=re.DOTALL)
-    svg = svg.replace("Fira Code", FONT).replace("font-size: 20px", f"font-size: {CELL / ADVANCE:.3f}px")
-    png = cairosvg.svg2png(bytestring=svg.encode(), scale=cell / CELL)
-    assert png is not None
-    return png
-
-
-async def partition(console: Console, real: RealCluster) -> None:
-    """The leader and one follower are cut off, and the majority has elected another leader."""
-    await asyncio.sleep(HISTORY_S)
-    leader = console.picture.leadership.name
-    follower = next(name for name in console.picture.voters if name != leader)
-    await asyncio.to_thread(real.run, "partition", leader, follower)
-    await console.until("the recovery", lambda picture: picture.banner and picture.banner.settled)
+IMAGES = ROOT / "docs/images"
+HISTORY_S = 45  # so that the graph of the last minute has something to show
+PROJECT = {
+    "Procfile": "web: python -um http.server $PORT\nworker: python -u worker.py\nmailer: python mailer.py\n",
+    "worker.py": (
+        "import itertools, time, urllib.request\n"
+        "for job in itertools.count(1):\n"
+        "    time.sleep(1)\n"
+        "    urllib.request.urlopen('http://127.0.0.1:5000/')\n"
+        "    print(f'job {job} finished')\n"
+    ),
+    "mailer.py": "import os, time\ntime.sleep(8)\nraise SystemExit(os.getenv('SMTP_HOST', 'SMTP_HOST is not set'))\n",
+}
 
 
-async def services(console: Console, real: RealCluster) -> None:
-    """The layout for services, with one that fits on no node."""
-    create = "service create -d --name render --constraint node.labels.gpu==yes -- python render.py"
-    await asyncio.to_thread(real.run, *create.split())
-    await console.pilot.press("v")
-    await asyncio.sleep(5)  # two samples of processor time, and some output
+@contextmanager
+def running(name: str, files: dict[str, str]) -> Iterator[RealCluster]:
+    """Run a project with these files, apart from the user's own settings."""
+    with tempfile.TemporaryDirectory() as home:
+        os.environ.update(XDG_CONFIG_HOME=home, XDG_STATE_HOME=home, TEXTUAL_ANIMATIONS="none")
+        os.environ.pop("NO_COLOR", None)
+        directory = Path(home, name)
+        directory.mkdir()
+        for file, text in files.items():
+            (directory / file).write_text(text)
+        real = RealCluster(directory)
+        try:
+            real.run("up", "-d")
+            yield real
+        finally:
+            ended(real)
 
 
-async def draw(
-    real: RealCluster, scene: Callable[[Console, RealCluster], Awaitable[None]], size: tuple[int, int]
-) -> bytes:
-    app = ConsoleApp(read_manifest(real.data), ClusterLink(real.data, role="admin"))
+def demo_files() -> dict[str, str]:
+    return {"cluster.toml": (ROOT / "cluster.toml").read_text()}
+
+
+@asynccontextmanager
+async def console_of(real: RealCluster, size: tuple[int, int]) -> AsyncIterator[Console]:
+    app = ConsoleApp(read_manifest(real.data), ClusterLink(real.data, role="admin"), directory=real.data)
     async with app.run_test(size=size) as pilot:
         console = Console(app, pilot)
         await console.whole()
-        await scene(console, real)
-        await pilot.pause(0.3)  # the next frame
-        return as_png(app.export_screenshot(title="swarmtui"), CELL_PIXELS)
+        yield console
+
+
+async def draw_partition(real: RealCluster) -> None:
+    """The leader and one follower are cut off, and the majority has elected another leader."""
+    async with console_of(real, (160, 48)) as console:
+        await asyncio.sleep(HISTORY_S)
+        leader = console.picture.leadership.name
+        follower = next(name for name in console.picture.voters if name != leader)
+        await asyncio.to_thread(real.run, "partition", leader, follower)
+        await console.until("the recovery", lambda picture: picture.banner and picture.banner.settled)
+        await console.pilot.pause(0.3)
+        screenshot(console.app).save(IMAGES / "console.png", optimize=True)
+
+
+async def draw_crash(real: RealCluster) -> None:
+    """One program of a Procfile has exited."""
+    async with console_of(real, (100, 24)) as console:
+        await console.until("the crash", lambda picture: any(service.is_short for service in picture.services))
+        await console.pilot.pause(2.5)
+        screenshot(console.app).save(IMAGES / "console-services.png", optimize=True)
 
 
 def main() -> None:
-    with tempfile.TemporaryDirectory() as directory:
-        os.environ.update(XDG_CONFIG_HOME=directory, XDG_STATE_HOME=directory, TEXTUAL_ANIMATIONS="none")
-        real = RealCluster(Path(directory))
-        try:
-            real.up((ROOT / "cluster.toml").read_text())
-            for name, scene, size in (("console", partition, (160, 48)), ("console-services", services, (120, 35))):
-                (ROOT / "docs/images" / f"{name}.png").write_bytes(asyncio.run(draw(real, scene, size)))
-                real.run("heal")
-        finally:
-            ended(real)
+    with running("demo", demo_files()) as real:
+        asyncio.run(draw_partition(real))
+    with running("shop", PROJECT) as real:
+        asyncio.run(draw_crash(real))
 
 
 if __name__ == "__main__":

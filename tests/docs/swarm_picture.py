@@ -11,9 +11,9 @@ from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.swarm_app import SwarmApp
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.objects.stacks import STACK_LABEL
-from tests.cluster.conftest import ROOT
 from tests.docker_swarm.real_swarm import RealSwarm, real_swarm
-from tests.docs.pictures import CELL_PIXELS, as_png
+from tests.docs.pictures import IMAGES
+from tests.docs.screen_image import screenshot
 
 BEFORE_S, AFTER_S = 20, 35  # Docker needs about 20 s to notice a dead node and replace its tasks
 SERVICES = {
@@ -24,14 +24,14 @@ SERVICES = {
 }
 
 
-async def draw(real: RealSwarm, swarm: DockerSwarm) -> bytes:
+async def draw(real: RealSwarm, swarm: DockerSwarm) -> None:
     app = SwarmApp(SwarmLink(swarm))
     async with app.run_test(size=(120, 35)) as pilot:
         await asyncio.sleep(BEFORE_S)
         await asyncio.to_thread(real.nodes[2].kill)
         await pilot.press("down")
         await asyncio.sleep(AFTER_S)
-        return as_png(app.export_screenshot(title="swarmtui --docker n1"), CELL_PIXELS)
+        screenshot(app).save(IMAGES / "docker-swarm.png", optimize=True)
 
 
 def main() -> None:
@@ -42,7 +42,7 @@ def main() -> None:
             real.create_service(name, stack, *options, command="while :; do echo request $((n=n+1)); sleep 2; done")
         swarm = DockerSwarm(real.context)
         trio.run(swarm.open)
-        (ROOT / "docs/images/docker-swarm.png").write_bytes(asyncio.run(draw(real, swarm)))
+        asyncio.run(draw(real, swarm))
         trio.run(swarm.aclose)
 
 
