@@ -16,7 +16,7 @@ Each node has a *launcher*, a small single-threaded child process that is the pa
     port_drain               lets a task finish its requests before it is stopped
     task_secrets             fetches secrets and configs
     task_executor            chooses between `processes/` and `containers/`
-    task/                    what both share: directory, environment, ports and output
+    task/                    what both share: directory, environment, ports, output and claims on volumes
     launcher/                the launcher and the node's client for it
 
 Tasks keep running without a leader or a quorum. This package never decides what should run where.

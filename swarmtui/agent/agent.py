@@ -28,6 +28,7 @@ from swarmtui.agent.task.executor import Executor, TaskAction, TaskFailed
 from swarmtui.agent.task.output import read_output
 from swarmtui.agent.task.secret_files import remove_secrets
 from swarmtui.agent.task.sweep import kill_marked
+from swarmtui.agent.task.volume_claims import VolumeClaims
 from swarmtui.agent.task_runner import MESSAGES, TaskRunner
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.engine.leftovers import keeps_stopped_containers, remove_left_containers
@@ -83,6 +84,7 @@ class Agent:
         self._narrate = narrate
         self._order_fence = OrderFence(directory / "agent.json")
         self._reports = Reports()
+        self._claims = VolumeClaims(directory, node)
         self._runners: dict[str, TaskRunner] = {}
         self._dropped: set[str] = set()  # to be forgotten, and their files deleted, once they have ended
         self._strays: set[str] = set()  # directories of tasks that an earlier run of this node never started
@@ -217,6 +219,7 @@ class Agent:
             return
         await self._sweep()
         await run_in_thread(remove_secrets, self._tasks_directory)
+        await run_in_thread(self._claims.forget_earlier)
         await remove_left_containers(self._directory, self._cluster_id, self._node.id, self._tell_of_sweep)
         for task_id, status in (await run_in_thread(load_statuses, self._tasks_directory)).items():
             if status is None:
@@ -317,6 +320,7 @@ class Agent:
             lambda: self.connected,
             self._secrets,
             self._port_drain.drain,
+            self._claims,
         )
         self._runners[task.id] = runner
         self._nursery.start_soon(self._run_task, runner)
@@ -351,6 +355,8 @@ class Agent:
         self._reports.put(task.id, status)
         self._leader_session.wake()
         has_just_passed = status.passed_monitor and not before.passed_monitor
+        if status.state is TaskState.READY and status.error:
+            self._narrate("task", f"{self._name(task)} on {self._node.name} {status.error}", object=task.id)
         if (status.state is TaskState.RUNNING and not has_just_passed) or status.state.is_terminal:
             where = f" (pid {status.pid}{f', port {status.port}' if status.port else ''})"
             detail = f": {status.error}" if status.error else where if status.state is TaskState.RUNNING else ""

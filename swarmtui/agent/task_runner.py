@@ -12,6 +12,8 @@ With a health check a task stays STARTING until it is healthy, and one that is h
 other would take its place, by the restart policy or while there is no leader, it goes on, and its status says why it is unhealthy.
 So does a container of a Compose file.
 
+A task also stays READY while the task that it replaces still uses its data (`task.volume_claims`).
+
 A task created during an update is reported once more, when it has been healthy for its monitor period.
 """
 
@@ -28,6 +30,7 @@ import trio
 
 from swarmtui.agent.health import Health, HealthState
 from swarmtui.agent.task.executor import Executor, Exit, TaskAction, TaskFailed, TaskRejected, Tell, Workload
+from swarmtui.agent.task.volume_claims import VolumeClaims, WritableVolume
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, Pace, pace_of
@@ -35,9 +38,11 @@ from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.threads import run_in_thread
 
 TELL_WHY_S = 2.0  # between two reports of why a task is not healthy yet
 MONITOR_STEP_S = 0.2
+CLAIM_RETRY_S = 0.1
 LOG = logging.getLogger(__name__)
 
 MESSAGES = {
@@ -67,6 +72,7 @@ class TaskRunner:
         has_leader: Callable[[], bool] = lambda: True,
         secrets: TaskSecrets | None = None,
         drain: Callable[[Task], Awaitable[None]] | None = None,
+        claims: VolumeClaims | None = None,
     ) -> None:
         self.task = task
         self.status = TaskStatus()
@@ -77,6 +83,7 @@ class TaskRunner:
         self._has_leader = has_leader
         self._secrets = secrets
         self._drain = drain
+        self._claims = claims
         self._workload: Workload | None = None
         self._nursery: trio.Nursery | None = None
         self._paused = False
@@ -121,6 +128,8 @@ class TaskRunner:
         finally:
             if self._workload is not None:
                 self._workload.release()
+            if self._claims is not None:
+                self._claims.release(self.task)
 
     async def _abandon(self) -> None:
         with contextlib.suppress(TaskFailed):
@@ -140,6 +149,7 @@ class TaskRunner:
             self.status = attrs.evolve(self.status, image_id=self._workload.image_id)
             self._enter(TaskState.READY, port=self._workload.port, ports=self._workload.ports)
             await self._until(lambda: self._desired >= TaskState.RUNNING)
+            await self._claim(self._workload.volumes)
         if self._workload is None or self._unwanted():
             await self._end(TaskState.SHUTDOWN)
             return
@@ -157,6 +167,19 @@ class TaskRunner:
         else:
             self._enter(TaskState.STARTING, "not healthy yet", pid=pid)
         await self._end_as(await self._wait_for_exit(self._workload, check))
+
+    async def _claim(self, volumes: tuple[WritableVolume, ...]) -> None:
+        """Returns when the task may write to its volumes, or is no longer wanted. Raises TaskRejected."""
+        while self._claims is not None and volumes and not self._unwanted():
+            try:
+                conflict = await run_in_thread(self._claims.try_claim, self.task, volumes)
+            except OSError as error:
+                raise TaskRejected(f"cannot claim the task's volumes: {error.strerror or error}") from None
+            if conflict is None:
+                return
+            if (why := self._masked(str(conflict))) != self.status.error:
+                self._enter(TaskState.READY, "waits for its volume", error=why)
+            await trio.sleep(CLAIM_RETRY_S)
 
     async def _wait_for_exit(self, workload: Workload, check: HealthConfig | None) -> Exit:
         """Waits for the end of the running task, and brings it about when no more is wanted of it."""

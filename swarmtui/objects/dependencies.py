@@ -102,9 +102,16 @@ def why_not_running(task: Task, known: Known) -> str:
         service = known.service(task.service_name)
         missing = unmet(service.spec.depends_on, known) if service is not None else ()
         return waits_for(missing) if missing else ""
+    if waits_for_volume(task):
+        return task.status.error
     is_watched = task.status.state is TaskState.STARTING and check_of(task.spec.container_spec) is not None
     is_watched |= task.status.state is TaskState.PREPARING and task.spec.is_container  # its image is pulled
     return task.status.message if is_watched and task.desired_state is TaskState.RUNNING else ""
+
+
+def waits_for_volume(task: Task) -> bool:
+    """True while its node holds it back because an old task still uses its data. Its error says which."""
+    return task.status.state is TaskState.READY and task.desired_state is TaskState.RUNNING and bool(task.status.error)
 
 
 def _failed(task: Task) -> bool:

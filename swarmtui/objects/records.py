@@ -24,7 +24,7 @@ from swarmtui.objects.specs import (
     TaskSpec,
     replicas_of,
 )
-from swarmtui.objects.states import NodeRole, NodeState, TaskState, UpdateState
+from swarmtui.objects.states import DataOwner, NodeRole, NodeState, TaskState, UpdateState
 
 
 class Record(Protocol):
@@ -250,6 +250,7 @@ class Task(_Object):
     job_iteration: int = 0  # the run of its job that it belongs to; 0 where the service is no job
     status: TaskStatus = TaskStatus()
     desired_state: TaskState = TaskState.RUNNING
+    data_owner: DataOwner = DataOwner.ANYONE
 
     @property
     def name(self) -> str:

@@ -89,6 +89,14 @@ class UpdateOrder(enum.StrEnum):
     START_FIRST = "start-first"
 
 
+class DataOwner(enum.StrEnum):
+    """Which earlier tasks must have ended before a task starts on their volumes (`agent.task.volume_claims`)."""
+
+    ANYONE = "anyone"  # none: it is meant to start beside the old task
+    SLOT = "slot"  # those of its slot, for data that the slot has to itself
+    SERVICE = "service"  # all of its service, for every volume: it is the only replica
+
+
 class UpdateState(enum.StrEnum):
     """How far a service's rolling update has come, or the rollback of one. Docker's words."""
 

@@ -10,6 +10,7 @@ import trio
 
 from swarmtui.agent.session import SessionLost
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskRejected, Tell, silent
+from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.dispatch import Assignment, DispatchMessage, Register, Registered, ReportReceived, StatusReport
 from swarmtui.objects.health import check_of
 from swarmtui.objects.manifest import NodeEntry
@@ -46,6 +47,7 @@ class FakeWorkload:
         self.ports: tuple[PortConfig, ...] = ()
         self.check = check_of(task.spec.container_spec)
         self.container, self.image_id = ("", ""), ""
+        self.volumes = executor.volumes
         self.acts: list[str] = []
         self.released = False
         self._executor = executor
@@ -95,6 +97,7 @@ class FakeExecutor:
         self.stubborn = False
         self.sick = ""
         self.notes: tuple[str, ...] = ()
+        self.volumes: tuple[WritableVolume, ...] = ()
         self.gate: trio.Event | None = None
         self.addresses: Mapping[str, str] = {}
 

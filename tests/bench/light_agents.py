@@ -31,7 +31,7 @@ from tests.ports import free_port
 
 
 class LightWorkload:
-    port, ports, check, notes, container = 0, (), None, (), ("", "")
+    port, ports, check, notes, container, volumes, image_id = 0, (), None, (), ("", ""), (), ""
 
     def __init__(self) -> None:
         self._stopped = trio.Event()

@@ -16,6 +16,7 @@ from swarmtui.agent.containers.volumes import engine_mount
 from swarmtui.agent.task.environment import Surroundings, fill_for_task
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
+from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, compose_container_name, own_name
 from swarmtui.objects.compose_containers import NAME_LABEL, follows_compose
 from swarmtui.objects.engine_options import with_options
@@ -41,7 +42,7 @@ class Made:
     ports: tuple[PortConfig, ...]
     check: HealthConfig | None
     image_id: str = ""
-    slot_volumes: tuple[str, ...] = ()
+    volumes: tuple[WritableVolume, ...] = ()
     output: Path = attrs.Factory(lambda made: made.directory, takes_self=True)  # the directory for its output
 
     @property

@@ -17,7 +17,7 @@ import trio
 from swarmtui.agent.containers.create import Made, add_secrets, make_config, set_image
 from swarmtui.agent.containers.lifecycle import ContainerWorkload, patiently
 from swarmtui.agent.containers.reuse import StoppedContainers
-from swarmtui.agent.containers.volumes import add_slot_volumes
+from swarmtui.agent.containers.volumes import add_slot_volumes, writable_volumes
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import Surroundings, fill_for_task
@@ -63,7 +63,7 @@ class ContainerExecutor:
             config = make_config(task, self._around, self._run, ports, image)
             set_image(config, reference)
             add_secrets(config, task, directory.path, image)
-            slot_volumes = add_slot_volumes(config, task, self._around, image)
+            add_slot_volumes(config, task, self._around, image)
         except BaseException:
             self._release(taken)
             raise
@@ -75,7 +75,7 @@ class ContainerExecutor:
             ports,
             laid_over(check, _check_of_image(image)),
             image_id,
-            slot_volumes,
+            writable_volumes(task.spec.container_spec, config),
             output,
         )
         return ContainerWorkload(

@@ -26,11 +26,12 @@ from swarmtui.agent.containers.networks import Networking, prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.reuse import Reused, StoppedContainers
-from swarmtui.agent.containers.volumes import check_volumes, wait_for_handover
+from swarmtui.agent.containers.volumes import check_volumes, kill_abandoned_users
 from swarmtui.agent.launcher.cgroups import out_of_memory
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, Tell
+from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
 from swarmtui.engine.labels import RUN, TASK
@@ -131,6 +132,10 @@ class ContainerWorkload:
     @property
     def container(self) -> tuple[str, str]:
         return self._engine.address, self._id
+
+    @property
+    def volumes(self) -> tuple[WritableVolume, ...]:
+        return self._made.volumes
 
     @property
     def image_id(self) -> str:
@@ -237,7 +242,7 @@ class ContainerWorkload:
 
     async def _create(self) -> str:
         await check_volumes(self._engine, self._made.task, self._made.config, self._around)
-        await wait_for_handover(self._engine, self._made.slot_volumes, self._made.config["Labels"])
+        await kill_abandoned_users(self._engine, self._made.task, self._made.config, self._around)
         self._networking = await prepare_networking(self._engine, self._around, self._made)
         if self._reused is not None:
             return self._reused.id

@@ -7,22 +7,23 @@ the path, so the slot's next container finds it on any node, however the last on
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import os
 import posixpath
+import re
 from collections.abc import Mapping
 from typing import Any
-
-import trio
 
 from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.stored_paths import locate
+from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot, read_claims
 from swarmtui.engine.adopted_volumes import claim_volume
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.kept_volumes import keep_volume
-from swarmtui.engine.labels import CLUSTER, NODE, Owner, own_name, slot_name, slot_volume_key
+from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, Owner, own_name, slot_name, slot_volume_key
 from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, refuse_if_in_use, volume_labels
 from swarmtui.engine.recreate import volumes_token
 from swarmtui.engine.responses import Json
@@ -33,9 +34,8 @@ from swarmtui.objects.project_paths import bound_device, rewrite_mount
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, Mount
 from swarmtui.objects.states import MountType
+from swarmtui.util.threads import run_in_thread
 
-HANDOVER_LIMIT_S = 3.0
-HANDOVER_POLL_S = 0.1
 CREATE_ATTEMPTS_MAX = 4
 
 
@@ -79,8 +79,8 @@ def _make_directory(path: str) -> None:
             raise TaskRejected(f"cannot create mount source {path}: {error.strerror or error}") from None
 
 
-def add_slot_volumes(config: Json, task: Task, around: Surroundings, image: Mapping[str, Any]) -> tuple[str, ...]:
-    """Replaces the container's anonymous volumes with those of its slot, and returns their names. Raises TaskRejected."""
+def add_slot_volumes(config: Json, task: Task, around: Surroundings, image: Mapping[str, Any]) -> None:
+    """Replaces the container's anonymous volumes with those of its slot. Raises TaskRejected."""
     mounts = config["HostConfig"]["Mounts"]
     taken = {_clean(target) for target in (*config["HostConfig"]["Tmpfs"], *(one["Target"] for one in mounts))}
     of_image = {_clean(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
@@ -95,22 +95,42 @@ def add_slot_volumes(config: Json, task: Task, around: Surroundings, image: Mapp
         except OSError as error:
             raise TaskRejected(f"cannot look up its volume at {mount['Target']}: {error}") from None
         mount.update({"Source": adopted} if adopted else _owned(name, around))
-    return tuple(mount["Source"] for mount in anonymous)
 
 
 def _clean(target: str) -> str:
     return posixpath.normpath("/" + target.lstrip("/"))
 
 
-async def wait_for_handover(engine: Engine, volumes: tuple[str, ...], labels: Mapping[str, str]) -> None:
-    """Gives a dead node's launcher time to remove the container that still writes to the slot's volumes. The wait is bounded,
-    because after a partition or in a start-first update the old container keeps running."""
-    with trio.move_on_after(HANDOVER_LIMIT_S):
-        while volumes:
-            users = await engine.list_containers({CLUSTER: labels[CLUSTER]}, volume=volumes, status=["running"])
-            if all(one["Labels"].get(NODE) == labels[NODE] for one in users):
-                return
-            await trio.sleep(HANDOVER_POLL_S)
+def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[WritableVolume, ...]:
+    """Each has the name in `config` as its key. An anonymous one is called by its path."""
+    names = {mount.target: mount.source for mount in spec.mounts if is_named_volume(mount)}
+    return tuple(
+        WritableVolume(
+            entry["Source"],
+            names.get(target, target),
+            target not in names or has_path_per_slot(spec, rf"(?<![\w/]){re.escape(_clean(target))}"),
+        )
+        for entry in config["HostConfig"]["Mounts"]
+        if entry["Type"] == MountType.VOLUME and not entry.get("ReadOnly") and (target := entry["Target"])
+    )
+
+
+async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, Any], around: Surroundings) -> None:
+    """Kills the containers of dead nodes that still write to the task's own data. Their launchers may not have removed them yet,
+    or have died too. Call it after `check_volumes`. Raises EngineRefused, EngineAway and OSError."""
+    private = [one.key for one in writable_volumes(task.spec.container_spec, config) if one.is_private_to(task)]
+    if not private:
+        return
+    labels = {CLUSTER: around.manifest.id, SERVICE: task.service_name}
+    users = await engine.list_containers(labels, volume=private, status=["running", "paused"])
+    # Read afterwards: a living task has its claim for longer than its container runs.
+    claims = await run_in_thread(read_claims, around.directory.parent, task.service_name)
+    living = {around.node.id, *(claim.node_id for claim in claims)}
+    for user in users:
+        if (node_id := user["Labels"].get(NODE)) and node_id not in living:  # the containers of `run` have no node
+            with contextlib.suppress(EngineRefused):  # it has just ended
+                await engine.signal(user["Id"], "SIGKILL")
+                await engine.wait(user["Id"])
 
 
 def missing_volume_text(name: str) -> str:

@@ -21,6 +21,7 @@ from swarmtui.agent.task.environment import Program, Surroundings, make_program
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, Tell, silent
 from swarmtui.agent.task.ports import Ports
 from swarmtui.agent.task.sweep import MARK
+from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.health import check_of, has_own_port
 from swarmtui.objects.notations import check_signal
 from swarmtui.objects.quantities import SECOND_NS
@@ -141,6 +142,10 @@ class ProcessWorkload:
     @property
     def container(self) -> tuple[str, str]:
         return "", ""
+
+    @property
+    def volumes(self) -> tuple[WritableVolume, ...]:
+        return self._program.volumes
 
     @property
     def image_id(self) -> str:

@@ -20,7 +20,8 @@ from swarmtui.agent.task.other_user import account_of, give, may_be_others, run_
 from swarmtui.agent.task.secret_files import SECRETS_NAME, hand_to, with_real_paths
 from swarmtui.agent.task.stored_paths import locate
 from swarmtui.agent.task.sweep import MARK, mark_for
-from swarmtui.agent.task.volumes import Volumes
+from swarmtui.agent.task.volume_claims import WritableVolume
+from swarmtui.agent.task.volumes import Volumes, writable_volumes
 from swarmtui.objects.health import Kind, check_of
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
@@ -81,6 +82,7 @@ class Program:
     test: tuple[str, ...] = ()
     entry: str = ""  # what its standard input is (`launcher_streams`)
     uid: int = 0  # the other user that it runs as, if any
+    volumes: tuple[WritableVolume, ...] = ()
 
 
 def make_program(task: Task, around: Surroundings, port: int, private: Path, addresses: Mapping[str, str]) -> Program:
@@ -136,7 +138,8 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
     notes = [*beside.faults, *beside.notes]
     if container.user and account is None:
         notes.append(f"user {container.user} is ignored: swarmtui must run as root to run tasks as another user")
-    return Program(tuple(argv), env, cwd, tuple(notes), test, _entry(container), account.uid if account else 0)
+    uid = account.uid if account else 0
+    return Program(tuple(argv), env, cwd, tuple(notes), test, _entry(container), uid, writable_volumes(container))
 
 
 def _entry(container: ContainerSpec) -> str:

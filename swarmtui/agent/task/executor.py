@@ -13,6 +13,7 @@ from typing import Protocol
 
 import attrs
 
+from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig
 
@@ -101,6 +102,9 @@ class Workload(Protocol):
 
     @property
     def notes(self) -> tuple[str, ...]: ...
+
+    @property
+    def volumes(self) -> tuple[WritableVolume, ...]: ...
 
     @property
     def image_id(self) -> str:

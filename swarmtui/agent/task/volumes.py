@@ -9,6 +9,7 @@ import re
 from collections.abc import Mapping
 from pathlib import Path
 
+from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.templates import VOLUMES_DIRECTORY, volumes_in
@@ -31,6 +32,24 @@ def _references(container: ContainerSpec) -> tuple[set[str], set[str]]:
     texts = (*container.args, *container.env, container.dir)
     names = {mount.source for mount in container.mounts} | {name for text in texts for name in volumes_in(text)}
     return names, {found for text in texts for found in _VARIABLE.findall(text)}
+
+
+def writable_volumes(container: ContainerSpec) -> tuple[WritableVolume, ...]:
+    """Those of a process. A volume's variable identifies it, because the spec may mention nothing else."""
+    names, mentioned = _references(container)
+    by_variable = {PREFIX + found: found.lower() for found in mentioned} | {variable_of(name): name for name in names}
+    writable = {mount.source for mount in container.mounts if not mount.read_only}
+    read_only = {mount.source for mount in container.mounts} - writable
+    return tuple(
+        WritableVolume(variable, name, has_path_per_slot(container, _root_pattern(name, variable)))
+        for variable, name in sorted(by_variable.items())
+        if name not in read_only
+    )
+
+
+def _root_pattern(name: str, variable: str) -> str:
+    """Matches `{{.Volume "data"}}` and `${SWARMTUI_VOLUME_DATA}`, with a closing quote."""
+    return rf"""(?:\.Volume\s+"{re.escape(name)}"\s*-?\}}\}}|{variable}\}}?)["']?"""
 
 
 class Volumes:

@@ -11,6 +11,7 @@ from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.query.convergence import Convergence
 from swarmtui.commands.query.service_health import Trouble
 from swarmtui.engine.image_pull import PULLING
+from swarmtui.objects.dependencies import waits_for_volume
 from swarmtui.objects.health import check_of
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
@@ -73,7 +74,7 @@ def service_line(
     if not quiet_pull and (pull := next(filter(_is_pulling, wanted), None)):
         return ProgressLine(name, SlotMark.MOVING, PULLING, pull.status.message.removeprefix(PULLING).strip())
     waits = "" if waits.startswith(PULLING) or waits in ("preparing", "starting") else waits
-    if waits and all(task.desired_state is TaskState.READY for task in wanted):
+    if waits and all(task.desired_state is TaskState.READY or waits_for_volume(task) for task in wanted):
         return ProgressLine(name, SlotMark.WAITING, "waiting", waits.removeprefix("waits "))
     state = "updating" if standing.outdated else "starting"
     return ProgressLine(name, SlotMark.MOVING, state, "; ".join(filter(None, (count, waits))))

@@ -25,13 +25,14 @@ from swarmtui.manager.tasks import (
     want_all,
     why_ended,
 )
+from swarmtui.objects.fixed_ports import runs_alone
 from swarmtui.objects.health import HEALTHY_AFTER_S, check_of
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.specs import GlobalMode
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import DataOwner, TaskState, UpdateOrder
 from swarmtui.objects.updates import awaits_update, config_of, has_open_update, is_only_restarted, tasks_digest
 from swarmtui.store import Store
 
@@ -136,6 +137,7 @@ class Slots:
         if not needing:
             return NOTHING
         alive = any(not self.is_lost(task) for task in slot.runnable)
+        keeps_one = sum(map(is_runnable, slot.tasks)) > len(needing)  # also the old task of a start-first drain
         operations: list[Operation] = []
         says: list[Narration] = []
         deadline: float | None = None
@@ -157,7 +159,7 @@ class Slots:
                 if self._was_held_back(task)
                 else delay_s(cause, task, self.node(task.node_id), self.service, self.cluster)
             )
-            operations.append(Create(self.next_task(slot, delay_s=delay)))
+            operations.append(Create(self.next_task(slot, delay_s=delay, beside=keeps_one)))
             says.append(self._say_restart(task, cause, slot, delay))
             replaced = True
         return Step(tuple(operations), tuple(says), deadline)
@@ -180,10 +182,10 @@ class Slots:
         since = self._ended_since.setdefault(task.id, self.moment.now)
         return since + delay_s(cause, task, self.node(task.node_id), self.service, self.cluster)
 
-    def next_task(self, slot: Slot, *, delay_s: float = 0.0, at_once: bool = False) -> Task:
+    def next_task(self, slot: Slot, *, delay_s: float = 0.0, at_once: bool = False, beside: bool = False) -> Task:
         """The slot's next task. It is made to run at once only if nothing of the slot can still be running and there is
         no delay, and nothing else that it may have to wait for; else it is prepared (READY) and released later. `at_once` is
-        start-first."""
+        start-first, and `beside` another attempt at it."""
         others_stopped = all(is_stopped(task, is_down(self.node(task.node_id))) for task in slot.everything)
         free = not self.service.spec.depends_on and (at_once or (others_stopped and not delay_s))
         desired = TaskState.RUNNING if free else TaskState.READY
@@ -196,10 +198,18 @@ class Slots:
             desired=desired,
             wall=self.moment.wall,
         )
+        task = attrs.evolve(task, data_owner=DataOwner.ANYONE if at_once or beside else self._data_owner)
         by_update = bool(slot.tasks) and self._is_replaced_by_update(slot.tasks[-1])
         if self.needs_no_verdict or not (by_update or self._is_updating):
             return task
         return attrs.evolve(task, by_update=by_update, monitor_s=self._monitor_s)
+
+    @cached_property
+    def _data_owner(self) -> DataOwner:
+        spec = self.service.spec
+        if spec.update_config.order is UpdateOrder.START_FIRST:  # the user says that two tasks may share a slot
+            return DataOwner.ANYONE
+        return DataOwner.SERVICE if runs_alone(spec) else DataOwner.SLOT
 
     def _is_replaced_by_update(self, task: Task) -> bool:
         was_interrupted = task.by_update and not task.status.passed_monitor and not ended_by_itself(task)

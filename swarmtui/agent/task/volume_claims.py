@@ -1,0 +1,154 @@
+"""Keeps a task from starting on data that the task it replaces still uses.
+
+All nodes share this machine's volumes, and a paused or partitioned node keeps its tasks while the leader replaces them. The store
+cannot tell such a node from a dead one, so the nodes settle this on disk.
+
+From just before its start to its end, a task that can write to a volume has a *claim*: a file in `nodes/NAME/claims/` that its node
+keeps locked. The kernel drops the lock when the node dies, so no claim outlasts a kill or a power cut, and none is copied with
+the project. A task publishes its claim before it looks for a conflicting one, so of two that start at once at least one sees the other.
+
+Blocking file operations on small files; callers run them in a thread.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import re
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import IO
+
+import attrs
+
+from swarmtui.datadir.files import PRIVATE_DIRECTORY
+from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.manifest import NodeEntry
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import ContainerSpec
+from swarmtui.objects.states import DataOwner
+
+CLAIMS_NAME = "claims"  # in the node's directory
+_PATH_WITH_SLOT = r"/\S*(?:\{\{[^}]*\.Task\.Slot|SWARMTUI_SLOT\b)"
+
+
+@attrs.frozen
+class WritableVolume:
+    """`key` identifies it, and `name` is for messages. `per_slot`: the slot has this volume, or a path in it, to itself."""
+
+    key: str
+    name: str
+    per_slot: bool
+
+    def is_private_to(self, task: Task) -> bool:
+        """True if no other replica uses the data that this task keeps here."""
+        return self.per_slot or task.data_owner is DataOwner.SERVICE
+
+
+def has_path_per_slot(container: ContainerSpec, root_pattern: str) -> bool:
+    """True if the spec names a path with the slot's number below this root, such as `/data/{{.Task.Slot}}`."""
+    texts = (*container.command, *container.args, *container.env, container.dir)
+    return any(re.search(root_pattern + _PATH_WITH_SLOT, text) for text in texts)
+
+
+@attrs.frozen
+class Claim:
+    """What a claim's file holds. `created` is the log index that created the task."""
+
+    task_id: str
+    task_name: str
+    slot: str
+    created: int
+    node_id: str
+    node_name: str
+    volumes: tuple[str, ...]
+
+
+@attrs.frozen
+class Conflict:
+    holder: Claim
+    volume: WritableVolume
+
+    def __str__(self) -> str:
+        node = self.holder.node_name
+        return (
+            f"waits for the old {self.holder.task_name} on {node}, which still uses volume {self.volume.name}; "
+            f"to end it: swarmtui kill {node}"
+        )
+
+
+class VolumeClaims:
+    """The claims of one node, whose directory is `directory`."""
+
+    def __init__(self, directory: Path, node: NodeEntry) -> None:
+        self._directory, self._node = directory, node
+        self._held: dict[str, IO[bytes]] = {}  # by task id
+
+    def try_claim(self, task: Task, volumes: Sequence[WritableVolume]) -> Conflict | None:
+        """Claims the volumes, unless the task has to wait. Raises OSError."""
+        if conflict := self._find_conflict(task, volumes):
+            return conflict
+        self._publish(task, volumes)
+        if conflict := self._find_conflict(task, volumes):
+            self.release(task)
+        return conflict
+
+    def release(self, task: Task) -> None:
+        if (file := self._held.pop(task.id, None)) is not None:
+            with file, suppress(OSError):
+                self._path(task).unlink()
+
+    def _path(self, task: Task) -> Path:
+        return self._directory / CLAIMS_NAME / f"{task.service_name}@{task.id}"
+
+    def _publish(self, task: Task, volumes: Sequence[WritableVolume]) -> None:
+        node, path = self._node, self._path(task)
+        keys = tuple(volume.key for volume in volumes)
+        claim = Claim(task.id, task.name_on(node.name), _slot_of(task), task.spec_version, node.id, node.name, keys)
+        path.parent.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
+        draft = path.with_name(task.id)  # others would take an unlocked claim for a dead node's
+        file = self._held[task.id] = draft.open("wb", buffering=0)
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        file.write(encode_json(claim).encode())
+        os.replace(draft, path)
+
+    def _find_conflict(self, task: Task, volumes: Sequence[WritableVolume]) -> Conflict | None:
+        private = [volume for volume in volumes if volume.is_private_to(task)]
+        if task.data_owner is DataOwner.ANYONE or not private:
+            return None
+        for claim in read_claims(self._directory.parent, task.service_name):
+            for volume in private:
+                if volume.key in claim.volumes and _must_end_first(claim, task):
+                    return Conflict(claim, volume)
+        return None
+
+    def forget_earlier(self) -> None:
+        """Deletes the files that an earlier run of this node left."""
+        for path in (self._directory / CLAIMS_NAME).glob("*"):
+            with suppress(OSError):
+                path.unlink()
+
+
+def _slot_of(task: Task) -> str:
+    return str(task.slot or task.node_id)  # a global service's slot is its node
+
+
+def _must_end_first(claim: Claim, task: Task) -> bool:
+    if claim.slot == _slot_of(task):
+        return claim.task_id != task.id
+    # The only replica may have had another number before. A younger task is there to stay: the service was scaled up.
+    return task.data_owner is DataOwner.SERVICE and claim.created < task.spec_version
+
+
+def read_claims(nodes: Path, service_name: str) -> list[Claim]:
+    """The claims of the service's tasks on living nodes. By name, because a service that is created again has the same
+    volumes. Raises OSError."""
+    claims = []
+    for path in sorted(nodes.glob(f"*/{CLAIMS_NAME}/{service_name}@*")):
+        with suppress(FileNotFoundError, MalformedObject), path.open("rb") as file:
+            try:
+                fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+            except BlockingIOError:
+                claims.append(decode_json(file.read(), Claim))
+    return claims
