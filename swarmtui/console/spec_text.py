@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-import shlex
 from typing import Any
 
 from swarmtui.commands.query.inspect_json import service_spec_to_engine
-from swarmtui.docker_swarm.spec_fields import Field, leaves, value_text
+from swarmtui.docker_swarm.spec_fields import IMPLIED, Field, field_name, leaves, value_text
 from swarmtui.objects.engine_options import SWARM_NAMES
-from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import ServiceSpec
 
-IMPLIED = ("TaskTemplate", "ContainerSpec")  # most fields start with these
-DURATIONS = ("Delay", "Monitor", "Window", "StopGracePeriod", "Interval", "Timeout", "StartPeriod", "StartInterval")
 HIDDEN = "<hidden>"
 
 
@@ -20,7 +16,7 @@ def spec_lines(spec: ServiceSpec, *, hides_values: bool) -> list[str]:
     """Leaves out the fields that have their default value."""
     defaults = _fields(ServiceSpec(name=spec.name))
     return [
-        f"{_name(field)}: {_text(field, value, hides_values)}"
+        f"{field_name(field)}: {_text(field, value, hides_values)}"
         for field, value in _fields(spec).items()
         if value != defaults.get(field)
     ]
@@ -29,7 +25,7 @@ def spec_lines(spec: ServiceSpec, *, hides_values: bool) -> list[str]:
 def change_lines(before: ServiceSpec, after: ServiceSpec, *, hides_values: bool) -> list[str]:
     old, new = _fields(before), _fields(after)
     return [
-        f"{_name(field)}: {_text(field, old.get(field), hides_values)} → {_text(field, new.get(field), hides_values)}"
+        f"{field_name(field)}: {_text(field, old.get(field), hides_values)} → {_text(field, new.get(field), hides_values)}"
         for field in new | old
         if old.get(field) != new.get(field)
     ]
@@ -48,17 +44,7 @@ def _is_repeated(field: Field) -> bool:
     return field[2:3] == ("EngineOptions",) and ".".join(field[3:5]) in (*SWARM_NAMES, "HostConfig.ExtraHosts")
 
 
-def _name(field: Field) -> str:
-    if field[:3] == (*IMPLIED, "Labels"):
-        return ".".join(field[1:])  # the service has labels too
-    return ".".join([*(key for key in field[:2] if key not in IMPLIED), *field[2:]])
-
-
 def _text(field: Field, value: Any, hides_values: bool) -> str:
     if hides_values and value is not None and field[:3] == (*IMPLIED, "Env"):
         return HIDDEN
-    if field[-1] in DURATIONS and isinstance(value, int):
-        return f"{value / SECOND_NS:g}s"
-    if field[-1] in ("Command", "Args") and isinstance(value, list) and value:
-        return shlex.join(value)
-    return value_text(value)
+    return value_text(field, value)

@@ -3,7 +3,8 @@
     client       requests, the read-only guard and the hand-over to the docker command
     transport    connections through `docker system dial-stdio`
     errors       what can go wrong
-    redaction    hides environment values and join tokens
+    credentials  recognises a credential by its name or notation
+    redaction    hides credentials, environment values and join tokens
     fields       reads Engine JSON in which any field may be missing
     specs        converts that JSON to specs
     records      converts it to nodes, services and tasks
@@ -12,7 +13,10 @@
     poller       keeps a snapshot up to date
     differences  changed records and events between two snapshots
     logs         the output of services and tasks
-    spec_fields  lists a spec's fields, to show what a change does
+    spec_fields  lists, names and formats a spec's fields
+    spec_diff    the fields in which two specs differ
+    stored_spec  a posted spec as Docker will store it
+    replacement  which tasks an update replaces
     changes      scale, restart, drain and other writes
 
 Records are for display only. They lack fields that Docker has, so a write always starts from Docker's own JSON.

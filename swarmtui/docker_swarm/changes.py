@@ -15,8 +15,8 @@ import attrs
 
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import Refused, SwarmError
-from swarmtui.docker_swarm.redaction import redacted
-from swarmtui.docker_swarm.spec_fields import Field, leaves, value_text
+from swarmtui.docker_swarm.spec_diff import ORDER, FieldChange, changed_fields
+from swarmtui.docker_swarm.spec_fields import Field
 
 ATTEMPTS_MAX = 5
 OUT_OF_SEQUENCE = "update out of sequence"
@@ -50,18 +50,13 @@ class Change:
         """Returns a line for each field that changes. Environment values are left out."""
         spec = self.seen["Spec"]
         after = self.seen["PreviousSpec"] if self.is_rollback else _patched(spec, self.values)
-        old, new = dict(leaves(spec)), dict(leaves(after))
-        shown_old, shown_new = dict(leaves(redacted(spec))), dict(leaves(redacted(after)))
-        lines = []
-        for field in sorted(old.keys() | new.keys()):
-            if old.get(field) == new.get(field):
-                continue
-            name = ".".join(field).removeprefix("TaskTemplate.").removeprefix("ContainerSpec.")
-            if name.startswith("Env."):
-                lines.append(f"{name}: {'added' if field not in old else 'changed' if field in new else 'removed'}")
-            else:
-                lines.append(f"{name}: {value_text(shown_old.get(field))} -> {value_text(shown_new.get(field))}")
-        return lines
+        return [_described(change) for change in changed_fields(spec, after)]
+
+
+def _described(change: FieldChange) -> str:
+    if change.field[-2:-1] != ("Env",) or change.field[-1] == ORDER:
+        return change.text
+    return f"{change.name}: {'added' if change.old is None else 'removed' if change.new is None else 'changed'}"
 
 
 async def begin_change(swarm: DockerSwarm, table: str, id: str, name: str) -> Change:

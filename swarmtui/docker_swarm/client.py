@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import AsyncIterator, Collection, Iterator, Mapping
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import asynccontextmanager, contextmanager, suppress
 from typing import Any
 from urllib.parse import quote, urlencode
 
@@ -30,10 +30,10 @@ from swarmtui.docker_swarm.errors import (
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.records import read_cluster
 from swarmtui.docker_swarm.redaction import redacted, redacted_error
-from swarmtui.docker_swarm.snapshot import Listing, Snapshot, SnapshotBuilder
+from swarmtui.docker_swarm.snapshot import Listing, Snapshot, SnapshotBuilder, network_ids
 from swarmtui.docker_swarm.transport import Dialer, docker_invocation
 from swarmtui.engine.responses import as_object
-from swarmtui.objects.records import Cluster
+from swarmtui.objects.records import Cluster, Node
 from swarmtui.util.screen_text import one_line
 
 API_VERSION_MIN = (1, 41)
@@ -81,6 +81,7 @@ class DockerSwarm:
         self.cluster = Cluster(id="", name=context)
         self._dialer = Dialer(context)
         self._verified_dials = 0
+        self._network_names: dict[str, str] = {}  # Docker cannot rename a network
         # Streams have their own pool, so that they never take the connection for which the user typed a password.
         self._requests = httpcore.AsyncConnectionPool(
             network_backend=self._dialer, max_connections=REQUEST_CONNECTIONS_MAX
@@ -112,7 +113,7 @@ class DockerSwarm:
         async with self._exchange("GET", "/_ping") as response:
             await self._read(response)
         version = {name.lower(): value for name, value in response.headers}.get(b"api-version", b"").decode("latin-1")
-        if _version_numbers(version) < API_VERSION_MIN:
+        if version_numbers(version) < API_VERSION_MIN:
             raise SwarmError(f"{self.context} does not run Docker Engine 20.10 or later (API version {version!r})")
         self.api_version = version
 
@@ -140,11 +141,33 @@ class DockerSwarm:
         """Returns redacted JSON."""
         return redacted(await self._json("GET", path, query, headers=headers))
 
+    async def get_unredacted(self, path: str, query: Query = None) -> Any:
+        """Returns JSON to be compared. It must never be displayed."""
+        return await self._json("GET", path, query)
+
+    async def nodes(self) -> tuple[Node, ...]:
+        builder = SnapshotBuilder()
+        await self.read_nodes(builder)
+        return builder.build(self.cluster).nodes
+
+    async def network_names(self, targets: Collection[str]) -> Mapping[str, str]:
+        """Returns the name for each of these IDs or names. One that Docker does not know stands for itself."""
+        names = self._network_names
+        if any(target not in names for target in targets):
+            with suppress(Refused):
+                names |= {one[key]: one["Name"] for one in await self.get("/networks") for key in ("Id", "Name")}
+        for target in sorted({*targets} - names.keys()):
+            try:  # the swarm's own `host` and `bridge` are not listed
+                names[target] = Fields(await self.get(f"/networks/{target}")).text("Name") or target
+            except Refused:
+                names[target] = target
+        return names
+
     async def snapshot(self, tasks: bool | Collection[str] = True) -> Snapshot:
         """Reads all nodes and services, with all tasks, none, or those of the given service IDs."""
         builder = SnapshotBuilder()
         await self.read_nodes(builder)
-        builder.set_services(await self._list("/services"))
+        await self.read_services(builder, with_counts=False)
         if tasks:
             await self.read_tasks(builder, None if tasks is True else tasks)
         return builder.build(self.cluster)
@@ -152,8 +175,9 @@ class DockerSwarm:
     async def read_nodes(self, builder: SnapshotBuilder) -> bool:
         return builder.set_nodes(await self._list("/nodes"))
 
-    async def read_services(self, builder: SnapshotBuilder) -> set[str]:
-        return builder.set_services(await self._list("/services", {"status": "true"}))
+    async def read_services(self, builder: SnapshotBuilder, *, with_counts: bool = True) -> set[str]:
+        listing = await self._list("/services", {"status": "true"} if with_counts else None)
+        return builder.set_services(listing, await self.network_names(network_ids(listing)))
 
     async def read_tasks(self, builder: SnapshotBuilder, service_ids: Collection[str] | None) -> set[str]:
         if service_ids is not None and len(service_ids := builder.existing(service_ids)) <= FILTERED_SERVICES_MAX:
@@ -191,7 +215,7 @@ class DockerSwarm:
         """Returns unredacted JSON, to be changed and posted. It must never be displayed."""
         self.require_write()
         await self.ping()  # the engine may have been upgraded
-        return await self._json("GET", path)
+        return await self.get_unredacted(path)
 
     async def post(self, path: str, query: Query = None, body: Any = None) -> Any:
         return redacted(await self._json("POST", path, query, body))
@@ -221,7 +245,7 @@ class DockerSwarm:
                 start_new_session=True,
             )
             version = done.stdout.decode(errors="replace").strip()
-        if not () < _version_numbers(version) < _version_numbers(self.api_version):
+        if not () < version_numbers(version) < version_numbers(self.api_version):
             return ""
         return (
             f"the docker command (API {version}) is older than the engine of {self.context} (API {self.api_version}) "
@@ -310,8 +334,7 @@ class DockerSwarm:
         text = Fields(as_object(bytes(response))).text("message") or f"{self.context} returned HTTP status {status}"
         if status >= 500 and _NO_LEADER.search(text) and not path.startswith(REGISTRY_ROUTE):
             return self._no_leader()
-        variables = Fields(request)["TaskTemplate"]["ContainerSpec"].texts("Env")
-        return Refused(status, one_line(redacted_error(_RPC_PREFIX.sub("", text), variables)))
+        return Refused(status, one_line(redacted_error(_RPC_PREFIX.sub("", text), request)))
 
     def _no_leader(self) -> NoLeader:
         return NoLeader(f"the swarm at {self.context} has no leader; more than half of its managers must be online")
@@ -338,5 +361,5 @@ class DockerSwarm:
         )
 
 
-def _version_numbers(version: str) -> tuple[int, ...]:
+def version_numbers(version: str) -> tuple[int, ...]:
     return tuple(map(int, version.split("."))) if re.fullmatch(r"\d{1,4}\.\d{1,4}", version) else ()

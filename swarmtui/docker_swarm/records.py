@@ -70,6 +70,7 @@ def read_node(node: Fields) -> Node:
             architecture=description["Platform"].text("Architecture"),
             resources=read_resources(description["Resources"]),
             engine_version=description["Engine"].text("EngineVersion"),
+            engine_labels=description["Engine"].mapping("Labels"),
         ),
         status=NodeStatus(status.choice("State", NodeState.UNKNOWN), status.text("Message"), address),
         role=NodeRole.MANAGER if "ManagerStatus" in node else NodeRole.WORKER,

@@ -1,7 +1,9 @@
-"""Hides environment values, join tokens, unlock keys and the credentials in driver options.
+"""Hides environment values, join tokens, unlock keys and other credentials, in specs and in the errors that quote them.
 
 A value is replaced by `<hidden 3fa9c1d2>`. The tag changes with the value, so a comparison of two specs can name the
 variable that changed. It is keyed with a secret that never leaves this process, so a recording cannot be used to test guesses.
+
+What is hidden in a task template depends on that template alone, so equal templates stay equal.
 """
 
 from __future__ import annotations
@@ -10,50 +12,151 @@ import hmac
 import json
 import re
 import secrets
-from collections.abc import Iterable
+from collections.abc import Collection, Iterator
+from functools import lru_cache
 from typing import Any
 
+import msgspec
+
+from swarmtui.docker_swarm import credentials
+
 TAG_DIGITS = 8
+SEARCHED_LENGTH_MIN = 6  # a shorter credential is hidden only beside its name, because it may be part of any word
+TEMPLATES_CACHED_MAX = 2048
+COMMANDS = ("Command", "Args", "Test")
+OPTIONS = ("Options", "DriverOpts")
+MESSAGES = ("Err", "Message")
+OWN_LABELS = ("com.docker.", "swarmtui.")
+
 _KEY = secrets.token_bytes(32)
 _TOKEN = re.compile(r"SWM(?:TKN|KEY)-\d-[A-Za-z0-9+/-]+")
-_CREDENTIAL = re.compile(r"pass(?:w|=)|token|secret|key|://[^/]*@", re.IGNORECASE)
+_TAG = r"<hidden [0-9a-f]+>"
+_QUOTED = re.compile(r'"((?:[^"\\]|\\.)+)"|<([^<>]+)>')
 
 
-def redacted(value: Any) -> Any:
-    """Returns a copy of any Engine JSON that is safe to display."""
+def redacted(value: Any, known: Collection[str] = ()) -> Any:
+    """Returns a copy of any Engine JSON that is safe to display. `known` are further credentials to hide."""
     if isinstance(value, str):
         return without_tokens(value)
     if isinstance(value, list):
-        return [redacted(item) for item in value]
+        return [redacted(item, known) for item in value]
     if not isinstance(value, dict):
         return value
-    result = {name: _field(name, item) for name, item in value.items()}
-    match value:
-        case {"Status": {"Err": str(error)}, "Spec": {"ContainerSpec": {"Env": list(entries)}}}:
-            result["Status"]["Err"] = redacted_error(error, entries)
-    return result
+    if "ContainerSpec" in value:  # all tasks of a service repeat its template
+        return msgspec.json.decode(_redacted_template(msgspec.json.encode(value), frozenset(known)))
+    return {name: _field(name, item, value, known) for name, item in value.items()}
+
+
+def redacted_error(error: str, specs: Any) -> str:
+    """Returns a message of Docker about `specs`, which are any unredacted JSON, without what it quotes from them."""
+    variables = {str(entry) for name, item in _fields(specs) if name == "Env" for entry in item}
+    for entry in sorted(variables, key=len, reverse=True):
+        error = _without_variable(error, entry)
+    return _without(error, credentials_in(specs))
 
 
 def without_tokens(text: str) -> str:
     return _TOKEN.sub(lambda found: _hidden(found[0]), text) if "SWM" in text else text
 
 
-def _field(name: str, value: Any) -> Any:
-    if name == "Env" and isinstance(value, list):
-        return [_variable(str(entry)) for entry in value]
-    if name == "Options" and isinstance(value, dict):  # such as `splunk-token`, or `o=password=…` of a CIFS volume
-        entries = {key: f"{key}={item}" for key, item in value.items()}
-        value = value | {key: _hidden(entry) for key, entry in entries.items() if _CREDENTIAL.search(entry)}
-    return redacted(value)
+def credentials_in(value: Any) -> set[str]:
+    found: set[str] = set()
+    for name, item in _fields(value):
+        if name == "Env":
+            found.update(credentials.in_pairs(dict(str(entry).partition("=")[::2] for entry in item)))
+        elif name in COMMANDS:
+            found.update(credentials.in_command(list(map(str, item))))
+        elif isinstance(item, dict):
+            found.update(credentials.in_options(item) if name in OPTIONS else credentials.in_pairs(item))
+    return found
 
 
-def redacted_error(error: str, entries: Iterable[Any]) -> str:
-    """Docker quotes the whole variable when it cannot expand a template in it."""
-    for entry in sorted(map(str, entries), key=len, reverse=True):
-        if entry.partition("=")[2]:
-            for spelling in (json.dumps(entry, ensure_ascii=False)[1:-1], entry):
-                error = error.replace(spelling, _variable(entry))
-    return without_tokens(error)
+def _fields(value: Any) -> Iterator[tuple[str, Any]]:
+    """The fields that may hold credentials, at any depth."""
+    for item in value if isinstance(value, list) else ():
+        yield from _fields(item)
+    for name, item in value.items() if isinstance(value, dict) else ():
+        if name in (("Env", *COMMANDS) if isinstance(item, list) else ("Labels", *OPTIONS)):
+            yield name, item
+        else:
+            yield from _fields(item)
+
+
+@lru_cache(TEMPLATES_CACHED_MAX)
+def _redacted_template(encoded: bytes, known: frozenset[str]) -> bytes:
+    template = msgspec.json.decode(encoded)
+    known |= credentials_in(template)
+    return msgspec.json.encode({name: _field(name, item, template, known) for name, item in template.items()})
+
+
+def _field(name: str, value: Any, owner: dict[str, Any], known: Collection[str]) -> Any:
+    match value:
+        case list() if name == "Env":
+            return [_variable(str(entry)) for entry in value]
+        case list() if name in COMMANDS:
+            return _command(list(map(str, value)), known)
+        case dict() if name in OPTIONS:
+            return {key: _option(key, item, known) for key, item in value.items()}
+        case dict() if name == "Labels":
+            return {key: _label(key, item, known) for key, item in value.items()}
+        case dict() if name in ("Status", "UpdateStatus"):
+            messages = {key: text for key in MESSAGES if isinstance(text := value.get(key), str) and " " in text}
+            return redacted(value) | {key: redacted_error(text, owner) for key, text in messages.items()}
+        case str() if name == "Source":
+            return _without(value, ())
+    return redacted(value, known)
+
+
+def _command(words: list[str], known: Collection[str]) -> list[str]:
+    own = set(credentials.in_command(words))
+    return [_hidden(word) if word in own else _without(word, known, own) for word in words]
+
+
+def _option(key: str, value: Any, known: Collection[str]) -> Any:
+    if credentials.is_credential_option(key, value):
+        return _hidden(f"{key}={value}")
+    return _without(value, known) if isinstance(value, str) else redacted(value, known)
+
+
+def _label(key: str, value: Any, known: Collection[str]) -> Any:
+    if key.startswith(OWN_LABELS) or not isinstance(value, str):
+        return redacted(value)
+    return _hidden(value) if credentials.is_named(key, value) else _without(value, known)
+
+
+def _without(text: str, known: Collection[str], own: Collection[str] = ()) -> str:
+    """Hides the credentials that `text` shows by its notation, those of `own`, and those of `known` that are long enough."""
+    values = {*own, *(value for value in known if len(value) >= SEARCHED_LENGTH_MIN)}
+    spellings = {one: value for value in values for one in _spellings(value) if one in text}
+    if spellings:
+        pattern = "|".join([_TAG, *map(re.escape, sorted(spellings, key=len, reverse=True))])
+        text = re.sub(pattern, lambda found: _hidden(spellings[found[0]]) if found[0] in spellings else found[0], text)
+    for found in sorted(credentials.in_text(text), key=lambda found: found.start("value"), reverse=True):
+        start, end = found.span("value")
+        if text[start:end] == found["value"]:  # or else another notation has matched the same place
+            text = text[:start] + _hidden(found["value"]) + text[end:]
+    return without_tokens(text)
+
+
+def _without_variable(error: str, entry: str) -> str:
+    """Docker quotes a whole variable that is invalid, and then the part of its template that it cannot expand."""
+    name, _, value = entry.partition("=")
+    if not value or f"{name}=" not in error:
+        return error
+
+    def hide(found: re.Match[str]) -> str:
+        quoted = found[1] or found[2]
+        if quoted.startswith(f"{name}=") and not re.fullmatch(_TAG, quoted.partition("=")[2]):
+            return f'"{_variable(entry)}"'  # Go escapes some characters differently from JSON
+        return found[0].replace(quoted, _hidden(quoted)) if "{{" in value and quoted in value else found[0]
+
+    for spelling in _spellings(entry):
+        error = re.sub(rf"(?<!\w){re.escape(spelling)}", lambda _: _variable(entry), error)
+    return _QUOTED.sub(hide, error)
+
+
+def _spellings(text: str) -> tuple[str, str]:
+    return json.dumps(text, ensure_ascii=False)[1:-1], text
 
 
 def _variable(entry: str) -> str:

@@ -6,8 +6,9 @@ ones are decoded. An unchanged record stays the same Python object, which makes 
 
 from __future__ import annotations
 
+import re
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 import attrs
 import msgspec
@@ -20,6 +21,7 @@ from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.records import Cluster, Node, Service, Task
 
 TASKS_PER_CHECKPOINT = 100
+_NETWORK_ID = re.compile(rb'"Target":"([a-z0-9]{25})"')
 
 Listing = Sequence[msgspec.Raw]
 
@@ -43,6 +45,7 @@ class SnapshotBuilder:
         self._quorum = SwarmQuorum()
         self._services: dict[int, Service] = {}
         self._tasks: dict[str, dict[int, Task]] = {}  # by service ID
+        self._network_names: Mapping[str, str] = {}
 
     def set_nodes(self, listing: Listing) -> bool:
         """Returns whether anything changed."""
@@ -60,10 +63,12 @@ class SnapshotBuilder:
         )
         return True
 
-    def set_services(self, listing: Listing) -> set[str]:
+    def set_services(self, listing: Listing, network_names: Mapping[str, str] = {}) -> set[str]:
         """Returns the IDs of the services that changed, including those where only Docker's task counts did."""
-        known = self._services
-        self._services = {(key := _key(raw)): known.get(key) or read_service(_decode(raw)) for raw in listing}
+        known, self._network_names = self._services, network_names
+        self._services = {
+            (key := _key(raw)): known.get(key) or read_service(_decode(raw, network_names)) for raw in listing
+        }
         self._tasks = {service.id: self._tasks.get(service.id, {}) for service in self._services.values()}
         return {service.id for key, service in self._services.items() if key not in known}
 
@@ -80,7 +85,7 @@ class SnapshotBuilder:
             if task := known.get(key):
                 found[task.service_id][key] = task
                 continue
-            fields = _decode(raw)
+            fields = _decode(raw, self._network_names)
             if service := services.get(fields.text("ServiceID")):
                 found[service.id][key] = read_task(fields, service)
             if number % TASKS_PER_CHECKPOINT == 0:
@@ -108,5 +113,12 @@ def _key(raw: msgspec.Raw) -> int:
     return hash(bytes(raw))
 
 
-def _decode(raw: msgspec.Raw) -> Fields:
-    return Fields(redacted(msgspec.json.decode(raw)))
+def network_ids(listing: Listing) -> set[str]:
+    return {id.decode() for raw in listing for id in _NETWORK_ID.findall(bytes(raw))}
+
+
+def _decode(raw: msgspec.Raw, network_names: Mapping[str, str] = {}) -> Fields:
+    def named(found: re.Match[bytes]) -> bytes:
+        return b'"Target":' + msgspec.json.encode(network_names.get(id := found[1].decode(), id))
+
+    return Fields(redacted(msgspec.json.decode(_NETWORK_ID.sub(named, bytes(raw)))))

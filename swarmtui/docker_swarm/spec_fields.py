@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 import json
+import shlex
 from collections.abc import Iterator
 from typing import Any
 
+from swarmtui.objects.quantities import SECOND_NS
+
 Field = tuple[str, ...]
 """The keys that lead to a value in a spec."""
+
+IMPLIED = ("TaskTemplate", "ContainerSpec")  # most fields start with these
+DURATIONS = ("Delay", "Monitor", "Window", "StopGracePeriod", "Interval", "Timeout", "StartPeriod", "StartInterval")
 
 
 def leaves(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
@@ -21,7 +27,18 @@ def leaves(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
         yield field, value
 
 
-def value_text(value: Any) -> str:
+def field_name(field: Field) -> str:
+    if field[:3] == (*IMPLIED, "Labels"):
+        return ".".join(field[1:])  # the service has labels too
+    return ".".join([*(key for key in field[:2] if key not in IMPLIED), *field[2:]]).replace(".[", "[")
+
+
+def value_text(field: Field, value: Any) -> str:
     if value is None:
         return "(none)"
-    return value if value and isinstance(value, str) else json.dumps(value, ensure_ascii=False)
+    if field[-1] in DURATIONS and isinstance(value, int):
+        return f"{value / SECOND_NS:g}s"
+    if field[-1] in ("Command", "Args") and isinstance(value, list) and value:
+        return shlex.join(value)
+    is_plain = isinstance(value, str) and value and value.isprintable() and value == value.strip()
+    return value if is_plain else json.dumps(value, ensure_ascii=False)

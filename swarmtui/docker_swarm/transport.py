@@ -40,8 +40,12 @@ def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, s
     """Returns the arguments and environment of a docker command that can only reach this context."""
     if not _CONTEXT_NAME.fullmatch(context):  # for an empty name, docker would use the current context
         raise Unreachable(f"invalid Docker context name {context!r}; see: docker context ls")
-    environment = {name: value for name, value in os.environ.items() if name not in OVERRIDING_VARIABLES}
-    return ["docker", "--context", context, *words], environment
+    return ["docker", "--context", context, *words], docker_environment()
+
+
+def docker_environment() -> dict[str, str]:
+    """This process's variables, without those that choose an engine."""
+    return {name: value for name, value in os.environ.items() if name not in OVERRIDING_VARIABLES}
 
 
 class Dialer(httpcore.AsyncNetworkBackend):

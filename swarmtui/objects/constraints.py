@@ -60,7 +60,7 @@ def value_of(node: Node, key: str) -> str | None:
     if lowered.startswith(NODE_LABELS):
         return node.spec.labels.get(key[len(NODE_LABELS) :], "")
     if lowered.startswith(ENGINE_LABELS):
-        return ""  # a node here has no engine of its own to label
+        return node.description.engine_labels.get(key[len(ENGINE_LABELS) :], "")
     match lowered:
         case "node.id":
             return node.id
@@ -76,8 +76,10 @@ def value_of(node: Node, key: str) -> str | None:
 
 
 def _address_matches(node: Node, constraint: Constraint) -> bool:
+    text = node.status.address
+    has_port = text.count(":") == 1 or "]:" in text  # Docker reports the address alone
     try:
-        address = ipaddress.ip_address(node.status.address.rpartition(":")[0].strip("[]"))
+        address = ipaddress.ip_address(text.rpartition(":")[0].strip("[]") if has_port else text)
         network = ipaddress.ip_network(constraint.wanted, strict=False)
     except ValueError:
         return False

@@ -69,6 +69,7 @@ class NodeDescription:
     resources: Resources = Resources()
     engine_version: str = ""
     limits_by: Mapping[str, str] = {}  # what enforces them for processes: "memory" -> "cgroup v2"
+    engine_labels: Mapping[str, str] = {}  # only a node of a Docker swarm has any
 
 
 @attrs.frozen

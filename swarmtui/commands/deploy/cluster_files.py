@@ -40,12 +40,15 @@ class Choice:
 
 @attrs.frozen
 class ProjectTexts:
-    """All that a project is read from. `notes` tell what is wrong with its `.env`."""
+    """All that a project is read from. `notes` tell what is wrong with its `.env`.
+
+    `read` gathers the other files as they are read: env files, and those of `include` and `extends`."""
 
     files: Sequence[FileText]
     surroundings: Surroundings
     profiles: Sequence[str]
     notes: Sequence[str]
+    read: Sequence[Path] = ()
 
     def refusal(self, error: InvalidClusterFile) -> CommandFailed:
         return refusal(error, "" if error.file else f"{self.files[0].name}: ")
@@ -54,18 +57,23 @@ class ProjectTexts:
 def project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Mapping[str, str]) -> ProjectTexts:
     """These files, with the variables of the shell and of `.env` beside the first (the shell's win, as in Compose)."""
     directory = paths[0].parent
-    named = EnvFiles(choice.env_files, start, shell).named(is_compose=is_yaml(paths[0].name))
+    env_files, is_compose = EnvFiles(choice.env_files, start, shell), is_yaml(paths[0].name)
+    named = env_files.named(is_compose=is_compose)
+    read = env_files.paths(is_compose=is_compose)
+    read += [directory / ".env"] if named is None and os.path.isfile(directory / ".env") else []
     beside, notes = dot_env(directory, shell) if named is None else (named, [])
 
     def read_file(named: str) -> str:
-        return decode_text(read_user_file(directory / os.path.expanduser(named)))
+        text = decode_text(read_user_file(path := directory / os.path.expanduser(named)))
+        read.append(Path(os.path.normpath(path)))
+        return text
 
     environment = {**beside, **shell}
     files = [
         FileText(path.name, choice.piped[path]) if path in choice.piped else _text_of(path, directory) for path in paths
     ]
     profiles = (*choice.profiles, *filter(None, environment.get("COMPOSE_PROFILES", "").split(",")))
-    return ProjectTexts(files, Surroundings(environment, read_file, named or {}), profiles, notes)
+    return ProjectTexts(files, Surroundings(environment, read_file, named or {}), profiles, notes, read)
 
 
 def read_project_files(

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import pairwise
 from pathlib import Path
 
 import attrs
@@ -19,7 +21,7 @@ from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.images.build import with_images
 from swarmtui.commands.query.service_health import rolled_back_since
 from swarmtui.commands.query.views import fetch
-from swarmtui.commands.selection.files import NO_PROJECT
+from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.waiting.services import wait_for_services
@@ -104,15 +106,24 @@ def _as_stack(file: ClusterFile, stack: str) -> ClusterFile:
     return attrs.evolve(file, services=services, sources=sources, others=tuple(prefix + name for name in file.others))
 
 
+@attrs.frozen
+class Translated:
+    """`paths` are all the files that were read, in order. `variables` are those that were available to them."""
+
+    file: SwarmFile
+    paths: tuple[Path, ...]
+    variables: Mapping[str, str] = attrs.field(repr=False)
+
+
 def show_for_docker(context: Context, arguments: Arguments) -> None:
     """The file on standard output, the notes beside it."""
-    made = translate_project(context, arguments)
+    made = translate_project(context, arguments).file
     context.out.show(Document(made.tables, text=as_yaml(made.tables).rstrip("\n"), escapable=True))
     for note in made.notes:
         context.out.show(Note(note))
 
 
-def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> SwarmFile:
+def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> Translated:
     paths, choice = _chosen(context, arguments, context.place.project.paths)
     directory, texts = paths[0].parent, project_texts(paths, choice, context.place.start, context.place.environment)
     try:
@@ -126,7 +137,18 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
         )
     except InvalidClusterFile as error:
         raise texts.refusal(error) from None
-    return attrs.evolve(made, notes=(*texts.notes, *made.notes))
+    variables = texts.surroundings.environment
+    asked = [*(arguments.texts("compose_file") or context.place.project.files), variables.get(COMPOSE_FILE, "")]
+    notes = (*_unasked_overrides(paths, asked), *texts.notes, *made.notes)
+    values = (Path(source.file) for source in made.sources if source.file)
+    return Translated(attrs.evolve(made, notes=notes), tuple(dict.fromkeys([*paths, *texts.read, *values])), variables)
+
+
+def _unasked_overrides(paths: Sequence[Path], asked: Sequence[str]) -> Iterator[str]:
+    """An override file usually holds settings for development, and `docker stack deploy` never reads one by itself."""
+    for base, path in pairwise(paths):
+        if path.name in OVERRIDE_FILES and not any(path.name in name for name in asked):
+            yield f"{path.name} is merged although it was not asked for; to leave it out, use: -c {base.name}"
 
 
 def _chosen(context: Context, arguments: Arguments, default: tuple[str, ...] = ()) -> tuple[tuple[Path, ...], Choice]:

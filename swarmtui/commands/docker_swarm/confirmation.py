@@ -15,6 +15,15 @@ def quorum_unchanged(view: View) -> list[str]:
     return [f"quorum is not affected: {standing(view)}"]
 
 
+def is_asked(context: Context, arguments: Arguments) -> bool:
+    return context.confirm is not None and not arguments.flag(YES.name)
+
+
+def announcement(context: Context, action: str, details: Sequence[str]) -> str:
+    lines = (f"Docker swarm {context.swarm.context}: {action}", *details)
+    return "\n  ".join(one_line(line) for line in lines if line)
+
+
 async def confirm(
     context: Context,
     arguments: Arguments,
@@ -25,14 +34,13 @@ async def confirm(
     """Raises CommandFailed unless the user agrees. Asks again if the `effects` changed while the question was open.
 
     Call it once per command, before the first write: the console answers by running the command again."""
-    if context.confirm is None or arguments.flag(YES.name):
+    if context.confirm is None or not is_asked(context, arguments):
         return
     interrupted, context.interrupted = context.interrupted, "nothing was changed"
     agreed = ""
     while True:
         view = await read_view(context.swarm, tasks=effects is not quorum_unchanged)
-        lines = (f"Docker swarm {context.swarm.context}: {action}", *details, *effects(view))
-        question = "\n  ".join(one_line(line) for line in lines if line)
+        question = announcement(context, action, [*details, *effects(view)])
         if question == agreed:
             break
         if not context.confirm(f"{question}\nContinue?"):

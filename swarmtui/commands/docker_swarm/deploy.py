@@ -1,24 +1,35 @@
-"""`stack deploy` on a Docker swarm: translate the project, check it, confirm, hand it to Docker, and wait."""
+"""`stack deploy` on a Docker swarm: translate the project, check it, show the diff, confirm, hand it to Docker, and wait."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any
 
-from swarmtui.commands.deploy.stack_files import translate_project
-from swarmtui.commands.docker_swarm.confirmation import confirm
-from swarmtui.commands.docker_swarm.deploy_images import check_images, find_login
+import attrs
+
+from swarmtui.commands.deploy.stack_files import Translated, translate_project
+from swarmtui.commands.docker_swarm.confirmation import announcement, confirm, is_asked
+from swarmtui.commands.docker_swarm.deploy_diff import compare, read_deployed
+from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, plan_services
+from swarmtui.commands.docker_swarm.deploy_preview import Preview, preview_deploy
+from swarmtui.commands.docker_swarm.deploy_report import Report
 from swarmtui.commands.docker_swarm.deploy_secrets import NewValue, plan_values
 from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongUsage
-from swarmtui.commands.framework.output import Failure, Line, Note
+from swarmtui.commands.framework.output import Document, Failure, Line, Note
+from swarmtui.commands.selection.files import PIPED_NAME
+from swarmtui.docker_swarm import credentials
 from swarmtui.docker_swarm.errors import SwarmError
+from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.stacks import check_stack_name
 from swarmtui.project.export.cluster_toml import escaped, unescaped
-from swarmtui.project.export.stack_file import as_yaml
+from swarmtui.project.export.stack_file import SwarmFile, as_yaml
 
 DEFAULT_TIMEOUT_S = 600.0
 
@@ -29,52 +40,100 @@ _REDUNDANT_WARNINGS = re.compile(
 )
 
 
+@attrs.frozen
+class _Deploy:
+    """A deploy that has passed its checks. `file` is what the docker command reads."""
+
+    plan: Plan
+    values: Sequence[NewValue]
+    file: bytes = attrs.field(repr=False)
+    preview: Preview
+    report: Report
+
+
 async def deploy(context: Context, arguments: Arguments) -> None:
     context.interrupted = "nothing was changed"
-    plan, values = await _make_plan(context, arguments)
-    for warning in plan.warnings:
-        context.out.show(Note(warning))
-    for error in plan.errors:
-        context.out.show(Failure(error))
-    if plan.errors:
-        raise CommandFailed(f"cannot deploy stack {plan.stack}; nothing was changed")
-    await confirm(context, arguments, f"deploy stack {plan.stack}", plan.changes)
+    project = translate_project(context, arguments, to_deploy=True)
+    ready = await _prepare(context, arguments, project, shown=())
+    stack = ready.plan.stack
+    if arguments.flag("dry_run"):
+        context.out.show(Document(ready.report.json(), text=_diff_text(context, ready)))
+        return
+    if is_asked(context, arguments):
+        ready = await _confirmed(context, arguments, project, ready)
+    else:
+        for line in _diff_text(context, ready).splitlines():
+            context.out.show(Note(line))
 
-    watch = StackWatch(context.swarm, plan.stack, context.out, quiet=arguments.flag("quiet"))
+    watch = StackWatch(context.swarm, stack, context.out, quiet=arguments.flag("quiet"))
     await watch.remember_exits()
-    context.interrupted = f"stack {plan.stack} may be partly deployed; deploy it again to finish"
+    context.interrupted = f"stack {stack} may be partly deployed; deploy it again to finish"
     try:
-        await _hand_over(context, arguments, plan, values)
+        await _hand_over(context, arguments, ready)
     except (CommandFailed, SwarmError) as error:
         raise FailedWith(f"{error}; {context.interrupted}", error.exit_code) from None
     if not arguments.flag("detach"):
-        see = f"swarmtui --docker {context.swarm.context} stack ps {plan.stack}"
+        see = f"swarmtui --docker {context.swarm.context} stack ps {stack}"
         context.interrupted = f"Docker continues the deploy; see: {see}"
-        names = [plan.name_of(key) for key in plan.tables["services"]]
+        names = [ready.plan.name_of(key) for key in ready.plan.tables["services"]]
         await watch.wait(names, arguments.get("timeout") or DEFAULT_TIMEOUT_S)
 
 
-async def _make_plan(context: Context, arguments: Arguments) -> tuple[Plan, list[NewValue]]:
+def _diff_text(context: Context, ready: _Deploy) -> str:
+    return announcement(context, f"deploy stack {ready.plan.stack}", ready.report.lines())
+
+
+async def _confirmed(context: Context, arguments: Arguments, project: Translated, ready: _Deploy) -> _Deploy:
+    """Asks again if the diff has changed while the question was open, because of a colleague or a new image."""
+    while True:
+        agreed = ready.report.lines()
+        await confirm(context, arguments, f"deploy stack {ready.plan.stack}", agreed)
+        ready = await _prepare(context, arguments, project, shown=ready.plan.warnings)
+        if ready.report.lines() == agreed:
+            return ready
+        context.out.show(Note("the diff has changed in the meantime"))
+
+
+async def _prepare(context: Context, arguments: Arguments, project: Translated, shown: Sequence[str]) -> _Deploy:
+    """Shows the errors, and the warnings that are not among `shown`. Raises CommandFailed if there is an error."""
+    swarm, registries = context.swarm, Registries(context.swarm, context.place.environment)
+    services = {one["Spec"]["Name"]: one for one in await swarm.get_unredacted("/services")}
+    plan, values = await _make_plan(context, arguments, project.file, services, registries)
+    try:
+        if not plan.errors:
+            file = as_yaml(escaped(plan.tables)).encode()
+            preview = await preview_deploy(swarm, plan, values, registries, _docker_words(arguments, plan), file)
+            plan.warnings += _docker_warnings(preview)
+            return _Deploy(plan, values, file, preview, await _report(context, project, plan, preview, services))
+    finally:
+        for warning in (warning for warning in plan.warnings if warning not in shown):
+            context.out.show(Note(warning))
+    for error in plan.errors:
+        context.out.show(Failure(error))
+    raise CommandFailed(f"cannot deploy stack {plan.stack}; nothing was changed")
+
+
+async def _make_plan(
+    context: Context, arguments: Arguments, file: SwarmFile, services: Mapping[str, Any], registries: Registries
+) -> tuple[Plan, list[NewValue]]:
     swarm, prune = context.swarm, arguments.flag("prune")
-    file = translate_project(context, arguments, to_deploy=True)
     try:
         stack = arguments.text("stack") or check_stack_name(file.project)
     except ValueError as error:
         raise WrongUsage(f"{error}; specify one: stack deploy STACK") from None
     existing = {
-        kind: {one["Spec"]["Name"]: one for one in await swarm.get(f"/{kind}")}
-        for kind in ("services", "secrets", "configs")
+        kind: {one["Spec"]["Name"]: one for one in await swarm.get(f"/{kind}")} for kind in ("secrets", "configs")
     }
+    existing["services"] = {name: redacted(one) for name, one in services.items()}
     existing["networks"] = {one["Name"]: one for one in await swarm.get("/networks") if one["Scope"] == "swarm"}
 
     plan = Plan(stack, unescaped(file.tables), existing, warnings=list(file.notes))
     plan_services(plan, file, prune=prune)
     values = plan_values(plan, file.sources, swarm.cluster_id, prune=prune)
-    images = {service.get("image", "") for service in plan.tables["services"].values()}
-    logins = {image: await find_login(image, context.place.environment) for image in images}
-    plan.sends_logins = any(login.header for login in logins.values())
+    logins = [await registries.login(service.get("image", "")) for service in plan.tables["services"].values()]
+    plan.sends_logins = any(login.header for login in logins)
     if arguments.get("resolve_image") != "never":
-        await check_images(plan, swarm, file.built, logins)
+        await check_images(plan, swarm, file.built, registries)
     if built := ", ".join(sorted(file.built - file.left_out)):
         plan.warnings.append(f"{built}: a deploy does not build images; after a change, run: swarmtui build --push")
     if warning := await swarm.client_warning():
@@ -82,9 +141,41 @@ async def _make_plan(context: Context, arguments: Arguments) -> tuple[Plan, list
     return plan, values
 
 
-async def _hand_over(context: Context, arguments: Arguments, plan: Plan, values: Sequence[NewValue]) -> None:
-    quiet = arguments.flag("quiet")
-    for value in values:
+async def _report(
+    context: Context, project: Translated, plan: Plan, preview: Preview, services: Mapping[str, Any]
+) -> Report:
+    specs = [preview.specs[name] for name in sorted(preview.specs)]
+    networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
+    updated = {name: service for name, service in services.items() if name in preview.specs}
+    deployed = await read_deployed(context.swarm, updated, networks)
+    known = set(credentials.in_pairs(project.variables))  # the file may have put one into a command
+    diffs = [compare(spec, deployed, known) for spec in specs]
+    for diff in (diff for diff in diffs if diff.dropped):
+        engine = f"Docker Engine {context.swarm.engine_version}"
+        plan.warnings.append(f"{diff.name}: {engine} is too old for {', '.join(diff.dropped)}, and ignores it")
+    changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
+    files = list(map(partial(_file_name, context.place.start), project.paths))
+    return Report(plan.stack, files, changes, diffs, {})
+
+
+def _file_name(start: Path, path: Path) -> str:
+    if path.name == PIPED_NAME:
+        return "standard input"
+    return str(path.relative_to(start) if path.is_relative_to(start) else path)
+
+
+def _docker_words(arguments: Arguments, plan: Plan, *options: str) -> tuple[str, ...]:
+    resolve = f"--resolve-image={arguments.text('resolve_image') or 'always'}"
+    return ("stack", "deploy", resolve, *options, "--compose-file=-", plan.stack)
+
+
+def _docker_warnings(preview: Preview) -> list[str]:
+    return list(filter(None, _REDUNDANT_WARNINGS.sub("", preview.stderr).splitlines()))
+
+
+async def _hand_over(context: Context, arguments: Arguments, ready: _Deploy) -> None:
+    plan, quiet = ready.plan, arguments.flag("quiet")
+    for value in ready.values:
         words = (value.kind, "create", *value.options, "--", value.name, "-")
         await run_docker(context, words, stdin=value.data, quiet=True)
         if not quiet:
@@ -93,12 +184,11 @@ async def _hand_over(context: Context, arguments: Arguments, plan: Plan, values:
         await context.swarm.delete(f"/{kind}s/{one['ID']}")
         if not quiet:
             context.out.show(Line(f"Removing {kind} {one['Spec']['Name']}"))
-    options = [f"--resolve-image={arguments.text('resolve_image') or 'always'}"]
-    options += ["--with-registry-auth"] if plan.sends_logins else []
     await run_docker(
         context,
-        ("stack", "deploy", *options, "--compose-file=-", plan.stack),
-        stdin=as_yaml(escaped(plan.tables)).encode(),
+        _docker_words(arguments, plan, *(["--with-registry-auth"] if plan.sends_logins else [])),
+        specs=list(ready.preview.specs.values()),
+        stdin=ready.file,
         quiet=quiet,
-        ignore=_REDUNDANT_WARNINGS,
+        ignore=re.compile("|".join([_REDUNDANT_WARNINGS.pattern, *map(re.escape, _docker_warnings(ready.preview))])),
     )

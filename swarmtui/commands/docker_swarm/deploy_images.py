@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from typing import Any
 
 import trio
 
 from swarmtui.commands.docker_swarm.deploy_plan import Plan
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import Refused, Unreachable
-from swarmtui.engine.registry_login import Login, login_for
+from swarmtui.engine.registry_login import Login, login_for, registry_of
 
 
 async def find_login(image: str, environment: Mapping[str, str]) -> Login:
@@ -17,19 +18,46 @@ async def find_login(image: str, environment: Mapping[str, str]) -> Login:
     return await trio.to_thread.run_sync(login_for, image, environment, abandon_on_cancel=True)
 
 
-async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], logins: Mapping[str, Login]) -> None:
-    """`logins` are by image."""
-    refusals = {image: await _ask_registry(swarm, image, login) for image, login in logins.items()}
+class Registries:
+    """Asks for each login and each image once, however many services use it."""
+
+    def __init__(self, swarm: DockerSwarm, environment: Mapping[str, str]) -> None:
+        self._swarm, self._environment = swarm, environment
+        self._logins: dict[str, Login] = {}
+        self._answers: dict[str, Any] = {}
+
+    async def login(self, image: str) -> Login:
+        if (registry := registry_of(image)) not in self._logins:
+            self._logins[registry] = await find_login(image, self._environment)
+        return self._logins[registry]
+
+    async def look_up(self, image: str) -> Any:
+        """Returns the image's digest and platforms. Raises Refused, or Unreachable if the registry is silent."""
+        tagged = image if ":" in image.rpartition("/")[2] else f"{image}:latest"
+        if tagged not in self._answers:
+            header = (await self.login(image)).header
+            try:
+                self._answers[tagged] = await self._swarm.get(
+                    f"/distribution/{tagged}/json", headers={"X-Registry-Auth": header} if header else {}
+                )
+            except (Refused, Unreachable) as error:
+                self._answers[tagged] = error
+        if isinstance(answer := self._answers[tagged], Exception):
+            raise answer
+        return answer
+
+
+async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], registries: Registries) -> None:
     deployed = plan.in_stack("services")
     for key, service in plan.tables["services"].items():
         image = service.get("image", "")
-        if not refusals[image]:
+        if not (refusal := await _refusal(registries, image)):
             continue
-        problem = f"{key}: the swarm cannot pull {image} ({refusals[image]})"
+        problem = f"{key}: the swarm cannot pull {image} ({refusal})"
         old = deployed.get(plan.name_of(key))
         in_use = old["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] if old else ""
         is_unchanged = bool({image, f"{image}:latest"} & {in_use, in_use.partition("@")[0]})
-        if is_unchanged and "@" in in_use and plan.sends_logins and not logins[image].header:
+        if is_unchanged and "@" in in_use and plan.sends_logins and not (await registries.login(image)).header:
             plan.errors.append(
                 f"{problem}; run docker login, or this deploy would erase the login that the service has"
             )
@@ -46,13 +74,12 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], l
             )
 
 
-async def _ask_registry(swarm: DockerSwarm, image: str, login: Login) -> str:
+async def _refusal(registries: Registries, image: str) -> str:
     """Returns Docker's error, or nothing if the image can be pulled."""
-    headers = {"X-Registry-Auth": login.header} if login.header else {}
     try:
-        await swarm.get(f"/distribution/{image}/json", headers=headers)
-    except (Refused, Unreachable) as error:  # a silent registry makes the manager's response time out
-        return "; ".join(filter(None, (" ".join(str(error).split()), login.problem)))
+        await registries.look_up(image)
+    except (Refused, Unreachable) as error:
+        return "; ".join(filter(None, (" ".join(str(error).split()), (await registries.login(image)).problem)))
     return ""
 
 

@@ -12,17 +12,12 @@ from typing import Any
 
 import attrs
 
-from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.project.compose.volumes import is_path
 from swarmtui.project.export.stack_file import SwarmFile, is_refused_name
 
 NAME_LENGTH_MAX = 63
 PORT_DIGITS_MAX = 5
-UPDATE_NOTES = (
-    "Docker replaces tasks only where these or other container settings differ",
-    "every update, even without a difference, overwrites the spec that a rollback returns to",
-)
 BUILT_IN_NETWORKS = ("host", "bridge", "none")
 
 
@@ -30,7 +25,7 @@ BUILT_IN_NETWORKS = ("host", "bridge", "none")
 class Plan:
     """`tables` are the stack file, without escapes. `existing` is the swarm's JSON by kind (`services`) and name.
 
-    `changes` and `warnings` are shown before the question. Any of `errors` prevents the deploy."""
+    `changes` are the lines of the diff that are not about a service's fields. Any of `errors` prevents the deploy."""
 
     stack: str
     tables: dict[str, Any] = attrs.field(repr=False)
@@ -40,6 +35,12 @@ class Plan:
     errors: list[str] = attrs.field(factory=list)
     removals: list[tuple[str, Mapping[str, Any]]] = attrs.field(factory=list)  # kind and JSON
     sends_logins: bool = False
+
+    @property
+    def variables(self) -> dict[str, list[str]]:
+        """The variables of all services, in the shape of a spec: docker's errors about the file may quote them."""
+        tables = (service.get("environment", {}) for service in self.tables["services"].values())
+        return {"Env": [f"{name}={value}" for table in tables for name, value in table.items()]}
 
     def name_of(self, key: str) -> str:
         return prefix_of(self.stack) + key
@@ -66,9 +67,6 @@ def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
             plan.warnings.append(f"{name} is not in the file and keeps running; remove it with --prune")
     for key, service in plan.tables["services"].items():
         name = plan.name_of(key)
-        plan.changes.append(
-            _update_text(name, service, deployed[name]) if name in deployed else f"create service {name}"
-        )
         if name in deployed:
             _check_mode(plan, key, service.get("deploy", {}), deployed[name])
         elif name in plan.existing["services"]:
@@ -77,35 +75,16 @@ def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
             rule = f"use at most {NAME_LENGTH_MAX} characters and no dot, and end with a letter or digit"
             plan.errors.append(f"{key}: invalid service name {name!r}: {rule}")
         plan.warnings += [f"{key}: {text}" for text in _mount_warnings(plan, service, deployed.get(name))]
-    if deployed.keys() & map(plan.name_of, plan.tables["services"]):
-        plan.changes += UPDATE_NOTES
     _check_ports(plan)
     _check_external(plan)
 
 
-def _update_text(name: str, service: Mapping[str, Any], deployed: Mapping[str, Any]) -> str:
-    """Only the docker command knows the whole new spec, so just the image and the variables are compared."""
-    container = deployed["Spec"]["TaskTemplate"]["ContainerSpec"]
-    old, new = container["Image"].partition("@")[0], service.get("image", "").partition("@")[0]
-    entries = redacted({"Env": [f"{key}={value}" for key, value in service.get("environment", {}).items()]})["Env"]
-    changed = sorted({entry.partition("=")[0] for entry in {*entries} ^ {*container.get("Env", ())}})
-    parts = []
-    if old not in (new, f"{new}:latest"):
-        parts.append(f"image {old} -> {new}")
-    if changed:
-        parts.append(f"variables {', '.join(changed)}")
-    return f"update service {name}: {'; '.join(parts) or 'same image name and variables'}"
-
-
 def _check_mode(plan: Plan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:
-    ((old, sizes),) = deployed["Spec"]["Mode"].items()
-    mode, replicas = deploy.get("mode", "replicated"), deploy.get("replicas", 1)
+    (old,), mode = deployed["Spec"]["Mode"], deploy.get("mode", "replicated")
     if mode.replace("-", "") != old.lower():
         plan.errors.append(f"{key}: Docker cannot change a service's mode to {mode}; remove {plan.name_of(key)} first")
     elif mode.endswith("job"):
         plan.warnings.append(f"{key}: Docker runs a job again at every deploy")
-    elif sizes.get("Replicas", replicas) != replicas:
-        plan.changes.append(f"scale {plan.name_of(key)} from {sizes['Replicas']} to {replicas}")
 
 
 def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[str, Any] | None) -> Iterator[str]:

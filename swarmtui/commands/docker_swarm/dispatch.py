@@ -49,7 +49,8 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
     try:
         if command.on_docker is None:
             raise CommandFailed(_refusal(command.words, target.context))
-        if command.risk is not Risk.READ and not target.may_write:
+        is_dry_run = arguments.flag("dry_run")
+        if command.risk is not Risk.READ and not target.may_write and not is_dry_run:
             raise CommandFailed(
                 f"{target.context} is read-only: {command.words} needs --write after --docker {target.context}"
             )
@@ -57,7 +58,9 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
             if command.needs is Needs.CLUSTER:
                 context.found_swarm = context.found_swarm or await stack.enter_async_context(
                     connect(
-                        target.context, write=target.may_write, allow_no_leader=command.name in WORKS_WITHOUT_LEADER
+                        target.context,
+                        write=target.may_write and not is_dry_run,
+                        allow_no_leader=command.name in WORKS_WITHOUT_LEADER,
                     )
                 )
                 context.swarm_reader, context.interrupted = SwarmReader(context.swarm), command.interrupted

@@ -5,11 +5,13 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Sequence
+from typing import Any
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.machine import docker_command
+from swarmtui.docker_swarm.redaction import redacted_error
 
 
 def docker_line(context_name: str, words: str) -> str:
@@ -20,11 +22,14 @@ async def run_docker(
     context: Context,
     words: Sequence[str],
     *,
+    specs: Any = None,
     stdin: bytes = b"",
     quiet: bool = False,
     ignore: re.Pattern[str] | None = None,
 ) -> None:
-    """Shows the command's warnings, except `ignore`, and, unless `quiet`, its output. Raises CommandFailed with Docker's error."""
+    """Shows the command's warnings, except `ignore`, and, unless `quiet`, its output. Raises CommandFailed with Docker's error.
+
+    `specs` are the unredacted specs that Docker's messages may quote."""
     argv, environment = await context.swarm.docker_command(*words)
     done = await docker_command.run_docker(
         environment,
@@ -36,7 +41,7 @@ async def run_docker(
     )
     for line in () if quiet else done.stdout.decode(errors="replace").splitlines():
         context.out.show(Line(line))
-    errors = done.stderr.decode(errors="replace")
+    errors = redacted_error(done.stderr.decode(errors="replace"), specs)
     errors = (ignore.sub("", errors) if ignore else errors).strip()
     if done.returncode:
         raise CommandFailed(errors or f"docker exited with code {done.returncode}")

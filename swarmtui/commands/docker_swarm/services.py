@@ -24,6 +24,7 @@ from swarmtui.commands.query.target_effects import rollback_effect, scale_effect
 from swarmtui.commands.query.targets import ServiceTarget, find_service, resolve
 from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.changes import Change, begin_change
+from swarmtui.docker_swarm.redaction import redacted_error
 from swarmtui.objects.records import Service
 
 FORCE_UPDATE = ("TaskTemplate", "ForceUpdate")
@@ -116,7 +117,8 @@ async def update(context: Context, arguments: Arguments) -> None:
             words = _docker_options(arguments, options)
             if (image := arguments.get("image")) and (await find_login(image, context.place.environment)).header:
                 words.append("--with-registry-auth")
-            await run_docker(context, ("service", "update", "--detach", *words, service.id), quiet=True)
+            specs = [change.seen, {"Env": _option_values(arguments, "env_add")}]
+            await run_docker(context, ("service", "update", "--detach", *words, service.id), specs=specs, quiet=True)
         else:
             await write(context, change)
     context.out.show(Line(arguments.text("service")))
@@ -124,13 +126,21 @@ async def update(context: Context, arguments: Arguments) -> None:
 
 
 def _docker_options(arguments: Arguments, names: Sequence[str], *, hide_values: bool = False) -> list[str]:
-    words = []
-    for name in names:
-        values = arguments.get(name)
-        for value in values if isinstance(values, tuple) else (values,):
-            text = "=".join(value) if isinstance(value, tuple) else str(value)
-            words.append(f"{_flag(name)}={text.partition('=')[0] if hide_values and name.startswith('env') else text}")
-    return words
+    return [
+        f"{_flag(name)}={_shown(name, text) if hide_values else text}"
+        for name in names
+        for text in _option_values(arguments, name)
+    ]
+
+
+def _option_values(arguments: Arguments, name: str) -> list[str]:
+    given = arguments.get(name)
+    values = () if given is None else given if isinstance(given, tuple) else (given,)
+    return ["=".join(value) if isinstance(value, tuple) else str(value) for value in values]
+
+
+def _shown(name: str, text: str) -> str:
+    return text.partition("=")[0] if name.startswith("env") else redacted_error(text, None)
 
 
 def _flag(name: str) -> str:

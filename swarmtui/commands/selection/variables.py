@@ -36,12 +36,20 @@ class EnvFiles:
             return self._read(self.names, "--env-file")
         if not is_compose:
             return None
-        if listed := [name for name in self.shell.get(ENV_FILES, "").split(",") if name]:
-            return self._read(listed, f"{ENV_FILES} file")
+        if self._listed:
+            return self._read(self._listed, f"{ENV_FILES} file")
         disable = self.shell.get(DISABLE_ENV_FILE, "")
         if disable.lower() not in (*_TRUE, *_FALSE):
             raise CommandFailed(f"{DISABLE_ENV_FILE} must be true or false, not {disable!r}")
         return {} if disable.lower() in _TRUE else None
+
+    def paths(self, *, is_compose: bool) -> list[Path]:
+        """The files that `named` reads."""
+        return [self.start / os.path.expanduser(name) for name in self.names or (self._listed if is_compose else ())]
+
+    @property
+    def _listed(self) -> list[str]:
+        return [name for name in self.shell.get(ENV_FILES, "").split(",") if name]
 
     def _read(self, names: Sequence[str], source: str) -> dict[str, str]:
         variables: dict[str, str] = {}

@@ -87,6 +87,8 @@ async def run_deploy(context: Context, arguments: Arguments) -> None:
         )
     if arguments.get("timeout") is not None:
         raise WrongUsage("--timeout needs --docker")
+    if arguments.flag("dry_run"):
+        raise WrongUsage("--dry-run needs --docker; to check the file, use: swarmtui config")
     await deploy(context, arguments)
 
 
@@ -112,7 +114,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Deploy a new stack or update an existing one",
         detail="The stack's services, secrets, configs and volumes are named STACK_NAME. Without STACK, the file is "
         "applied to the project's own services, as with `up`. With --docker, STACK defaults to the project "
-        "name and the command waits unless --detach is given.",
+        "name, and the command shows what will change and waits unless --detach is given.",
         parameters=(
             FILES,
             PROFILE,
@@ -121,6 +123,7 @@ COMMANDS: tuple[Command, ...] = (
                 flag("-d --detach", "Return immediately; --detach=false waits for the services"), default=True
             ),
             flag("-q --quiet", "Suppress progress output"),
+            flag("--dry-run", "With --docker: show what would change, and change nothing"),
             flag("--with-registry-auth", "Ignored; nodes always use your registry logins"),
             option(
                 "--resolve-image",

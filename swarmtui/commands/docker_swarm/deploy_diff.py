@@ -1,0 +1,89 @@
+"""Compares the specs that a deploy would post with the services and tasks of a Docker swarm."""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any
+
+import attrs
+
+from swarmtui.docker_swarm.client import DockerSwarm, filters, version_numbers
+from swarmtui.docker_swarm.replacement import CurrentTask, Replacement, replacement_by
+from swarmtui.docker_swarm.spec_diff import FieldChange, changed_fields
+from swarmtui.docker_swarm.spec_fields import field_name
+from swarmtui.docker_swarm.stored_spec import StoredForm
+from swarmtui.objects.records import Node
+
+LIVE = ("new", "pending", "assigned", "accepted", "ready", "running")  # desired states
+UNFINISHED_UPDATES = ("updating", "paused", "rollback_started", "rollback_paused")
+
+Json = Mapping[str, Any]
+
+
+@attrs.frozen
+class ServiceDiff:
+    """`replacement` is None for a new service. `dropped` names the fields that the engine is too old to store."""
+
+    name: str
+    fields: tuple[FieldChange, ...]
+    replacement: Replacement | None
+    dropped: tuple[str, ...] = ()
+
+
+@attrs.frozen
+class Deployed:
+    """What a swarm runs of one stack, as unredacted JSON. `outdated` are the IDs of tasks that an update has not reached."""
+
+    services: Mapping[str, Json] = attrs.field(repr=False)  # by name
+    tasks: Mapping[str, Sequence[Json]] = attrs.field(repr=False)  # by service ID
+    outdated: Collection[str]
+    nodes: Mapping[str, Node]
+    form: StoredForm
+
+
+async def read_deployed(swarm: DockerSwarm, services: Mapping[str, Json], networks: Collection[str]) -> Deployed:
+    """`networks` are the names or IDs by which the new specs refer to networks."""
+    ids = [service["ID"] for service in services.values()]
+    tasks = await swarm.get_unredacted("/tasks", filters(service=ids)) if ids else []
+    by_service = defaultdict(list)
+    for task in tasks:
+        by_service[task["ServiceID"]].append(task)
+    templates = [*(one["Spec"]["TaskTemplate"] for one in services.values()), *(task["Spec"] for task in tasks)]
+    targets = {*networks, *(network["Target"] for one in templates for network in one.get("Networks", ()))}
+    form = StoredForm(version_numbers(swarm.api_version), await swarm.network_names(targets))
+    nodes = await swarm.nodes() if tasks else ()
+    return Deployed(services, by_service, await _outdated(swarm, services, tasks), {one.id: one for one in nodes}, form)
+
+
+async def _outdated(swarm: DockerSwarm, services: Mapping[str, Json], tasks: Sequence[Json]) -> set[str]:
+    ids = [one["ID"] for one in services.values() if (one.get("UpdateStatus") or {}).get("State") in UNFINISHED_UPDATES]
+    if not ids:
+        return set()
+    current = await swarm.get("/tasks", {"filters": json.dumps({"service": ids, "_up-to-date": ["true"]})})
+    return {task["ID"] for task in tasks if task["ServiceID"] in ids} - {task["ID"] for task in current}
+
+
+def compare(posted: Json, deployed: Deployed, credentials: Collection[str]) -> ServiceDiff:
+    """`credentials` are hidden wherever they appear."""
+    name, new = posted["Name"], deployed.form.of_service(posted)
+    dropped = tuple(dict.fromkeys(map(field_name, deployed.form.dropped(posted))))
+    if (service := deployed.services.get(name)) is None:
+        fields = changed_fields({"Name": name}, new, credentials)
+        return ServiceDiff(name, tuple(one for one in fields if one.new != {} or one.field[0] == "Mode"), None, dropped)
+    fields = changed_fields(deployed.form.of_service(service["Spec"]), new, credentials)
+    return ServiceDiff(name, tuple(fields), replacement_by(new, list(_current_tasks(service, deployed))), dropped)
+
+
+def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:
+    """If no task is meant to run, the last one decides: an update also starts a one-off task again."""
+    tasks = [task for task in deployed.tasks.get(service["ID"], ()) if task["DesiredState"] != "remove"]
+    live = [task for task in tasks if task["DesiredState"] in LIVE]
+    if not live and service["Spec"]["Mode"].get("Replicated") != {"Replicas": 0}:
+        live = sorted(tasks, key=lambda task: task["CreatedAt"])[-1:]
+    for task in live:
+        # The API does not show the ports that a task was created with.
+        spec = service.get("PreviousSpec", {}) if task["ID"] in deployed.outdated else service["Spec"]
+        endpoint = deployed.form.of_service({"EndpointSpec": spec.get("EndpointSpec")}).get("EndpointSpec")
+        yield CurrentTask(deployed.form.of_task(task["Spec"]), endpoint, deployed.nodes.get(task.get("NodeID", "")))

@@ -1,0 +1,142 @@
+"""Finds out what `docker stack deploy` would send, without changing the swarm.
+
+Only the docker command knows how it converts a file, and that differs between its versions. So the command is run against a
+private socket, which answers its reads with what the swarm has, and records its writes instead of passing them on.
+"""
+
+from __future__ import annotations
+
+import socket
+import tempfile
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
+from http import HTTPStatus
+from typing import Any
+
+import attrs
+import trio
+
+from swarmtui.commands.docker_api.messages import ApiError, Request, Response
+from swarmtui.commands.docker_api.server import Connection
+from swarmtui.commands.docker_swarm.deploy_images import Registries
+from swarmtui.commands.docker_swarm.deploy_plan import Plan
+from swarmtui.commands.docker_swarm.deploy_secrets import NewValue
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.machine.docker_command import run_docker
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.errors import Refused, SwarmError
+from swarmtui.docker_swarm.redaction import redacted_error
+from swarmtui.docker_swarm.transport import docker_environment
+from swarmtui.util.exception_groups import open_unwrapping_nursery
+
+MANAGER_INFO = {"Swarm": {"LocalNodeState": "active", "ControlAvailable": True}}
+
+
+@attrs.define
+class Preview:
+    """`specs` are the services as they would be posted, unredacted and by name. `stderr` is redacted."""
+
+    specs: dict[str, Any] = attrs.field(factory=dict, repr=False)
+    created: list[tuple[str, str]] = attrs.field(factory=list)  # the kind and name of everything else
+    stderr: str = ""
+
+
+async def preview_deploy(
+    swarm: DockerSwarm,
+    plan: Plan,
+    values: Sequence[NewValue],
+    registries: Registries,
+    words: Sequence[str],
+    file: bytes,
+) -> Preview:
+    """`words` are those of the deploy, which reads `file`. Raises CommandFailed if the docker command rejects the file."""
+    recorder = _Recorder(swarm, plan, values, registries)
+    environment = docker_environment() | {"DOCKER_API_VERSION": swarm.api_version}
+    async with _serving(recorder) as address:
+        command = ("docker", "--host", address, *words)
+        done = await run_docker(environment, command, stdin=file, capture_stdout=True, capture_stderr=True)
+    if recorder.failure:
+        raise recorder.failure
+    preview = recorder.preview
+    preview.stderr = redacted_error(done.stderr.decode(errors="replace"), [plan.variables, *preview.specs.values()])
+    if done.returncode:
+        raise CommandFailed(f"{preview.stderr.strip() or 'the docker command failed'}; nothing was changed")
+    return preview
+
+
+class _Recorder:
+    """Answers the requests of one deploy. `failure` is the swarm's error, if a read could not be answered."""
+
+    def __init__(self, swarm: DockerSwarm, plan: Plan, values: Sequence[NewValue], registries: Registries) -> None:
+        self._swarm, self._plan, self._registries = swarm, plan, registries
+        self._names = {
+            kind: {*plan.existing[kind], *(value.name for value in values if f"{value.kind}s" == kind)}
+            for kind in ("secrets", "configs")
+        }
+        self.preview = Preview()
+        self.failure: SwarmError | None = None
+
+    async def answer(self, request: Request) -> Response:
+        match request.method, *request.path.removeprefix(f"/v{self._swarm.api_version}").split("/")[1:]:
+            case _, "_ping":
+                return Response(b"OK")
+            case "GET", "info":
+                return Response(MANAGER_INFO)
+            case "GET", "services":
+                return Response(list(self._plan.in_stack("services").values()))
+            case "GET", "secrets" | "configs" as kind:
+                return Response([_named(name) for name in self._names[kind]])
+            case "GET", "secrets" | "configs" as kind, name if name in self._names[kind]:
+                return Response(_named(name))
+            case "GET", "distribution", *image, "json":
+                return Response(await self._registries.look_up("/".join(image)))
+            case "GET", "networks", *name:
+                return Response(await self._read("/".join(["/networks", *name]), request.query))
+            case "POST", "services", *_:
+                spec = request.json()
+                self.preview.specs[spec["Name"]] = spec
+                return Response({"ID": spec["Name"]})
+            case "POST", "networks" | "secrets" | "configs" as kind, "create":
+                name = request.json()["Name"]
+                self.preview.created.append((kind.removesuffix("s"), name))
+                self._names.get(kind, set()).add(name)
+                return Response({"ID": name})
+            case "POST", "secrets" | "configs", _, "update":
+                return Response({})
+        raise ApiError(f"{request.path} was not found", HTTPStatus.NOT_FOUND)
+
+    async def _read(self, path: str, query: Mapping[str, str]) -> Any:
+        try:
+            return await self._swarm.get(path, query)
+        except SwarmError as error:
+            self.failure = None if isinstance(error, Refused) else error
+            raise
+
+
+def _named(name: str) -> dict[str, Any]:
+    return {"ID": name, "Spec": {"Name": name}}
+
+
+def _explain(error: BaseException) -> ApiError:
+    if isinstance(error, ApiError):
+        return error
+    if not isinstance(error, SwarmError):
+        raise error
+    return ApiError(str(error), HTTPStatus.BAD_GATEWAY)
+
+
+@asynccontextmanager
+async def _serving(recorder: _Recorder) -> AsyncIterator[str]:
+    """Yields the address. Only this user can enter the socket's directory."""
+
+    async def serve(stream: trio.SocketStream) -> None:
+        await Connection(stream, recorder.answer, _explain).serve()
+
+    # TMPDIR may be too long for the path of a socket.
+    with tempfile.TemporaryDirectory(prefix="swarmtui-", dir="/tmp") as directory, socket.socket(socket.AF_UNIX) as raw:
+        raw.bind(path := f"{directory}/preview.sock")
+        raw.listen()
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(trio.serve_listeners, serve, [trio.SocketListener(trio.socket.from_stdlib_socket(raw))])
+            yield f"unix://{path}"
+            nursery.cancel_scope.cancel()

@@ -1,0 +1,72 @@
+"""Recognises credentials in the text of a spec: by the name that they are given, and by the notation of common programs."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import pairwise
+from typing import Any
+
+_NAME = (
+    r"(?:(?<!by)pass|passw(?:or)?d|passphrase|pwd|secret|token|credentials?|(?:[_.-]|api|access|secret|private)key"
+    r"|key_base|masterauth|authorization|auth\.users)"
+)
+_VALUE = r"""(?P<value>"[^"]+"|'[^']+'|[^\s"'&;]+)"""
+_IS_NAME = re.compile(rf"{_NAME}$", re.IGNORECASE)
+_IS_OPTION = re.compile(r"pass(?:w|=)|token|secret|key|credential|://[^/]*@", re.IGNORECASE)
+_NOTATIONS = (
+    re.compile(r"//[^\s/:@]*:(?P<value>[^\s/]+)@"),  # the password of a URL
+    re.compile(r"https?://(?P<value>[^\s/:@]+)@"),  # a token in place of the user
+    re.compile(rf"{_NAME}={_VALUE}", re.IGNORECASE),
+    re.compile(rf"(?<![\w-])-[\w.-]*{_NAME} +(?!-){_VALUE}", re.IGNORECASE),
+    re.compile(rf'{_NAME}"\s*:\s*(?P<value>"[^"]+")', re.IGNORECASE),
+    re.compile(rf"(?:authorization|\bx-[\w-]*{_NAME}): *(?:(?:basic|bearer|token) +)?{_VALUE}", re.IGNORECASE),
+    re.compile(rf"\b(?:mysql|mariadb)[^;&|]*? -p{_VALUE}"),
+    re.compile(rf"\b(?:redis|valkey)-cli\b[^;&|]*? -a +{_VALUE}"),
+    re.compile(rf"\bcurl\b[^;&|]*? (?:-u|--user) +[\"']?[^\s:]*:{_VALUE}"),
+)
+# A path, a shell variable or a switch says where the credential is, or whether there is one.
+_REFERENCE = re.compile(r"/[a-z0-9_./-]*|\$\(.*|\$\{?[A-Z_][A-Z0-9_]*\}?|(?i:true|false|yes|no)|<hidden.*")
+_NEXT_OPTION = re.compile(r",(?=[\w.-]+=)")
+
+
+def is_credential_option(key: str, value: Any) -> bool:
+    """Whether a driver's option holds one, such as `splunk-token`, or `o=password=…` of a CIFS volume."""
+    return bool(_IS_OPTION.search(f"{key}={value}"))
+
+
+def in_text(text: str) -> Iterator[re.Match[str]]:
+    """The group `value` of each match is a credential, possibly in quotes."""
+    for notation in _NOTATIONS:
+        yield from (found for found in notation.finditer(text) if not _REFERENCE.fullmatch(found["value"].strip("\"'")))
+
+
+def is_named(name: str, value: str) -> bool:
+    return bool(value and _IS_NAME.search(name)) and not _REFERENCE.fullmatch(value)
+
+
+def in_pairs(pairs: Mapping[str, Any]) -> Iterator[str]:
+    """The credentials in variables or labels."""
+    for name, value in pairs.items():
+        yield from [value] if is_named(name, str(value)) else _values(str(value))
+
+
+def in_options(options: Mapping[str, Any]) -> Iterator[str]:
+    """Docker splits mount options at commas and drops some before it quotes them, so each piece counts."""
+    for key, value in options.items():
+        for option in _NEXT_OPTION.split(f"{key}={value}"):
+            name, _, text = option.partition("=")
+            if name == key and not is_credential_option(name, "") and "=" in text:  # the first of the mount options
+                name, _, text = text.partition("=")
+            yield from (text, *text.split(",")) if is_credential_option(name, "") else _values(text)
+
+
+def in_command(words: Sequence[str]) -> Iterator[str]:
+    """A word of a command is a whole value, even if it contains spaces."""
+    pairs = [*pairwise(words), *(word.partition("=")[::2] for word in words)]
+    yield from (value for flag, value in pairs if flag[:1] == "-" != value[:1] and is_named(flag, value))
+    yield from _values(" ".join(words))
+
+
+def _values(text: str) -> Iterator[str]:
+    return (found["value"].strip("\"'") for found in in_text(text))

@@ -1,0 +1,52 @@
+"""Predicts which tasks Docker replaces when a service is updated, by the rule of swarmkit's `IsTaskDirty`.
+
+Each task is compared with the new spec, not the old spec with the new one: after a paused update, they differ.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import attrs
+
+from swarmtui.objects.constraints import satisfies
+from swarmtui.objects.records import Node
+from swarmtui.objects.specs import Placement
+
+
+class Replacement(enum.StrEnum):
+    NONE = "none"
+    SOME = "some"
+    ALL = "all"
+    JOB = "job"  # Docker runs a job again at every update
+
+
+@attrs.frozen
+class CurrentTask:
+    """A task that an update looks at, with the parts of the spec that it was created from, in their stored form."""
+
+    template: Mapping[str, Any] = attrs.field(repr=False)
+    endpoint: Mapping[str, Any] | None
+    node: Node | None
+
+
+def replacement_by(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -> Replacement:
+    """`spec` is the new one, in its stored form."""
+    if any(mode.endswith("Job") for mode in spec["Mode"]):
+        return Replacement.JOB
+    replaced = sum(_is_dirty(task, spec) for task in tasks)
+    if not replaced or spec["Mode"].get("Replicated") == {"Replicas": 0}:
+        return Replacement.NONE
+    return Replacement.ALL if replaced == len(tasks) else Replacement.SOME
+
+
+def _is_dirty(task: CurrentTask, spec: Mapping[str, Any]) -> bool:
+    template = spec["TaskTemplate"]
+    if task.template == template:
+        return task.endpoint != spec.get("EndpointSpec")
+    if {**task.template, "Placement": None} != {**template, "Placement": None} or task.node is None:
+        return True
+    # If the node still fits, Docker keeps the task without looking at its ports.
+    return not satisfies(task.node, Placement(constraints=tuple(template.get("Placement", {}).get("Constraints", ()))))

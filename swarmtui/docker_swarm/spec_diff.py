@@ -1,0 +1,79 @@
+"""Lists the fields in which two specs differ. It compares the real values, and returns only redacted ones."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Mapping
+from typing import Any
+
+import attrs
+
+from swarmtui.docker_swarm.redaction import credentials_in, redacted
+from swarmtui.docker_swarm.spec_fields import Field, field_name, value_text
+
+ORDER = "(order)"
+NO_VALUE = "(no value)"
+
+_ITEM_KEYS: dict[str, Callable[[Any], str]] = {
+    "Env": lambda entry: entry.partition("=")[0],
+    "Mounts": lambda mount: f"[{mount.get('Target')}]",
+    "Secrets": lambda secret: f"[{secret.get('File', {}).get('Name')}]",
+    "Configs": lambda config: f"[{config.get('File', {}).get('Name', 'runtime')}]",
+    "Networks": lambda network: f"[{network.get('Target')}]",
+    "Ports": lambda port: f"[{port.get('TargetPort')}/{port.get('Protocol')}]",
+    "Ulimits": lambda limit: f"[{limit.get('Name')}]",
+}
+"""The lists whose items are compared one by one, and how an item is named."""
+
+
+@attrs.frozen
+class FieldChange:
+    """A value of None means that the field is absent."""
+
+    field: Field
+    old: Any
+    new: Any
+
+    @property
+    def name(self) -> str:
+        return field_name(self.field)
+
+    @property
+    def text(self) -> str:
+        return f"{self.name}: {value_text(self.field, self.old)} -> {value_text(self.field, self.new)}"
+
+
+def changed_fields(old: Mapping[str, Any], new: Mapping[str, Any], known: Collection[str] = ()) -> list[FieldChange]:
+    """`known` are credentials to hide besides those that the specs reveal."""
+    if old == new:
+        return []
+    shown = redacted([old, new], {*known, *credentials_in([old, new])})
+    return list(_compare((), (old, new), (shown[0], shown[1])))
+
+
+def _compare(field: Field, values: tuple[Any, Any], shown: tuple[Any, Any]) -> Iterator[FieldChange]:
+    if values[0] == values[1]:
+        return
+    old, new, shown_old, shown_new = (_parts(field, value) for value in (*values, *shown))
+    if not old and not new:
+        yield FieldChange(field, *shown)
+        return
+    for key in sorted(old.keys() | new.keys()):
+        yield from _compare((*field, key), (old.get(key), new.get(key)), (shown_old.get(key), shown_new.get(key)))
+    is_reordered = [key for key in old if key in new] != [key for key in new if key in old]
+    if is_reordered and isinstance(values[0], list):  # Docker replaces tasks for that too
+        yield FieldChange((*field, ORDER), *([key.strip("[]") for key in side] for side in (shown_old, shown_new)))
+
+
+def _parts(field: Field, value: Any) -> Mapping[str, Any]:
+    """The values inside an object or a list of named items."""
+    if isinstance(value, Mapping):
+        return value
+    if not isinstance(value, list) or field[-1] not in _ITEM_KEYS:
+        return {}
+    parts, uses = {}, Counter[str]()
+    for item in value:
+        uses[key := _ITEM_KEYS[field[-1]](item)] += 1
+        part = item if not isinstance(item, str) else item.partition("=")[2] if "=" in item else NO_VALUE
+        parts[key if uses[key] == 1 else f"{key}#{uses[key]}"] = part
+    return parts

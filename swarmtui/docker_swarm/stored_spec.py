@@ -1,0 +1,98 @@
+"""Converts a service spec to the form in which Docker stores it, so that a posted spec can be compared with a stored one.
+
+The engine adds defaults and drops the fields that it does not know. An empty object is kept, because Docker replaces tasks
+when one appears or disappears.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from swarmtui.docker_swarm.spec_fields import Field
+
+TEXT_TABLES = ("Labels", "Options", "DriverOpts", "Sysctls")  # their keys are the user's
+ZERO_IS_A_VALUE = {
+    ("ContainerSpec", "Init"),
+    ("ContainerSpec", "StopGracePeriod"),
+    ("RestartPolicy", "Delay"),
+    ("RestartPolicy", "Window"),
+    ("Replicated", "Replicas"),
+    ("ReplicatedJob", "MaxConcurrent"),
+    ("ReplicatedJob", "TotalCompletions"),
+    ("UpdateConfig", "Parallelism"),
+    ("RollbackConfig", "Parallelism"),
+}
+DEFAULTS: dict[str, dict[str, Any]] = {
+    "EndpointSpec": {"Mode": "vip"},
+    "Ports": {"Protocol": "tcp", "PublishMode": "ingress"},
+    "Mounts": {"Type": "bind"},
+    "RestartPolicy": {"Condition": "any"},
+    "UpdateConfig": {"FailureAction": "pause", "Order": "stop-first"},
+    "RollbackConfig": {"FailureAction": "pause", "Order": "stop-first"},
+    "Replicated": {"Replicas": 1},
+    "ReplicatedJob": {"MaxConcurrent": 1},
+}
+IMPLIED_VALUES = {("TaskTemplate", "Runtime"): "container", ("ContainerSpec", "Isolation"): "default"}
+LOWER_CASE = ("Mode", "Protocol", "PublishMode", "Type", "Propagation", "Condition", "Isolation")
+# A secret or config that is in use cannot be replaced, so its name identifies it. Docker never stores `Consistency`.
+LEFT_OUT = ("SecretID", "ConfigID", "Consistency")
+FIRST_API_VERSIONS = {
+    ("BindOptions", "CreateMountpoint"): (1, 42),
+    ("Mounts", "ClusterOptions"): (1, 42),
+    ("Healthcheck", "StartInterval"): (1, 44),
+    ("Privileges", "AppArmor"): (1, 44),
+    ("Privileges", "NoNewPrivileges"): (1, 44),
+    ("Privileges", "Seccomp"): (1, 44),
+    ("VolumeOptions", "Subpath"): (1, 45),
+    ("ContainerSpec", "OomScoreAdj"): (1, 46),
+    ("TmpfsOptions", "Options"): (1, 46),
+    ("Mounts", "ImageOptions"): (1, 48),
+    ("Resources", "MemorySwappiness"): (1, 52),
+    ("Resources", "SwapBytes"): (1, 52),
+}
+
+
+class StoredForm:
+    """The form of one engine. `network_names` are by ID: a posted spec names its networks, and a stored one has their IDs."""
+
+    def __init__(self, api_version: tuple[int, ...], network_names: Mapping[str, str]) -> None:
+        self._unknown = {field for field, first in FIRST_API_VERSIONS.items() if api_version < first}
+        self._network_names = network_names
+
+    def of_service(self, spec: Mapping[str, Any]) -> dict[str, Any]:
+        return self._object("Spec", spec)
+
+    def of_task(self, spec: Mapping[str, Any]) -> dict[str, Any]:
+        return self._object("TaskTemplate", spec)
+
+    def dropped(self, value: Any, field: Field = ()) -> Iterator[Field]:
+        """The fields of a posted spec that the engine is too old for."""
+        if field[-2:] in self._unknown and value:
+            yield field
+        for item in value if isinstance(value, list) else ():
+            yield from self.dropped(item, field)
+        for key, item in value.items() if isinstance(value, dict) else ():
+            yield from self.dropped(item, (*field, key))
+
+    def _object(self, name: str, fields: Mapping[str, Any]) -> dict[str, Any]:
+        stored = dict(DEFAULTS.get(name, {}))
+        for key, given in fields.items():
+            value = self._value(key, given)
+            if value is None or key in LEFT_OUT or (name, key) in self._unknown:
+                continue
+            is_object = isinstance(value, dict) and key not in (*TEXT_TABLES, "BindOptions")
+            if (value or is_object or (name, key) in ZERO_IS_A_VALUE) and value != IMPLIED_VALUES.get((name, key)):
+                stored[key] = value
+        if name == "ReplicatedJob":
+            stored.setdefault("TotalCompletions", stored["MaxConcurrent"])
+        if name == "Networks" and "Target" in stored:
+            stored["Target"] = self._network_names.get(stored["Target"], stored["Target"])
+        return stored
+
+    def _value(self, name: str, value: Any) -> Any:
+        if isinstance(value, list):
+            return [self._value(name, item) for item in value]
+        if isinstance(value, dict):
+            return value if name in TEXT_TABLES else self._object(name, value)
+        return value.lower() if isinstance(value, str) and name in LOWER_CASE else value
