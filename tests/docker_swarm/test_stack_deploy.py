@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import pty
+import re
 import shutil
 import signal
 import subprocess
@@ -229,7 +230,9 @@ def test_the_question_names_a_new_image_and_variables_but_no_values(project, mon
     shell = Shell("n1", monkeypatch, machine=ThisMachine())
     shell.on_terminal(lambda: False)
     shell("--write stack deploy --resolve-image never", expect=1)
-    assert "update service app_web: image box:1 -> box:2; variables B, C\n" in shell.questions[0]
+    question = re.sub(r"<hidden \w+>", "<hidden>", shell.questions[0])
+    assert "Env.B: <hidden> -> <hidden>\n    Env.C: (none) -> <hidden>\n    Image: box:1 -> box:2\n" in question
+    assert "Env.A" not in question
     assert "overwrites the spec that a rollback returns to" in shell.questions[0]
 
 
@@ -271,7 +274,7 @@ def test_each_failure_is_reported_in_dockers_words(project):
     lines = project.deploy("--quiet", "--resolve-image=never", expect=1).splitlines()
     for name, (_, text) in cases.items():
         assert any(f"app_{name}: " in line and text in line for line in lines), lines
-    assert not any("app_fine" in line for line in lines)
+    assert not any("app_fine: " in line for line in lines)
 
 
 @pytest.mark.soak

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
@@ -154,8 +155,11 @@ async def _report(
         engine = f"Docker Engine {context.swarm.engine_version}"
         plan.warnings.append(f"{diff.name}: {engine} is too old for {', '.join(diff.dropped)}, and ignores it")
     changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
+    conversions = defaultdict(list)
+    for one in project.file.conversions:
+        (conversions[plan.name_of(one.service)] if one.service else changes).append(one.text)
     files = list(map(partial(_file_name, context.place.start), project.paths))
-    return Report(plan.stack, files, changes, diffs, {})
+    return Report(plan.stack, files, changes, diffs, conversions)
 
 
 def _file_name(start: Path, path: Path) -> str:

@@ -52,8 +52,7 @@ class Report:
     def _details(self, service: ServiceDiff) -> Iterator[str]:
         for one in service.fields:
             yield one.text if service.replacement else f"{one.name}: {value_text(one.field, one.new)}"
-        for text in self.conversions.get(service.name, ()):
-            yield f"unlike docker stack deploy, {text}"
+        yield from self.conversions.get(service.name, ())
 
 
 def _action(service: ServiceDiff) -> str:
