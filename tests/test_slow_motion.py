@@ -13,9 +13,9 @@ from swarmtui.commands.verbs.timers import parse_pace
 from swarmtui.host.faults import FaultKind, FaultTable, InvalidFault
 from swarmtui.host.pacing import Pacing
 from swarmtui.node import refusals
-from swarmtui.objects.slow_motion import PACE_STEPS, Stretch, stepped
+from swarmtui.objects.slow_motion import PACE_MAX, PACE_STEPS, TRANSIT_MAX_S, Stretch, stepped
 from swarmtui.raft.reasons import Why
-from swarmtui.stretched_clock import StretchedClock
+from swarmtui.stretched_clock import NodeClock, StretchedClock
 
 
 @given(st.lists(st.sampled_from(PACE_STEPS)))
@@ -26,6 +26,29 @@ def test_no_heartbeat_is_slower_than_a_timer_of_the_step_before_or_after(paces):
         assert max(before.beats, after.beats) <= min(before.timers, after.timers)
         assert after.towards(pace) == Stretch(pace, pace)
         before = after
+
+
+@pytest.mark.parametrize("pace", PACE_STEPS)
+def test_timers_stop_last_and_start_first(pace):
+    slowest = Stretch(pace, pace).towards(PACE_MAX).towards(PACE_MAX)
+    stopped = slowest.towards(PACE_MAX, stop=True)
+    assert Stretch(pace, pace).towards(PACE_MAX, stop=True).is_stopped is (pace == PACE_MAX)
+    assert stopped == stopped.towards(PACE_MAX, stop=True) == Stretch(PACE_MAX, PACE_MAX, is_stopped=True)
+    assert stopped.towards(pace) == slowest
+
+
+async def test_a_stopped_clock_lets_no_wait_end_but_messages_still_travel(autojump_clock):
+    clock, year_s = NodeClock(), 365 * 86400
+    with clock.move_on_after(4):
+        await trio.sleep(1)
+        clock.stretch(Stretch(PACE_MAX, PACE_MAX, is_stopped=True), election_timeout_s=1)
+        with clock.links.move_on_after(clock.transit_s):
+            await trio.sleep_forever()
+        await trio.sleep(year_s)
+        assert clock.now() == 1
+        clock.stretch(Stretch(), election_timeout_s=1)
+        await trio.sleep_forever()
+    assert trio.current_time() == pytest.approx(4 + TRANSIT_MAX_S + year_s, abs=1e-3)
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ from swarmtui.client.targets import Names, NoSuchTarget, resolve_end, resolve_si
 from swarmtui.datadir.host_info import HostInfo, running_host
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
-from swarmtui.objects.slow_motion import HOLD_S
+from swarmtui.objects.slow_motion import HOLD_S, PACE_MAX
 from swarmtui.objects.traffic import NODE_ROLES, Delay, End, EndKind, TrafficRule
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import HOST_ID, Credentials
@@ -135,15 +135,22 @@ class HostClient:
         return {node.name for node in self._manifest().nodes}.issuperset(words)
 
     async def pace(
-        self, factor: float | None = None, *, steps: int = 0, for_s: float | None = None, hold: bool = False
+        self,
+        factor: float | None = None,
+        *,
+        steps: int = 0,
+        for_s: float | None = None,
+        hold: bool = False,
+        stop: bool = False,
     ) -> str:
         """Slow the cluster down by `factor`, or by `steps` from its current pace. Lasts ten minutes, `for_s` seconds,
-        or with `hold` until this client disconnects."""
+        or with `hold` until this client disconnects. `stop` makes all timers stand still, with no default time limit."""
+        factor = PACE_MAX if stop else factor
         holder, answered = new_id() if hold else "", trio.Event()
         if hold:
             self._nursery.start_soon(self._hold_pace, holder, answered)
         try:
-            return await self._order(SetPace(None if factor is None else float(factor), steps, for_s, holder))
+            return await self._order(SetPace(None if factor is None else float(factor), steps, for_s, holder, stop))
         finally:
             answered.set()
 

@@ -53,7 +53,7 @@ def arrange(needs: Needs) -> Regions:
     return _services(needs, area)
 
 
-def _stacked(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regions, Region]:
+def stacked(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regions, Region]:
     """Places panes from the top down, without those of no height. Also returns the area that is left."""
     regions = {}
     for pane, height in heights:
@@ -72,11 +72,11 @@ def _narrow_raft(needs: Needs, area: Region) -> Regions:
     spare = area.height - nodes - pane
     if not is_figure:
         story = max(0, min(spare, STORY_ROWS if spare > 2 * STORY_ROWS else STORY_ROWS_MIN))
-        return _stacked(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
+        return stacked(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
     writes = 5 if spare >= 2 * STORY_ROWS + 1 else int(spare > STORY_ROWS)
     if spare - writes >= 2 * STORY_ROWS + needs.managers:
         pane += needs.managers - 1
-    return _stacked(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
+    return stacked(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
 
 
 def _wide_raft(needs: Needs, area: Region) -> Regions:
@@ -88,13 +88,13 @@ def _wide_raft(needs: Needs, area: Region) -> Regions:
     log = needs.managers + TABLE_EDGES + (needs.managers - 1) * is_spacious
     if needs.lists_entries:
         log = max(log, area.height - needs.nodes[-1] - 2 * STORY_ROWS - 2)
-    regions, area = _stacked(area, [(NODES, needs.nodes[-1]), (RAFT, log)])
+    regions, area = stacked(area, [(NODES, needs.nodes[-1]), (RAFT, log)])
     story = min(area.height // 2, STORY_ROWS + (5 if is_spacious else 2))
     writes = 0 if needs.active in (TASKS, OUTPUT, EVENTS) else 7 if is_spacious else 5
     if area.height - story - writes < STORY_ROWS:
         writes = int(bool(writes) and area.height - story > STORY_ROWS)
     lower = TASKS if needs.active == TASKS else needs.lower
-    regions |= _stacked(area, [(WRITES, writes), (STORY, story), (lower, area.height)])[0]
+    regions |= stacked(area, [(WRITES, writes), (STORY, story), (lower, area.height)])[0]
     if needs.services is not None or needs.active == SERVICES:
         regions[STORY], regions[SERVICES] = regions[STORY].split_vertical(area.width // 2)
     return regions
@@ -102,7 +102,7 @@ def _wide_raft(needs: Needs, area: Region) -> Regions:
 
 def _services(needs: Needs, area: Region) -> Regions:
     """Programs on the left, and their output or the chosen pane on the right."""
-    regions, area = _stacked(area, [(NODES, int(needs.shows_nodes or needs.is_at_nodes)), (STORY, needs.notice)])
+    regions, area = stacked(area, [(NODES, int(needs.shows_nodes or needs.is_at_nodes)), (STORY, needs.notice)])
     if needs.active in (RAFT, TASKS) and area.width < WIDE:
         return regions | {needs.active: area}
     left, right = area.split_vertical(needs.programs_width)
@@ -113,7 +113,7 @@ def _swarm(needs: Needs, area: Region) -> Regions:
     """Tables one above the other."""
     services = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
     nodes = needs.nodes[-1] if area.height - needs.nodes[-1] - services - needs.notice > TABLE_EDGES + 1 else 1
-    regions, area = _stacked(area, [(NODES, nodes), (STORY, needs.notice), (SERVICES, services)])
+    regions, area = stacked(area, [(NODES, nodes), (STORY, needs.notice), (SERVICES, services)])
     if needs.height + 2 >= TALL:
-        return regions | _stacked(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]
+        return regions | stacked(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]
     return regions | {TASKS if needs.active == TASKS else needs.lower: area}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import ClassVar
 
 from textual import events
@@ -14,7 +15,7 @@ from textual.message import Message
 from textual.screen import Screen
 from textual.widgets import Input
 
-from swarmtui.console.arrangement import NODES, STORY, WRITES, Needs, arrange
+from swarmtui.console.arrangement import NODES, STORY, WRITES, Needs, Regions, arrange
 from swarmtui.console.drawing.ink import Line
 from swarmtui.console.keys.commands import Target
 from swarmtui.console.keys.table import KEY_BY_ID, MOVE_KEYS
@@ -71,6 +72,7 @@ class ClusterScreen(Screen[None]):
         self.is_swarm = layout is Layout.SWARM
         self.is_full = False  # the active pane has the whole screen
         self.hides_services = False  # in the Raft layout, until one of their panes is chosen
+        self._place_panes: Callable[[Needs], Regions] = arrange
         self.active = RAFT
         self._turned_to = ""  # the service whose tasks were brought into sight
         self._banner_since = 0.0
@@ -197,6 +199,10 @@ class ClusterScreen(Screen[None]):
         self.active, self._lower = (RAFT, EVENTS) if layout is Layout.RAFT else (SERVICES, OUTPUT)
         self.pick(0 if layout is Layout.RAFT else SERVICES)
 
+    def use_arrangement(self, place_panes: Callable[[Needs], Regions]) -> None:
+        """Place the panes by another function than `arrange`, as a lesson does."""
+        self._place_panes, self._arranged = place_panes, None
+
     def on_resize(self, event: events.Resize) -> None:
         self.set_class(event.size.width < WIDTH_MIN or event.size.height < HEIGHT_MIN, "-tiny")
         self._arrange()
@@ -208,7 +214,7 @@ class ClusterScreen(Screen[None]):
             self._lower = self.active
         if self._view is None or (needs := self._needs(self._view)) == self._arranged:
             return
-        self._arranged, regions = needs, arrange(needs)
+        self._arranged, regions = needs, self._place_panes(needs)
         offered = [number for number in self.panes if number not in regions and not self.is_full]
         behind = tuple((at, self.panes[at].TITLE) for at in offered if at != RAFT or self.pane_layout is Layout.RAFT)
         framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]

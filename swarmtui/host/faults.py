@@ -76,6 +76,7 @@ class Fault:
     pace: float = 1.0
     order: str = ""
     between_services: TrafficRule | None = None
+    stops_timers: bool = False
 
     @property
     def traffic(self) -> TrafficRule | None:
@@ -225,15 +226,16 @@ class FaultTable:
         table = self._with(kind, " ".join([kind, *words]), now, for_s, ())
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], between_services=rule)))
 
-    def paced(self, pace: float, now: float, for_s: float | None = None) -> FaultTable:
+    def paced(self, pace: float, now: float, for_s: float | None = None, *, stop: bool = False) -> FaultTable:
         """Slow motion of all nodes, in place of any earlier one: one undo is back at full speed."""
         if not 1 <= pace <= PACE_MAX:
             raise InvalidFault(f"invalid pace '{pace:g}': must be between 1 and {PACE_MAX}")
         table = self.at_full_speed()
         if pace == 1:
             return table
-        table = table._with(FaultKind.PACE, f"pace {pace:g}", now, for_s, ())
-        return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], pace=pace)))
+        table = table._with(FaultKind.PACE, "pace stop" if stop else f"pace {pace:g}", now, for_s, ())
+        fault = attrs.evolve(table.faults[-1], pace=pace, stops_timers=stop)
+        return attrs.evolve(table, faults=(*table.faults[:-1], fault))
 
     # ------------------------------------------------------------------------------------------------------ endings
 
@@ -292,6 +294,10 @@ class FaultTable:
         return max((fault.pace for fault in self.faults), default=1.0)
 
     @property
+    def stops_timers(self) -> bool:
+        return any(fault.stops_timers for fault in self.faults)
+
+    @property
     def deadline(self) -> float | None:
         """When the next fault ends by itself."""
         return min((fault.until for fault in self.faults if fault.until is not None), default=None)
@@ -312,7 +318,18 @@ class FaultTable:
 
     def reports(self) -> tuple[FaultReport, ...]:
         return tuple(
-            FaultReport(f.id, f.kind.value, f.text, f.since, f.until, f.nodes, f.pace, f.order, f.traffic)
+            FaultReport(
+                f.id,
+                f.kind.value,
+                f.text,
+                f.since,
+                f.until,
+                f.nodes,
+                f.pace,
+                f.order,
+                f.traffic,
+                stops_timers=f.stops_timers,
+            )
             for f in self.faults
         )
 

@@ -220,14 +220,16 @@ class NodeControl:
     async def set_pace(self, order: SetPace) -> str:
         """Slow motion. Raises InvalidFault."""
         pace = stepped(self._table.pace if order.factor is None else order.factor, order.steps)
-        for_s = PACE_LIMIT_S if order.for_s is None and not order.holder else order.for_s
+        for_s = PACE_LIMIT_S if order.for_s is None and not (order.holder or order.stop) else order.for_s
         now = self._now()
-        self._set(self._table.paced(pace, now, for_s))
+        self._set(self._table.paced(pace, now, for_s, stop=order.stop))
         self._pacing.give_to(order.holder if pace > 1 else "")
         await self._pacing.reached()
         if pace == 1:
             return "pace 1: full speed"
         limit = "" if for_s is None else f" for {for_s:g} s"
+        if order.stop:
+            return f"pace stop: timers stand still{limit}, and messages still arrive; pace 1 ends it"
         return f"pace {pace:g}: timers and delays take {pace:g} times as long{limit}; pace 1 ends it"
 
     def hold_pace(self, holder: str) -> bool:
@@ -312,7 +314,7 @@ class NodeControl:
         if table == before:
             return []
         self._save(table)
-        self._pacing.want(table.pace)
+        self._pacing.want(table.pace, stop=table.stops_timers)
         self._tasks.set_faults(table.faults)
         ended = before.ended(table)
         for fault in before.begun(table):

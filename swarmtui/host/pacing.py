@@ -18,16 +18,16 @@ class Pacing:
     def __init__(self, tell: Callable[[], Awaitable[None]], lapse: Callable[[], None]) -> None:
         self.stretch = Stretch()
         self._tell, self._lapse = tell, lapse
-        self._pace = 1.0
+        self._pace, self._stop = 1.0, False
         self._holder = ""
         self._held_until = math.inf
         self._changed, self._reached = trio.Event(), trio.Event()
 
-    def want(self, pace: float) -> None:
+    def want(self, pace: float, *, stop: bool = False) -> None:
         if pace == 1:
             self.give_to("")
-        if pace != self._pace:
-            self._pace = pace
+        if (pace, stop) != (self._pace, self._stop):
+            self._pace, self._stop = pace, stop
             self._changed.set()
             if self._reached.is_set():
                 self._reached = trio.Event()
@@ -53,7 +53,7 @@ class Pacing:
     async def run(self) -> None:
         while True:
             self._changed = trio.Event()
-            while (step := self.stretch.towards(self._pace)) != self.stretch:
+            while (step := self.stretch.towards(self._pace, stop=self._stop)) != self.stretch:
                 self.stretch = step
                 with trio.move_on_after(STEP_LIMIT_S):
                     await self._tell()

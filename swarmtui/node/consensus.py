@@ -176,7 +176,7 @@ class Consensus:
         arrives soon, and to share a round is cheaper for everybody than to have one more. As many as are on their way, or
         some dozens, are enough for a round of their own: neither a few clients nor great batches wait for one another."""
         core = self.core
-        is_open = core.role.kind is Role.LEADER and core.log.commit < core.log.last
+        is_open = core.role.kind is Role.LEADER and core.log.commit < core.log.last and not NODE_CLOCK.is_stopped
         return is_open and NODE_CLOCK.now() < self._gathers_until and not self.proposals.fill_a_round
 
     def _may_wait(self) -> bool:

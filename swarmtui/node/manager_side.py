@@ -223,10 +223,14 @@ class ManagerSide:
     async def _keep_pace(self) -> None:
         """In slow motion the timers decide an election: an early pre-vote would end it before anybody has seen it."""
         core, raft = self.consensus.core, self.manifest.raft
+        commit_notice_s = core.options.commit_notice_s
 
         def follow() -> None:
             heartbeat_s, early = raft.heartbeat_s * NODE_CLOCK.beat_share, raft.hurry and NODE_CLOCK.factor == 1
-            core.options = attrs.evolve(core.options, heartbeat_s=heartbeat_s, early_pre_vote=early)
+            notice_s = 0.0 if NODE_CLOCK.is_stopped else commit_notice_s  # or followers would never learn of a commit
+            core.options = attrs.evolve(
+                core.options, heartbeat_s=heartbeat_s, early_pre_vote=early, commit_notice_s=notice_s
+            )
             self.consensus.feed(Tick())  # its next deadline is another by the real clock
             self._moved()
 

@@ -20,10 +20,12 @@ TRANSIT_MAX_S = 0.25  # the holder of a lock keeps real time, and must get its r
 
 @attrs.frozen
 class Stretch:
-    """`timers`: the factor of everything that waits or judges silence. `beats`: of heartbeats and of messages on their way."""
+    """`timers`: the factor of everything that waits or judges silence. `beats`: of heartbeats and of messages on their way.
+    `is_stopped`: no timer runs at all, but messages still arrive."""
 
     timers: float = 1.0
     beats: float = 1.0
+    is_stopped: bool = False
 
     def __attrs_post_init__(self) -> None:
         # Below 1 a leader would end a lease before its holder expects it.
@@ -32,8 +34,12 @@ class Stretch:
                 f"invalid pace: expected 1 <= beats ({self.beats:g}) <= timers ({self.timers:g}) <= {PACE_MAX}"
             )
 
-    def towards(self, pace: float) -> Stretch:
-        """The next step, once every node has this one. Slower: timers first. Faster: heartbeats first."""
+    def towards(self, pace: float, *, stop: bool = False) -> Stretch:
+        """The next step, once every node has this one. Slower: timers first, and stopping last. Faster: the reverse."""
+        if self.is_stopped != stop and (self.is_stopped or self.beats == self.timers == pace):
+            return Stretch(self.timers, self.beats, stop)
+        if self.is_stopped:
+            return self
         if pace > self.timers:
             return Stretch(pace, self.beats)
         return Stretch(pace if pace == self.beats else self.timers, pace)

@@ -266,7 +266,7 @@ class Connection:
                         await trio.aclose_forcefully(self._stream)  # type: ignore[arg-type]
                     return
                 elif (due := self._outgoing.next_due) is not None:
-                    with NODE_CLOCK.move_on_at(due):
+                    with NODE_CLOCK.links.move_on_at(due):
                         await self._work.park()
                 else:
                     await self._work.park()

@@ -87,6 +87,7 @@ class FaultReport:
     held: int = 0  # connections between tasks that this cut holds now
     bypasses: tuple[Bypass, ...] = ()  # seen since it began; short connections can go unnoticed
     gaps: tuple[str, ...] = ()  # other traffic that it does not affect, one sentence each
+    stops_timers: bool = False
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -191,12 +192,13 @@ class SetTraffic:
 @attrs.frozen
 class SetPace:
     """Slow motion by this factor (None: as it is), and then so many `steps` slower. With a `holder` it lasts while HoldPace
-    keeps coming."""
+    keeps coming. `stop` then makes the timers stand still."""
 
     factor: float | None = None
     steps: int = 0
     for_s: float | None = None
     holder: str = ""
+    stop: bool = False
 
 
 @attrs.frozen

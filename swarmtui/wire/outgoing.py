@@ -53,7 +53,7 @@ class Outgoing:
                 self.lose(queue.channel)
                 return True
             held_s += delay_s * NODE_CLOCK.beat_share
-        due = NODE_CLOCK.now() + held_s if held_s else 0.0
+        due = NODE_CLOCK.links.now() + held_s if held_s else 0.0
         queue.added(len(frame))
         if due or self._delayed:  # never before what was sent earlier
             due = max(due, self._delayed[-1][0] if self._delayed else due)
@@ -72,7 +72,7 @@ class Outgoing:
     def take(self) -> list[bytes]:
         """All that may be sent now, highest channel first, up to SEND_BYTES_MAX (or one frame that is longer)."""
         if self._delayed:
-            now = NODE_CLOCK.now()
+            now = NODE_CLOCK.links.now()
             while self._delayed and self._delayed[0][0] <= now:
                 _, queue, frame = self._delayed.popleft()
                 self._ready += 1

@@ -81,3 +81,20 @@ def test_a_leader_that_is_stopped_still_hands_over(cluster):
     cluster.run("pace", "100")  # no timer runs out while the test waits
     cluster.run("stop", before)
     assert cluster.leader() != before
+
+
+def test_stopped_timers_stand_still_without_a_limit_while_writes_commit(cluster):
+    cluster.up()
+    leader, follower = cluster.leader(), cluster.followers()[0]
+    cluster.run("pace", "stop")
+    assert [fault.until for fault in cluster.ask(lambda client: client.host.report()).faults] == [None]
+    cluster.run("kv", "put", "colour", "blue")
+    wait_for(
+        "the commit on all", lambda: len({one.commit for one in cluster.ask(lambda c: c.reports(timeout_s=5))}) == 1
+    )
+    cluster.run("kill", leader)
+    before = cluster.ask(lambda client: client.report(follower, 5))
+    cluster.run("start", leader)
+    assert cluster.ask(lambda client: client.report(follower, 5)).timer_left_s == before.timer_left_s
+    cluster.run("pace", "1")
+    assert cluster.run("kv", "get", "colour").stdout.strip() == "blue"

@@ -36,6 +36,7 @@ class Request:
     state: RequestState = RequestState.PENDING
     reason: str = ""
     value_read: str = ""
+    value_written: str = ""
 
     @property
     def outcome(self) -> str:
@@ -54,6 +55,7 @@ class RequestLog:
         """Record a request that is pending until the block ends."""
         text = f"{verb} {_abbreviated(key.encode())}" + ("" if value is None else f"={_abbreviated(value)}")
         request = Request(f"{text} at {node}" if node else text, key)
+        request.value_written = "" if value is None else _abbreviated(value)
         self.requests.append(request)
         try:
             yield request

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Awaitable, Callable
 
 import trio
@@ -14,12 +15,11 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.framework.request_log import UNSET, value_text
 from swarmtui.commands.verbs.kv import KEY, STALE, consistency_of, read_verb
 from swarmtui.objects.operations import Put, Transaction
-from swarmtui.objects.slow_motion import PACE_MAX
 from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, GetKey, GetStatus, Propose
 from swarmtui.wire.rules import NO_QUORUM
 
 OFFER_S = 0.5  # for the answer, which a leader without a majority never gives
-RESPONSE_MAX_S = PROPOSAL_TIMEOUT_MAX_S * PACE_MAX  # the pace may change while a request is pending
+RESPONSE_MAX_S = math.inf  # the node has its own limit, which does not run while timers are stopped
 FILL_MAX = 1000
 FILL_KEY = "count"
 

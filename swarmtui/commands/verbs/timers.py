@@ -16,15 +16,18 @@ from swarmtui.objects.slow_motion import PACE_MAX
 from swarmtui.wire.node_calls import ExpireTimer
 
 STEPS = {"slower": 1, "faster": -1}
+STOP = "stop"
 
 
 def parse_pace(text: str) -> float | str:
-    if text in STEPS:
+    if text in (*STEPS, STOP):
         return text
     with suppress(ValueError):
         if 1 <= (pace := float(text.removesuffix("x"))) <= PACE_MAX:
             return pace
-    raise ValueError(f"invalid pace {text!r}: expected a number from 1 (full speed) to {PACE_MAX}, slower or faster")
+    raise ValueError(
+        f"invalid pace {text!r}: expected a number from 1 (full speed) to {PACE_MAX}, slower, faster or stop"
+    )
 
 
 async def run_pace(context: Context, arguments: Arguments) -> None:
@@ -32,6 +35,8 @@ async def run_pace(context: Context, arguments: Arguments) -> None:
     hold = context.stays and for_s is None
     if pace in STEPS:
         text = await host.pace(steps=STEPS[pace], for_s=for_s, hold=hold)
+    elif pace == STOP:
+        text = await host.pace(stop=True, for_s=for_s, hold=hold)
     elif pace is not None:
         text = await host.pace(pace, for_s=for_s, hold=hold)
     elif for_s is not None:
@@ -62,12 +67,13 @@ COMMANDS: tuple[Command, ...] = (
         summary="Run all nodes in slow motion",
         detail=f"Multiplies timers and delays by FACTOR: 1 (full speed) to {PACE_MAX}, `slower` or `faster`. Without "
         "FACTOR, shows the current pace. Slow motion counts as a fault, so undo and heal end it. It lasts 10 "
-        "minutes of real time unless --for is given; if set in the console, it lasts until you quit.",
+        "minutes of real time unless --for is given; if set in the console, it lasts until you quit. `pace stop` "
+        "stops all timers until the pace is changed again; messages still arrive.",
         parameters=(FOR, positional("factor", required=False, reader=parse_pace)),
         run=run_pace,
         risk=Risk.FAULT,
         undo="pace 1",
-        examples=("pace 20", "pace 5 --for 30s"),
+        examples=("pace 20", "pace 5 --for 30s", "pace stop"),
     ),
     Command(
         name=("timeout",),

@@ -20,6 +20,7 @@ Line = tuple[Span, ...]
 
 TERM_INKS = 6
 PLAIN = ""
+CHANGED = "changed"
 LITERAL_INK = "style:"  # prefix of a Rich style that a program chose for its output; no theme defines it
 
 

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, last_digits, length_of, term_ink
+from swarmtui.console.drawing.ink import CHANGED, Line, Pen, Span, last_digits, length_of, term_ink
 
 TERM_DIGITS_MAX = 4  # in a new epoch terms have many digits, of which the last ones tell them apart
 INDEX_DIGITS_MAX = 9
@@ -69,7 +69,7 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
         for box, skip in zip(row.boxes, skips, strict=True):
             if skip:
                 pen.write(ELISION[::-1], "quiet")
-            pen.write(*(("▸", "key") if box.is_changed else (" ", "")))
+            pen.write(*(("▸", CHANGED) if box.is_changed else (" ", "")))
             pen.write(*box_span(box, cell - 1, is_faded=row.is_faded, is_solid=spaced))
         if spaced and len(lines) > 1:
             lines.append((("╳" * pen.column, "error"),) if row.is_behind_wall else ())

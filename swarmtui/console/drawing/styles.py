@@ -11,7 +11,7 @@ import attrs
 from rich.style import Style
 from textual.color import Color
 
-from swarmtui.console.drawing.ink import LITERAL_INK, TERM_INKS
+from swarmtui.console.drawing.ink import CHANGED, LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_book import SERVICE_INKS
 
 CELL_STRENGTH, TINT_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.6  # of a term's colour
@@ -49,6 +49,7 @@ INKS: Mapping[str, Ink] = {
     "title": Ink("foreground", bold=True),
     "title-focus": Ink("background", "primary", bold=True),
     "key": Ink("primary", bold=True),
+    CHANGED: Ink("warning", bold=True),
     "name": Ink("foreground", "chip", bold=True),
     "leader": Ink("role-leader", bold=True),
     "leader-fill": Ink("alert-ink", "role-leader", bold=True),

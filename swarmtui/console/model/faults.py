@@ -16,7 +16,14 @@ def fault_rows(faults: Iterable[FaultReport]) -> tuple[FaultRow, ...]:
     """The newest first: that is the one which `u` undoes."""
     return tuple(
         FaultRow(
-            fault.id, fault.kind, _GLYPHS.get(fault.kind, "!"), _text(fault), fault.since, fault.until, fault.nodes
+            fault.id,
+            fault.kind,
+            _GLYPHS.get(fault.kind, "!"),
+            _text(fault),
+            fault.since,
+            fault.until,
+            fault.nodes,
+            fault.stops_timers,
         )
         for fault in sorted(faults, key=lambda fault: -fault.id)
     )

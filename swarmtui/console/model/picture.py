@@ -60,6 +60,7 @@ class FaultRow:
     since: float
     until: float | None
     nodes: tuple[str, ...]
+    stops_timers: bool = False
 
 
 @attrs.frozen

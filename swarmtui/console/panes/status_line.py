@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
 
 from swarmtui.commands.framework.quorum import Health
 from swarmtui.commands.query.headline import Cause
 from swarmtui.commands.query.service_health import Kind
-from swarmtui.console.drawing.frame import padded
+from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, length_of, one_line, shorten, term_ink
 from swarmtui.console.model.picture import Connection, Picture
 from swarmtui.console.model.services import ServiceState, brief
@@ -21,30 +20,24 @@ from swarmtui.util.durations import clock_text, elapsed
 NAME_SHARE = 6  # of the line goes to the cluster's name at most: health and whether this is live must be read
 CONTEXT_SHARE = 4  # a Docker context gets more, because its name tells production from staging
 
-Clause = Sequence[Sequence[Span]]
-"""The ways to say one thing, the longest first."""
-
 
 class StatusLine(LineWidget):
-    """One line. Without `shows_raft` it tells of services only, for as long as writes work."""
+    """One line. Without `shows_raft` it tells of services only, for as long as writes work. Without
+    `tells_health` it only names the leader."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.shows_raft = True
+        self.shows_raft = self.tells_health = True
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
         pen, corner = _start(view, width), _corner(view, says_live=self.shows_raft)
+        if not self.tells_health and picture.connection is Connection.LIVE:
+            return [header_row(pen.line(), [_leader_clause(picture)] if picture.leadership.name else [], corner, width)]
         trouble = None if self.shows_raft else whole_trouble(view, width)
         pen.write(*trouble or badge(picture, answers=view.answers))
         clauses = _cluster_clauses(picture) if self.shows_raft else _service_clauses(picture)
-        for position, forms in enumerate(clauses):
-            gap = (" · " if position else "  "), "quiet"
-            clause = next((form for form in forms if length_of([gap, *form, *corner]) <= pen.room), None)
-            if clause is None:
-                break
-            pen.write(*gap).spans(clause)
-        return [(*padded(pen.line(), width - length_of(corner)), *corner)]
+        return [header_row(pen.line(), clauses, corner, width)]
 
 
 def whole_trouble(view: View, width: int) -> Span | None:
@@ -92,6 +85,8 @@ def connection_span(view: View) -> Span | None:
         behind = behind if view.answers else " · nodes unreachable"
         return f" ‖ HELD {clock_text(view.held_at, utc=view.utc)}{behind} ", "held-fill"
     if picture.connection is Connection.LIVE:
+        if any(fault.stops_timers for fault in picture.faults):
+            return " TIMERS STOPPED ", "held-fill"
         return (f" SLOW {picture.facts.pace:g}x ", "held-fill") if picture.facts.pace > 1 else None
     since = "" if picture.connection_since is None else f"since {clock_text(picture.connection_since, utc=view.utc)} "
     if picture.connection is Connection.DOWN:
@@ -102,7 +97,7 @@ def connection_span(view: View) -> Span | None:
 
 def _cluster_clauses(picture: Picture) -> list[Clause]:
     """The most important first."""
-    quorum, lead = picture.quorum, picture.leadership
+    quorum = picture.quorum
     if picture.connection is not Connection.LIVE:
         since = picture.connection_since
         is_stale = since is not None and picture.connection is Connection.STALE
@@ -114,13 +109,18 @@ def _cluster_clauses(picture: Picture) -> list[Clause]:
     if quorum.health.stops_writes:
         needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is Health.NO_QUORUM]
         return [_says("writes stopped", ink="bad"), _says(*needed, *counts)]
-    term = [(f" term {lead.term}", term_ink(lead.term))] if picture.can.shows_raft else []
-    clauses = [[[(f"{one_line(lead.name)} leads", "leader"), *term]], _says("writes work"), _says(*counts)]
+    clauses = [_leader_clause(picture), _says("writes work"), _says(*counts)]
     if quorum.health is Health.AT_RISK:
         clauses.append(_says("one more failure stops writes", ink="warn"))
     elif quorum.may_fail:
         clauses.append(_says(f"survives {quorum.may_fail} more failure{'s' * (quorum.may_fail > 1)}", ink="quiet"))
     return clauses
+
+
+def _leader_clause(picture: Picture) -> Clause:
+    lead = picture.leadership
+    term = [(f" term {lead.term}", term_ink(lead.term))] if picture.can.shows_raft else []
+    return [[(f"{one_line(lead.name)} leads", "leader"), *term]]
 
 
 def _says(*texts: str, ink: str = "") -> Clause:
