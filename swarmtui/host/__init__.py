@@ -17,6 +17,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
     node_registry, roles    adding and removing nodes, and changing their roles
     ports, port_targets     published ports, and the tasks that they lead to
     bridge                  connections from containers to processes
+    network/                network faults between tasks
     shutdown, ending_order  `down`
     forking/                starting node processes and the warm process
     provision/              creating, restoring and recovering cluster directories

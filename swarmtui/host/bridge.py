@@ -1,7 +1,7 @@
 """Lets containers reach processes: the host listens on the bridges of the cluster's networks, its only addresses besides
 loopback.
 
-    container --web:8000--> the bridge's address, port 8000 --> 127.0.0.1:8000, the program or its published port
+    container --web:8000--> the bridge's address, port 8000 --> the program at 127.0.0.1:8000, or the tasks of that published port
 
 Only the `ports` of services that are processes, and only for callers on that network; a stack has its own. A port is opened after somebody listens on
 its loopback twin, never before: a program that listens on 0.0.0.0 needs no forwarder, and could not start beside one.
@@ -19,8 +19,10 @@ import trio
 
 from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, file_of, read_bridges
 from swarmtui.host.feed import View
-from swarmtui.host.ports import ACCEPT_RETRY_S, both_ways
-from swarmtui.objects.records import Service
+from swarmtui.host.network.proxy import Connection, Proxy
+from swarmtui.host.network.relay import BROKEN
+from swarmtui.host.ports import ACCEPT_RETRY_S, PublishedPorts
+from swarmtui.objects.records import Service, Task
 from swarmtui.objects.stacks import names_within, stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.listeners import linux_listeners
@@ -63,6 +65,17 @@ def process_ports(view: View, stack: str = "") -> set[int]:
     return found
 
 
+def _listening_tasks(view: View, port: int) -> list[Task]:
+    """The processes that may be listening on this fixed port, first those that have started."""
+    tasks = [
+        task
+        for task in view.tasks.values()
+        if not (task.spec.is_container or task.status.state.is_terminal)
+        and any(config.target_port == port for config in task.ports)
+    ]
+    return sorted(tasks, key=lambda task: task.status.state, reverse=True)
+
+
 class BridgePorts:
     """Of the cluster in `directory`. `changed` gives the event that is set when `view` is another; `save` does a write that may fail."""
 
@@ -72,7 +85,10 @@ class BridgePorts:
         view: Callable[[], View],
         changed: Callable[[], trio.Event],
         save: Callable[[Callable[[], None]], None],
+        ports: PublishedPorts,
+        proxy: Proxy,
     ) -> None:
+        self._ports, self._proxy = ports, proxy
         self._directory, self._view, self._changed, self._save = directory, view, changed, save
         self._free = min(CONNECTIONS_MAX, descriptors.for_connections() // 8)
         self._open: dict[tuple[ipaddress.IPv4Interface, int, str], trio.CancelScope] = {}
@@ -147,10 +163,17 @@ class BridgePorts:
     async def _forward(self, client: trio.SocketStream, bridge: ipaddress.IPv4Interface, port: int, to: str) -> None:
         self._free -= 1
         try:
-            with client.socket, contextlib.suppress(OSError):
+            with client.socket, contextlib.suppress(*BROKEN):
                 # Linux takes packets for any of its addresses on any interface: the address alone keeps nobody out.
                 if self._free >= 0 and ipaddress.ip_address(client.socket.getpeername()[0]) in bridge.network:
-                    async with await trio.open_tcp_stream(to, port) as backend:
-                        await both_ways(client, backend)
+                    with self._proxy.accept(client, is_from_container=True) as connection:
+                        if not await self._ports.take(connection, port):
+                            await self._forward_to_program(connection, to, port)
         finally:
             self._free += 1
+
+    async def _forward_to_program(self, connection: Connection, address: str, port: int) -> None:
+        await self._proxy.reachable(connection, _listening_tasks(self._view(), port)[:1])
+        await connection.relay.wait_open()
+        async with await trio.open_tcp_stream(address, port) as backend:
+            await connection.relay.run(backend)

@@ -88,7 +88,7 @@ class Host:
         self._fork_server = fork_server
         self._command_socket = ""
         self._find_marked = partial(find_marked, manifest.id)
-        self._network = TaskNetwork(lambda: self._feed.best)
+        self._network = TaskNetwork(directory, manifest.id, lambda: self._feed.best, self._node_pids, events)
         self.power = NodeControl(
             manifest,
             self._read_faults(),
@@ -100,8 +100,10 @@ class Host:
             grace_s=self._feed.longest_grace_s,
         )
         self.node_registry.settle(self.power, self._feed, self._node_client, self._take_in)
-        self.ports = PublishedPorts(lambda: self._feed.best, self._usable, events)
-        self._bridge = BridgePorts(directory, lambda: self._feed.best, lambda: self._records, self._save)
+        self.ports = PublishedPorts(lambda: self._feed.best, self._usable, events, self._network.proxy)
+        self._bridge = BridgePorts(
+            directory, lambda: self._feed.best, lambda: self._records, self._save, self.ports, self._network.proxy
+        )
         self._directory = ServedDirectory(directory)
         self._presence_files = PresenceFiles(self.layout, self._tell)
         claim_output(directory)
@@ -138,6 +140,7 @@ class Host:
             # Also while a renamed directory is left: ends of tasks are awaited, and these still call what they depend on.
             nursery.start_soon(carry_on, "following the managers", self._feed.run, self.events)
             nursery.start_soon(carry_on, "forwarding published ports", self.ports.run, self.events)
+            nursery.start_soon(carry_on, "applying network faults to tasks", self._network.run, self.events)
             async with trio.open_nursery() as working:
                 for what, work in self._work().items():
                     working.start_soon(carry_on, what, work, self.events)
@@ -178,6 +181,7 @@ class Host:
 
     def shut_down(self) -> None:
         """Begin `down`; `run` returns once all has stopped."""
+        self._network.release()
         self._shutdown.asked.set()
 
     async def wait_down(self) -> None:
@@ -292,11 +296,15 @@ class Host:
         """A node of this machine with its power on, or one that is not of this machine."""
         return self.power.power_of(node_id) in (Power.RUNNING, None)
 
+    def _node_pids(self) -> set[int]:
+        return {name.pid for supervisor in self.power.supervisors.values() if (name := supervisor.process_name)}
+
     def _records_changed(self) -> None:
         self._journal.changed()
         self._records.set()
         self._records = trio.Event()
         self.ports.changed()
+        self._network.changed()
         self.node_registry.roles.changed()
 
     def _power_changed(self, supervisor: NodeSupervisor) -> None:

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 import attrs
 
 from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.objects.fixed_ports import is_own
 from swarmtui.objects.health import fails_health_check, is_unhealthy
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig
@@ -24,6 +25,11 @@ class Target:
     def is_starting(self) -> bool:
         """Its health check has no verdict yet, so it may not listen yet."""
         return self.task.status.state is TaskState.STARTING and not is_unhealthy(self.task)
+
+
+def is_forwarded(config: PortConfig) -> bool:
+    """Whether the host listens on this published port, and not the program or its engine."""
+    return bool(config.published_port) and config.protocol == "tcp" and not is_own(config)
 
 
 def targets_of(tasks: Iterable[Task], config: PortConfig) -> list[Target]:

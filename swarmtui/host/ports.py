@@ -6,6 +6,7 @@ It goes by what is last known of services and tasks, so it works with no leader 
 the nodes before they do, so nothing is ever forwarded to a dead or paused one, and what was already forwarded to it is
 broken off rather than left to hang. A connection that finds no task waits a little for one: a task that is being
 replaced is a pause for its clients, not an error. Before a node stops a task, it has the task drained here.
+A connection that a network fault cuts off from every task waits for as long as that lasts (`network.proxy`).
 
 Connections stand for as long as both ends like, be they idle (websockets, keep-alive), and each costs descriptors. A port
 may have as many as there are places left for all: it never takes the last ones, however many hold on to it, and what comes
@@ -22,8 +23,9 @@ import trio
 
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
-from swarmtui.host.port_targets import Target, targets_of
-from swarmtui.objects.fixed_ports import is_own
+from swarmtui.host.network.proxy import Connection, Proxy
+from swarmtui.host.network.relay import BROKEN
+from swarmtui.host.port_targets import Target, is_forwarded, targets_of
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode
@@ -37,7 +39,6 @@ ADDRESS = "127.0.0.1"
 CONNECTIONS_MAX = 4096  # of all published ports together, and fewer where the system allows fewer open files
 WAIT_TOLD_S = 1.0  # a connection that waits for longer than this is an event
 WAIT_TOLD_AGAIN_S = 60.0
-CHUNK_BYTES = 64 * 1024
 CONNECT_LIMIT_S = 1.0  # a task that neither accepts nor refuses is passed over after this
 TARGET_LIMIT_S = 5.0  # how long a connection waits for a task that accepts it
 TARGET_RETRY_S = 0.05
@@ -69,7 +70,10 @@ class _Published:
 class PublishedPorts:
     """`view` gives what is known of services and tasks, `usable` says whether a node has power (by id)."""
 
-    def __init__(self, view: Callable[[], View], usable: Callable[[str], bool], events: EventRing) -> None:
+    def __init__(
+        self, view: Callable[[], View], usable: Callable[[str], bool], events: EventRing, proxy: Proxy
+    ) -> None:
+        self._proxy = proxy
         self._view = view
         self._usable = usable
         self._events = events
@@ -112,6 +116,7 @@ class PublishedPorts:
         """Services, tasks or the power of a node are not what they were."""
         self._changed.set()
         self._changed = trio.Event()
+        self._proxy.wake()
         for (node_id, _), scopes in self._forwarded.items():
             if not self._usable(node_id):
                 for scope in scopes:
@@ -159,7 +164,7 @@ class PublishedPorts:
                     self._refused[config.published_port] = PublishedPort(
                         config.published_port, service.name, trouble=f"{config.protocol} is not forwarded"
                     )
-                elif config.published_port and not is_own(config):
+                elif is_forwarded(config):
                     wanted.setdefault(config.published_port, (service, config))
         return wanted
 
@@ -229,28 +234,45 @@ class PublishedPorts:
 
     # ---------------------------------------------------------------------------------------------------- forwarding
 
+    async def take(self, connection: Connection, port: int) -> bool:
+        """Forwards a connection that a bridge accepted, so that its caller stays known. False if the port is not ours."""
+        published = self._published.get(port)
+        if published is None or not published.listening:
+            return False
+        await self._forward(connection, published)
+        return True
+
     async def _connection(self, client: trio.SocketStream, published: _Published) -> None:
         try:
             async with client:
-                await self._forward(client, published)
-        except (trio.BrokenResourceError, trio.ClosedResourceError, OSError):
+                with self._proxy.accept(client) as connection:
+                    await self._forward(connection, published)
+        except BROKEN:
             return  # one of the two went away, and with it the other
         finally:
             published.connections -= 1
             self._free += 1
             self._note_closed()
 
-    async def _forward(self, client: trio.SocketStream, published: _Published) -> None:
+    async def _forward(self, connection: Connection, published: _Published) -> None:
         """Forwards to the next task that accepts the connection. Returns without a word if none does in time."""
         deadline = trio.current_time() + TARGET_LIMIT_S
         if self._is_draining(published.service):  # a replacement may not start before that has ended
             deadline += CONNECTION_DRAIN_S
         while trio.current_time() < deadline:
-            changed = self._changed
-            targets = self._targets(published)
+            changed, began = self._proxy.changed, trio.current_time()
+            running = {target.task.id: target for target in self._targets(published)}
+            reachable = await self._proxy.reachable(connection, [target.task for target in running.values()])
+            if connection.relay.is_cut:
+                await changed.wait()
+                deadline = trio.current_time() + TARGET_LIMIT_S
+                continue
+            deadline += trio.current_time() - began  # looking up the caller is no time spent waiting for a task
+            targets = [running[task.id] for task in reachable]
             first = next(published.turn)
             for offset in range(len(targets)):
-                if await self._forward_to(targets[(first + offset) % len(targets)], client, published):
+                if await self._forward_to(targets[(first + offset) % len(targets)], connection, published):
+                    await connection.relay.wait_open()  # a cut also hides that the node has lost its power
                     return
                 if trio.current_time() >= deadline:
                     break
@@ -260,7 +282,7 @@ class PublishedPorts:
                 await changed.wait()
         self._tell_silence(published)
 
-    async def _forward_to(self, target: Target, client: trio.SocketStream, published: _Published) -> bool:
+    async def _forward_to(self, target: Target, connection: Connection, published: _Published) -> bool:
         """Both directions until both have ended, or until the node loses its power. False if the task does not accept."""
         key, is_accepted = _key(target), False
         if key in self._drained or not self._usable(target.task.node_id):
@@ -272,7 +294,7 @@ class PublishedPorts:
                     async with backend:
                         if is_accepted := await self._is_listening(target, backend):
                             published.silent = ""
-                            await both_ways(client, backend)
+                            await self._proxy.forward(connection, target.task, backend)
             finally:
                 self._forwarded[key].remove(scope)
                 if not self._forwarded[key]:
@@ -323,20 +345,3 @@ async def _dial(port: int) -> trio.SocketStream | None:
     with trio.move_on_after(CONNECT_LIMIT_S):
         return await loopback.connect(port)
     return None
-
-
-async def both_ways(client: trio.SocketStream, backend: trio.SocketStream) -> None:
-    """Until both have said all, or one is gone."""
-    try:
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(_pump, client, backend)
-            nursery.start_soon(_pump, backend, client)
-    except* (trio.BrokenResourceError, trio.ClosedResourceError, OSError):
-        pass  # a reset of one side: both are closed by our caller
-
-
-async def _pump(source: trio.SocketStream, target: trio.SocketStream) -> None:
-    """What one says to the other, and that it has said all."""
-    while data := await source.receive_some(CHUNK_BYTES):
-        await target.send_all(data)
-    await target.send_eof()

@@ -6,6 +6,8 @@
     files          durable writes, and the path of an open file
     ports          whether a TCP port is in use
     listeners      which process listens on a port
+    connections    which process has a TCP connection, read with `sock_diag` or with psutil
+    silence        ignoring the packets of a connection
     linux_calls    system calls for the optimizations that only Linux has
 
 The launcher includes `processes` and `parenthood`. On Linux they must need only the standard library.

@@ -51,13 +51,13 @@ def listener_of(port: int) -> psutil.Process | None:
 def bound_addresses(process: psutil.Process, port: int) -> set[str]:
     """The addresses at which this process listens on the port. Raises one of UNREADABLE."""
     sockets = {f"socket:[{one.inode}]": one.address for one in linux_listeners() if one.port == port}
-    if sockets and (own := {sockets[name] for name in _linux_open_files(process.pid) if name in sockets}):
+    if sockets and (own := {sockets[name] for name in linux_open_files(process.pid) if name in sockets}):
         return own
     listening = (one.laddr for one in process.net_connections("tcp") if one.status == psutil.CONN_LISTEN)
     return {address.ip for address in listening if address.port == port}
 
 
-def _linux_open_files(pid: int) -> Iterator[str]:
+def linux_open_files(pid: int) -> Iterator[str]:
     for descriptor in os.listdir(f"/proc/{pid}/fd"):
         with suppress(FileNotFoundError):  # closed meanwhile
             yield os.readlink(f"/proc/{pid}/fd/{descriptor}")

@@ -13,7 +13,10 @@ import trio
 from swarmtui.commands.interactive.containers import read_usage
 from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile, local_bridge
 from swarmtui.host.bridge import BridgePorts, process_ports
+from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
+from swarmtui.host.network.task_network import TaskNetwork
+from swarmtui.host.ports import PublishedPorts
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import Runtime, TaskState
@@ -45,7 +48,9 @@ async def test_a_port_opens_after_its_program_and_for_its_network_alone(tmp_path
             return None
 
     (tmp_path / BRIDGE_NAME).write_text(f"{BRIDGE}/31")
-    nursery.start_soon(BridgePorts(tmp_path, lambda: view, trio.Event, lambda write: write()).run)
+    proxy = TaskNetwork(tmp_path, "bridge", lambda: view, set, EventRing()).proxy
+    ports = PublishedPorts(lambda: view, bool, EventRing(), proxy)
+    nursery.start_soon(BridgePorts(tmp_path, lambda: view, trio.Event, lambda write: write(), ports, proxy).run)
     await until((tmp_path / NAMES_NAME).exists, "the names")
     assert (tmp_path / NAMES_NAME).read_text() == f"{BRIDGE} web"
     assert await answer(CONTAINER) is None

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from functools import partial
+from pathlib import Path
 
 import attrs
 import pytest
@@ -13,6 +15,7 @@ import trio
 from swarmtui.host import ports as ports_module
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import Feed, View
+from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.ports import PublishedPorts
 from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import NodeEntry
@@ -26,6 +29,7 @@ from tests.host.test_port_targets import COMPOSE
 from tests.ports import needs_ipv6
 
 Serve = Callable[[trio.SocketStream], Awaitable[None]]
+CLUSTER_ID = "ports"
 
 
 async def free_port() -> int:
@@ -41,17 +45,22 @@ class World:
 
     port: int
     nursery: trio.Nursery
+    directory: Path = Path(os.devnull)
     task_address: str = "127.0.0.1"
     view: View = attrs.field(factory=View)
     dead: set[str] = attrs.field(factory=set)
     events: EventRing = attrs.field(factory=EventRing)
     told: list[str] = attrs.field(factory=list)
     scopes: dict[int, trio.CancelScope] = attrs.field(factory=dict)
+    network: TaskNetwork = attrs.field(init=False)
     ports: PublishedPorts = attrs.field(init=False)
 
     def __attrs_post_init__(self) -> None:
         self.events = EventRing(also=lambda event: self.told.append(event.text))
-        self.ports = PublishedPorts(lambda: self.view, lambda node_id: node_id not in self.dead, self.events)
+        self.network = TaskNetwork(self.directory, CLUSTER_ID, lambda: self.view, set, self.events)
+        self.ports = PublishedPorts(
+            lambda: self.view, lambda node_id: node_id not in self.dead, self.events, self.network.proxy
+        )
         self.publish("web", self.port)
 
     def publish(self, name: str, port: int, *, replicas: int = 3, protocol: str = "tcp") -> None:
@@ -110,6 +119,7 @@ async def world() -> AsyncIterator[World]:
     async with trio.open_nursery() as nursery:
         made = World(await free_port(), nursery)
         nursery.start_soon(made.ports.run)
+        nursery.start_soon(made.network.run)
         yield made
         nursery.cancel_scope.cancel()
 

@@ -1,1 +1,14 @@
-"""Applies network faults to tasks."""
+"""Applies network faults to tasks. `objects.traffic` says which traffic a fault affects.
+
+    a task --> a published port or a bridge --> proxy: who calls, and whom can it reach? --> relay --> another task
+
+Without a network fault no caller is looked up, and the relay only copies bytes.
+
+    task_network   follows the fault table and the tasks; the rest of the host uses only this and `proxy`
+    proxy, relay   the forwarded connections; holding and delaying the bytes of one
+    callers        which task opened a connection
+    task_index     the tasks at one moment, and which of them a process belongs to
+    containers     the tasks' containers and their addresses
+    coverage       which faults cannot be applied, and which traffic a fault misses
+    bypasses       the search for direct connections
+"""

@@ -2,20 +2,70 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import math
+from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
+from pathlib import Path
 
+import attrs
 import trio
 
+from swarmtui.engine.hosts_file import read_bridges
+from swarmtui.host.events import EventRing
 from swarmtui.host.faults import Fault, InvalidFault
 from swarmtui.host.feed import View
+from swarmtui.host.network.bypasses import DirectConnection, Survey, survey
+from swarmtui.host.network.callers import Callers
+from swarmtui.host.network.containers import Container, ContainersUnknown, running_containers
+from swarmtui.host.network.coverage import Coverage
+from swarmtui.host.network.proxy import Proxy
+from swarmtui.host.network.task_index import TaskIndex, place_of
+from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.traffic import TrafficRule
+from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import FaultReport
+
+SURVEY_INTERVAL_S = 2.0
+SETTLE_LIMIT_S = 30.0  # a fault command answers after this even if an engine does not
+BYPASSES_MAX = 100  # of one fault
+LOSS_NOT_APPLIED = "loss affects only the nodes' own traffic, not that of their tasks"
+
+
+@attrs.frozen
+class _Applied:
+    """A network fault, and what it is known to miss."""
+
+    rule: TrafficRule
+    has_loss: bool
+    direct: tuple[DirectConnection, ...] = ()
+    gaps: tuple[str, ...] = ()
+
+    @property
+    def warnings(self) -> list[str]:
+        return [*(one.bypass.text for one in self.direct), *self.gaps]
 
 
 class TaskNetwork:
-    def __init__(self, view: Callable[[], View]) -> None:
-        self._view = view
-        self._rules: dict[int, TrafficRule] = {}  # by fault ID, oldest first
+    """Of the cluster in `directory`. Faults take effect while `run` runs; `changed` must be called when `view` changes."""
+
+    def __init__(
+        self,
+        directory: Path,
+        cluster_id: str,
+        view: Callable[[], View],
+        node_pids: Callable[[], Collection[int]],
+        events: EventRing,
+    ) -> None:
+        self._directory, self._cluster_id, self._view, self._node_pids = directory, cluster_id, view, node_pids
+        self._events = events
+        self.proxy = Proxy(Callers(self._index, self._containers), lambda task: place_of(task, view()))
+        self._faults: dict[int, _Applied] = {}  # by ID, oldest first
+        self._is_released = False
+        self._changed = trio.Event()
+        self._survey_at = math.inf
+        self._unsettled: list[trio.Event] = []  # one for each change of the faults that `run` has not finished
+
+    # -------------------------------------------------------------------------------------------------------- faults
 
     def services(self) -> set[str]:
         return {service.name for service in self._view().services.values()}
@@ -23,14 +73,104 @@ class TaskNetwork:
     async def prepare(self, rule: TrafficRule) -> None:
         """Raises InvalidFault if this fault between services cannot be applied."""
         await trio.lowlevel.checkpoint()
-        raise InvalidFault("faults between services are not applied yet")
+        if refusal := self._coverage(self._index()).refusal(rule):
+            raise InvalidFault(refusal)
 
     def set_faults(self, faults: Sequence[Fault]) -> None:
-        self._rules = {fault.id: rule for fault in faults if (rule := fault.traffic)}
+        wanted = {
+            fault.id: attrs.evolve(self._faults[fault.id], rule=rule)
+            if fault.id in self._faults
+            else _Applied(rule, any(wire.loss for wire in fault.wires))
+            for fault in faults
+            if (rule := fault.traffic) and not self._is_released
+        }
+        if wanted != self._faults:
+            self._faults = wanted
+            self.proxy.set_rules([fault.rule for fault in wanted.values()])
+            self._survey_at = -math.inf
+            self._unsettled.append(trio.Event())
+            self._changed.set()
+
+    def release(self) -> None:
+        """Ends all faults between tasks for good, so that tasks that are shutting down can reach each other."""
+        self._is_released = True
+        self.set_faults(())
 
     async def settled(self) -> None:
-        """Returns when all traffic obeys the faults that were last set."""
-        await trio.lowlevel.checkpoint()
+        """Returns when all traffic obeys the faults that were last set, and what they miss is known."""
+        if self._unsettled:
+            with trio.move_on_after(SETTLE_LIMIT_S):
+                await self._unsettled[-1].wait()
 
     def with_findings(self, report: FaultReport) -> FaultReport:
-        return report
+        fault = self._faults.get(report.id)
+        if fault is None:
+            return report
+        bypasses = tuple(dict.fromkeys(one.bypass for one in fault.direct))
+        return attrs.evolve(report, held=self.proxy.held_by(fault.rule), bypasses=bypasses, gaps=fault.gaps)
+
+    # ------------------------------------------------------------------------------------------------------ the loop
+
+    def changed(self) -> None:
+        if self._faults:
+            self._changed.set()
+
+    async def run(self) -> None:
+        """For ever. May be run again when it has failed."""
+        while True:
+            self._changed = trio.Event()
+            settling = list(self._unsettled)
+            await self.proxy.identify_open()
+            if trio.current_time() >= self._survey_at:
+                self._survey_at = trio.current_time() + SURVEY_INTERVAL_S if self._faults else math.inf
+                await self._find_missed()
+            for event in settling:
+                self._unsettled.remove(event)
+                event.set()
+            with trio.move_on_at(self._survey_at):
+                await self._changed.wait()
+
+    async def _find_missed(self) -> None:
+        index = self._index()
+        places = [index.places[id] for id in index.live]
+        separating = {
+            id for id, fault in self._faults.items() if len(set(map(fault.rule.side_of, places)) - {None}) > 1
+        }
+        found = await self._survey(index) if separating else Survey()
+        coverage, listening = self._coverage(index), {place.service for place in found.listening}
+        for id, fault in self._faults.items():
+            rule = fault.rule
+            direct = [one for one in (*fault.direct, *found.direct) if rule.separates(one.caller, one.target)]
+            gaps = list(coverage.gaps(rule, places, listening))
+            gaps += [LOSS_NOT_APPLIED] if fault.has_loss and id in separating else []
+            gaps += sorted(
+                f"{place} has a process that this user cannot inspect, so this fault may miss its connections"
+                for place in found.hidden
+                if rule.side_of(place) is not None
+            )
+            self._faults[id] = attrs.evolve(fault, direct=tuple(dict.fromkeys(direct))[:BYPASSES_MAX], gaps=tuple(gaps))
+            for warning in self._faults[id].warnings:
+                if warning not in fault.warnings:
+                    self._events.emit("host", f"warning: {warning}", data={"fault": id})
+
+    async def _survey(self, index: TaskIndex) -> Survey:
+        if all(task.spec.is_container for task in index.live.values()):
+            return Survey()
+        containers: list[Container] = []
+        with suppress(ContainersUnknown):  # the nodes report an engine that is away
+            containers = await self._containers(index)
+        return await run_in_thread(survey, index, containers)
+
+    # ------------------------------------------------------------------------------------------------------- reading
+
+    def _index(self) -> TaskIndex:
+        return TaskIndex(self._view(), self._cluster_id, self._node_pids())
+
+    async def _containers(self, index: TaskIndex) -> list[Container]:
+        if not any(service.spec.task_template.is_container for service in index.services.values()):
+            return []
+        return await running_containers(self._directory, self._cluster_id, index.live.values())
+
+    def _coverage(self, index: TaskIndex) -> Coverage:
+        stacks = {stack_of(service.spec.task_template.container_spec.labels) for service in index.services.values()}
+        return Coverage(index.services, {stack for stack in stacks if read_bridges(self._directory, stack)})

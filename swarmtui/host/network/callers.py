@@ -1,0 +1,66 @@
+"""Finds the task that opened a connection: by the process that owns its socket, or by a container's address."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Collection
+
+import trio
+
+from swarmtui.host.network.containers import Container, ContainersUnknown
+from swarmtui.host.network.task_index import NoTask, TaskIndex
+from swarmtui.objects.records import Task
+from swarmtui.objects.traffic import Place
+from swarmtui.platforms.connections import HIDDEN, Ends, find_owners
+from swarmtui.util.threads import run_in_thread
+
+RECENT_MAX = 32  # processes that are searched before all others
+
+Caller = Place | NoTask
+
+
+class Callers:
+    """Each method answers for many accepted streams with one search. A stream is left out if its caller is gone."""
+
+    def __init__(
+        self, index: Callable[[], TaskIndex], containers: Callable[[TaskIndex], Awaitable[list[Container]]]
+    ) -> None:
+        self._index, self._containers = index, containers
+        self._recent: list[int] = []  # pids, the latest caller first
+
+    async def of_processes(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
+        index, sockets = self._index(), _callers_sockets(streams)
+        try:
+            owners = await run_in_thread(self._search, sockets.keys(), index)
+        except OSError:  # out of descriptors; they are looked up again
+            return {}
+        return {sockets[ends]: _caller(owner, index) for ends, owner in owners.items()}
+
+    def _search(self, sockets: Collection[Ends], index: TaskIndex) -> dict[Ends, Task | NoTask]:
+        pids = find_owners(sockets, self._recent)
+        tasks = {pid: index.task_of(pid) for pid in set(pids.values()) - {HIDDEN}}
+        self._recent = list(dict.fromkeys([*tasks, *self._recent]))[:RECENT_MAX]
+        return {ends: tasks.get(pid, NoTask.OUTSIDER) for ends, pid in pids.items()}
+
+    async def of_containers(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
+        index, sockets = self._index(), _callers_sockets(streams)
+        try:
+            containers = await self._containers(index)
+        except ContainersUnknown:
+            return {}
+        tasks = {address: one.task or NoTask.UNKNOWN for one in containers for address in one.addresses.values()}
+        return {stream: _caller(tasks.get(ends.local[0], NoTask.OUTSIDER), index) for ends, stream in sockets.items()}
+
+
+def _caller(owner: Task | NoTask, index: TaskIndex) -> Caller:
+    return owner if isinstance(owner, NoTask) else index.places[owner.id]
+
+
+def _callers_sockets(streams: Collection[trio.SocketStream]) -> dict[Ends, trio.SocketStream]:
+    """The streams by the addresses of their other ends."""
+    found = {}
+    for stream in streams:
+        try:
+            found[Ends(stream.socket.getpeername()[:2], stream.socket.getsockname()[:2])] = stream
+        except OSError:  # reset or closed
+            continue
+    return found

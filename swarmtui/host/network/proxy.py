@@ -1,0 +1,135 @@
+"""Keeps every forwarded connection under the conditions that the network faults set between its caller and its target.
+
+A caller is looked up only if a fault concerns the target. One that cannot be identified, usually because it has sent its data
+and closed, is treated as if it were across the fault: taking it for an outsider would let a task's data through a cut.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager
+
+import attrs
+import trio
+
+from swarmtui.host.network.callers import Caller, Callers
+from swarmtui.host.network.relay import UNAFFECTED, Relay
+from swarmtui.host.network.task_index import NoTask
+from swarmtui.objects.records import Task
+from swarmtui.objects.traffic import Conditions, Place, TrafficRule, conditions_between
+
+
+@attrs.define(eq=False)
+class Connection:
+    """An accepted connection. `targets` is the task that it leads to, or else all that it could lead to."""
+
+    relay: Relay
+    is_from_container: bool
+    caller: Caller | None = None  # None until it is looked up
+    targets: Sequence[Task] = ()
+
+
+class Proxy:
+    """Published ports and bridges `accept` a connection, ask which tasks are `reachable`, dial one and `forward` to it."""
+
+    def __init__(self, callers: Callers, place_of: Callable[[Task], Place]) -> None:
+        self._callers, self._place_of = callers, place_of
+        self._rules: Sequence[TrafficRule] = ()
+        self._connections: set[Connection] = set()
+        self._unidentified: set[Connection] = set()  # those that wait for the next lookup
+        self._lookup = trio.Lock()
+        self.changed = trio.Event()  # set when a connection that waits should choose again
+
+    # -------------------------------------------------------------------------------------------------------- faults
+
+    def set_rules(self, rules: Sequence[TrafficRule]) -> None:
+        """Applies them at once to the connections whose callers are known. `identify_open` does the rest."""
+        self._rules = rules
+        for connection in self._connections:
+            self._apply(connection)
+        self.wake()
+
+    async def identify_open(self) -> None:
+        """Looks up the callers that the faults make it necessary to know, including those that were not found before."""
+        unknown = [one for one in self._connections if one.caller in (None, NoTask.UNKNOWN) and self._is_concerned(one)]
+        if unknown:
+            await self._identify(unknown)
+            self.wake()
+
+    def held_by(self, rule: TrafficRule) -> int:
+        """The number of connections that this rule holds."""
+        held = Counter((one.caller, self._place_of(one.targets[0])) for one in self._connections if one.relay.is_cut)
+        return sum(count for (caller, target), count in held.items() if _conditions([rule], caller, target).is_cut)
+
+    def wake(self) -> None:
+        self.changed.set()
+        self.changed = trio.Event()
+
+    # ---------------------------------------------------------------------------------------------------- forwarding
+
+    @contextmanager
+    def accept(self, client: trio.SocketStream, *, is_from_container: bool = False) -> Iterator[Connection]:
+        connection = Connection(Relay(client), is_from_container)
+        self._connections.add(connection)
+        try:
+            yield connection
+        finally:
+            self._connections.remove(connection)
+            self._unidentified.discard(connection)
+
+    async def reachable(self, connection: Connection, tasks: Sequence[Task]) -> Sequence[Task]:
+        """Those of the tasks that the caller can reach. If a cut separates it from all, `connection.relay.is_cut` is set. It
+        stays set while there are no tasks, so that a connection is also held while its target restarts."""
+        await self._lead_to(connection, tasks or connection.targets)
+        if not self._rules:
+            return tasks
+        return [task for task in tasks if not self._conditions(connection, task).is_cut]
+
+    async def forward(self, connection: Connection, task: Task, backend: trio.SocketStream) -> None:
+        """Relays between the caller and `backend`, a connection to this task, until both are done."""
+        await self._lead_to(connection, (task,))
+        await connection.relay.run(backend)
+
+    async def _lead_to(self, connection: Connection, targets: Sequence[Task]) -> None:
+        connection.targets = targets
+        if self._rules:
+            if connection.caller is None and self._is_concerned(connection):
+                await self._identify([connection])
+            self._apply(connection)
+
+    # ------------------------------------------------------------------------------------------------------- callers
+
+    def _is_concerned(self, connection: Connection) -> bool:
+        places = [self._place_of(task) for task in connection.targets]
+        return any(rule.side_of(place) is not None for rule in self._rules for place in places)
+
+    async def _identify(self, connections: Collection[Connection]) -> None:
+        """One lookup runs at a time, and serves all connections that waited for it."""
+        self._unidentified.update(connections)
+        async with self._lookup:
+            if self._unidentified.isdisjoint(connections):
+                return
+            batch = list(self._unidentified)
+            found: dict[trio.SocketStream, Caller] = {}
+            if streams := [one.relay.client for one in batch if not one.is_from_container]:
+                found |= await self._callers.of_processes(streams)
+            if streams := [one.relay.client for one in batch if one.is_from_container]:
+                found |= await self._callers.of_containers(streams)
+            for connection in batch:
+                connection.caller = found.get(connection.relay.client, NoTask.UNKNOWN)
+                self._apply(connection)
+            self._unidentified.difference_update(batch)
+
+    def _apply(self, connection: Connection) -> None:
+        each = (self._conditions(connection, task) for task in connection.targets)
+        connection.relay.set_conditions(min(each, key=lambda conditions: conditions.is_cut, default=UNAFFECTED))
+
+    def _conditions(self, connection: Connection, target: Task) -> Conditions:
+        return _conditions(self._rules, connection.caller, self._place_of(target))
+
+
+def _conditions(rules: Sequence[TrafficRule], caller: Caller | None, target: Place) -> Conditions:
+    if caller is None or caller is NoTask.OUTSIDER:
+        return UNAFFECTED
+    return conditions_between(rules, None if caller is NoTask.UNKNOWN else caller, target)

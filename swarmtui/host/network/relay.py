@@ -1,0 +1,135 @@
+"""Copies the bytes of one connection in both directions, and holds or delays them as the faults demand.
+
+No byte is dropped or reordered: what a cut holds is delivered when it ends, and an end-of-file or a reset follows the data
+before it. Memory is bounded, because a relay that cannot deliver stops reading, and TCP then stops the sender.
+"""
+
+from __future__ import annotations
+
+import random
+from collections import deque
+
+import attrs
+import trio
+
+from swarmtui.objects.traffic import Conditions, Delay
+from swarmtui.platforms.silence import set_silent
+
+CHUNK_BYTES = 64 * 1024
+QUEUE_BYTES_MAX = 1024 * 1024  # in one direction; like TCP's window, it limits the throughput under a delay
+CHUNK_OVERHEAD_BYTES = 256  # so that a queue of tiny chunks is bounded too
+
+BROKEN = (trio.BrokenResourceError, trio.ClosedResourceError, OSError)
+UNAFFECTED = Conditions()
+
+
+@attrs.frozen
+class _Chunk:
+    data: bytes  # empty for the end-of-file
+    read_at: float
+    jitter: float  # from -1 to 1
+
+    def due_at(self, delay: Delay) -> float:
+        return self.read_at + (delay.delay_ms + self.jitter * delay.jitter_ms) / 1000
+
+
+@attrs.define
+class _Direction:
+    """A chunk stays in `queue` until it is sent, so an empty queue means that nothing is being delivered."""
+
+    source: trio.SocketStream
+    target: trio.SocketStream
+    queue: deque[_Chunk] = attrs.field(factory=deque)
+    queued_bytes: int = 0
+
+
+class Relay:
+    """Exists from the moment that `client` is accepted, because a cut also holds a connection that has no backend yet."""
+
+    def __init__(self, client: trio.SocketStream) -> None:
+        self.client = client
+        self._backend: trio.SocketStream | None = None
+        self._conditions = UNAFFECTED
+        self._is_affected = False
+        self._changed = trio.Event()  # the conditions, or the length of a queue
+
+    @property
+    def is_cut(self) -> bool:
+        return self._conditions.is_cut
+
+    def set_conditions(self, conditions: Conditions) -> None:
+        """Applies at once, also to the data that is queued."""
+        if conditions == self._conditions:
+            return
+        if conditions.is_cut != self.is_cut:
+            for stream in filter(None, (self.client, self._backend)):
+                set_silent(stream.socket, conditions.is_cut)
+        self._conditions, self._is_affected = conditions, conditions != UNAFFECTED
+        self._wake()
+
+    async def wait_open(self) -> None:
+        """Returns when no cut holds this connection."""
+        while self.is_cut:
+            await self._changed.wait()
+
+    async def run(self, backend: trio.SocketStream) -> None:
+        """Returns when both sides have sent everything, or one is gone. The caller closes both."""
+        self._backend = backend
+        if self.is_cut:
+            set_silent(backend.socket, True)
+        async with trio.open_nursery() as deliveries, trio.open_nursery() as readers:
+            for direction in (_Direction(self.client, backend), _Direction(backend, self.client)):
+                readers.start_soon(self._read, direction, deliveries, readers.cancel_scope)
+        await self.wait_open()
+
+    async def _read(self, direction: _Direction, deliveries: trio.Nursery, reading: trio.CancelScope) -> None:
+        try:
+            while True:
+                data = await direction.source.receive_some(CHUNK_BYTES)
+                if self._is_affected or direction.queue:
+                    if not direction.queue:
+                        deliveries.start_soon(self._deliver, direction, reading)
+                    await self._enqueue(direction, data)
+                else:
+                    await _send(direction.target, data)
+                if not data:
+                    return
+        except BROKEN:
+            reading.cancel()
+
+    async def _enqueue(self, direction: _Direction, data: bytes) -> None:
+        direction.queue.append(_Chunk(data, trio.current_time(), random.uniform(-1, 1)))
+        direction.queued_bytes += len(data) + CHUNK_OVERHEAD_BYTES
+        while self.is_cut or direction.queued_bytes >= QUEUE_BYTES_MAX:
+            await self._changed.wait()
+
+    async def _deliver(self, direction: _Direction, reading: trio.CancelScope) -> None:
+        """Sends the queued chunks as they become due, until there are none."""
+        is_outbound = direction.source is self.client
+        while direction.queue:
+            await self.wait_open()
+            chunk = direction.queue[0]
+            due_at = chunk.due_at(self._conditions.outbound if is_outbound else self._conditions.inbound)
+            if trio.current_time() < due_at:
+                with trio.move_on_at(due_at):
+                    await self._changed.wait()
+                continue
+            try:
+                await _send(direction.target, chunk.data)
+            except BROKEN:
+                reading.cancel()
+                return
+            direction.queue.popleft()
+            direction.queued_bytes -= len(chunk.data) + CHUNK_OVERHEAD_BYTES
+            self._wake()
+
+    def _wake(self) -> None:
+        self._changed.set()
+        self._changed = trio.Event()
+
+
+async def _send(stream: trio.SocketStream, data: bytes) -> None:
+    if data:
+        await stream.send_all(data)
+    else:
+        await stream.send_eof()

@@ -1,0 +1,76 @@
+"""The cluster's tasks at one moment, and the task that a process belongs to. It can be used from any thread.
+
+A process is a task's by the signs that `agent.launcher.trees` describes: its session, the mark in its environment, or its label.
+One that has none of them belongs to whom its parent belongs.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Collection
+
+from swarmtui.agent.launcher.task_labels import is_of, label_for, label_of
+from swarmtui.agent.launcher.trees import mark_of
+from swarmtui.agent.task.sweep import mark_for
+from swarmtui.host.feed import View
+from swarmtui.objects.records import Task
+from swarmtui.objects.states import TaskState
+from swarmtui.objects.traffic import Place
+from swarmtui.platforms.processes import read_process
+
+ANCESTORS_MAX = 64
+
+
+class NoTask(enum.Enum):
+    """Why a caller has no `Place`."""
+
+    OUTSIDER = enum.auto()  # it is not one of the cluster's tasks
+    UNKNOWN = enum.auto()  # it is gone, or its task is not known yet
+
+
+def place_of(task: Task, view: View) -> Place:
+    node = view.nodes.get(task.node_id)
+    return Place.of(task, node.name if node else task.node_id)
+
+
+class TaskIndex:
+    """`live` are the tasks that may have a process or a container, and `places` has every task, both by task ID."""
+
+    def __init__(self, view: View, cluster_id: str, node_pids: Collection[int]) -> None:
+        self._cluster_id, self._node_pids = cluster_id, node_pids
+        self.services = {service.name: service for service in view.services.values()}
+        self.places = {id: place_of(task, view) for id, task in view.tasks.items()}
+        self.live = {
+            id: task
+            for id, task in view.tasks.items()
+            if task.status.state >= TaskState.ASSIGNED and not task.status.state.is_terminal
+        }
+        self._by_session = {
+            task.status.pid: task for task in self.live.values() if task.status.pid and not task.spec.is_container
+        }
+        self._by_mark = {mark_for(cluster_id, task.node_id, id): task for id, task in view.tasks.items()}
+        self._by_label = {label_for(mark): task for mark, task in self._by_mark.items()}
+
+    def task_of(self, pid: int) -> Task | NoTask:
+        """Blocks while it reads the process and its ancestors."""
+        for generation in range(ANCESTORS_MAX):
+            if pid in self._node_pids:  # its child is the launcher, whose descendants are tasks
+                return NoTask.UNKNOWN if generation > 1 else NoTask.OUTSIDER
+            found = self._by_own_signs(pid)
+            process = read_process(pid)  # afterwards, because a process that has exited shows no signs
+            if process is not None and process.session in self._by_session:
+                return self._by_session[process.session]
+            if found is not None:
+                return found
+            if process is None or process.zombie:
+                return NoTask.OUTSIDER if generation else NoTask.UNKNOWN
+            if (pid := process.parent) <= 1:
+                break
+        return NoTask.OUTSIDER
+
+    def _by_own_signs(self, pid: int) -> Task | NoTask | None:
+        mark = mark_of(pid)
+        if mark.startswith(f"{self._cluster_id}/"):
+            return self._by_mark.get(mark.removesuffix(".health"), NoTask.UNKNOWN)
+        label = label_of(pid)
+        return self._by_label.get(label, NoTask.UNKNOWN) if is_of(label, self._cluster_id) else None

@@ -1,0 +1,127 @@
+"""Finds the TCP connections of processes, and the process that owns a connection. All functions block.
+
+Linux tells the inode of a socket (`sock_diag`), which is then looked for among the descriptors of processes. Elsewhere, and
+where the kernel lacks that interface, psutil lists the sockets of one process at a time: macOS shows all at once only to root.
+"""
+
+from __future__ import annotations
+
+import os
+import socket
+import sys
+import time
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
+from functools import cache
+from typing import NamedTuple
+
+import psutil
+
+from swarmtui.platforms import sock_diag
+from swarmtui.platforms.listeners import linux_open_files
+from swarmtui.platforms.processes import pids
+from swarmtui.platforms.psutil_errors import UNREADABLE
+from swarmtui.platforms.sock_diag import Address
+
+HIDDEN = 0  # in place of a pid: the socket is open in a process that this user cannot inspect
+CLOSING_S = 0.05  # a socket that is being closed leaves its process before it loses its inode
+
+
+class Ends(NamedTuple):
+    """The addresses of one socket. `remote` is None if it listens."""
+
+    local: Address
+    remote: Address | None
+
+
+def find_owners(sockets: Collection[Ends], likely: Sequence[int] = ()) -> dict[Ends, int]:
+    """The pid, or HIDDEN, for each of these connected sockets. A socket that was closed is left out; without `sock_diag`, so
+    is a hidden one. The `likely` pids are searched first, and then the newest."""
+    if not _has_sock_diag():
+        return _search_connections(set(sockets), likely)
+    owners = _search_descriptors(sockets, likely)
+    if unsure := [ends for ends, pid in owners.items() if pid is None]:
+        time.sleep(CLOSING_S)
+        again = _search_descriptors(unsure, ())
+        owners = {ends: pid for ends, pid in owners.items() if pid is not None} | again
+    return {ends: pid or HIDDEN for ends, pid in owners.items()}
+
+
+def sockets_of(processes: Iterable[int]) -> dict[int, list[Ends] | None]:
+    """The sockets that each process listens on or has connected; None if this user cannot inspect it."""
+    table = sock_diag.open_sockets() if _has_sock_diag() else None
+    by_name = {_name(one): Ends(one.local, None if one.is_listening else one.remote) for one in table or ()}
+    found: dict[int, list[Ends] | None] = {}
+    for pid in processes:
+        try:
+            if table is None:
+                found[pid] = _connections(pid, (psutil.CONN_LISTEN, psutil.CONN_ESTABLISHED))
+            else:
+                found[pid] = [by_name[name] for name in linux_open_files(pid) if name in by_name]
+        except (PermissionError, psutil.AccessDenied):
+            found[pid] = None
+        except UNREADABLE:  # it has exited
+            continue
+    return found
+
+
+@cache
+def _has_sock_diag() -> bool:
+    """Some kernels open the netlink socket and then know no TCP socket, so this looks for one that exists."""
+    if sys.platform == "linux":
+        with suppress(OSError), socket.create_server(("127.0.0.1", 0)) as listener:
+            return any(one.local == listener.getsockname() for one in sock_diag.open_sockets())
+    return False
+
+
+def _search_descriptors(sockets: Iterable[Ends], likely: Sequence[int]) -> dict[Ends, int | None]:
+    """None for a socket that is open, but was not found in any process."""
+    owners: dict[Ends, int | None] = {}
+    wanted: dict[str, Ends] = {}
+    for ends in sockets:
+        found = ends.remote and sock_diag.find(ends.local, ends.remote)
+        if found and found.inode and os.geteuid() not in (0, found.uid):
+            owners[ends] = HIDDEN
+        elif found and found.inode:
+            wanted[_name(found)] = ends
+    for pid in _in_order(likely) if wanted else ():
+        with suppress(OSError):
+            owners |= {wanted.pop(name): pid for name in linux_open_files(pid) if name in wanted}
+        if not wanted:
+            break
+    for ends in wanted.values():
+        if (found := ends.remote and sock_diag.find(ends.local, ends.remote)) and found.inode:
+            owners[ends] = None
+    return owners
+
+
+def _search_connections(wanted: set[Ends], likely: Sequence[int]) -> dict[Ends, int]:
+    owners: dict[Ends, int] = {}
+    for pid in _in_order(likely):
+        with suppress(*UNREADABLE):
+            owners |= dict.fromkeys(wanted.intersection(_connections(pid)) - owners.keys(), pid)
+        if len(owners) == len(wanted):
+            break
+    return owners
+
+
+def _in_order(likely: Sequence[int]) -> Iterator[int]:
+    yield from likely
+    yield from (pid for pid in pids() if pid not in likely)
+
+
+def _connections(pid: int, states: Collection[str] = ()) -> list[Ends]:
+    """Raises one of UNREADABLE."""
+    return [
+        Ends(_plain(one.laddr), _plain(one.raddr) if one.raddr else None)
+        for one in psutil.Process(pid).net_connections("tcp")
+        if one.laddr and (not states or one.status in states)
+    ]
+
+
+def _plain(address: Address) -> Address:
+    return address[0].removeprefix("::ffff:"), address[1]
+
+
+def _name(found: sock_diag.Socket) -> str:
+    return f"socket:[{found.inode}]"

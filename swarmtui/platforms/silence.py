@@ -1,0 +1,30 @@
+"""Makes the kernel ignore the packets of one TCP connection, as if the network dropped them. Only Linux can."""
+
+from __future__ import annotations
+
+import socket
+import sys
+from contextlib import suppress
+from typing import Protocol
+
+IP_MINTTL, IPV6_MINHOPCOUNT = 21, 73  # linux/in.h, linux/in6.h
+TTL_MAX = 255  # packets are sent with 64
+PROBE_S = 1
+
+
+class _Socket(Protocol):
+    @property
+    def family(self) -> int: ...
+    def setsockopt(self, level: int, option: int, value: int, /) -> None: ...
+
+
+def set_silent(connected: _Socket, is_silent: bool) -> None:
+    """While silent, the socket acknowledges nothing, so the peer's keepalive and TCP_USER_TIMEOUT expire. TCP retransmits what
+    was ignored, except a reset. So the socket afterwards sends keepalives, which a peer that gave up answers with a new one."""
+    if sys.platform == "linux":
+        is_ipv6 = connected.family == socket.AF_INET6
+        level, option = (socket.IPPROTO_IPV6, IPV6_MINHOPCOUNT) if is_ipv6 else (socket.IPPROTO_IP, IP_MINTTL)
+        with suppress(OSError):  # it is closed, or the kernel lacks the option; the data is held either way
+            connected.setsockopt(level, option, TTL_MAX if is_silent else 0)
+            connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, PROBE_S)
+            connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, not is_silent)

@@ -1,0 +1,87 @@
+"""Asks Linux about TCP sockets through netlink, as `ss` does; see sock_diag(7). It needs no privileges.
+
+Finding one socket takes microseconds, whereas /proc/net/tcp lists them all. Every function raises OSError if the kernel lacks
+this interface.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import socket
+import struct
+from collections.abc import Iterator
+from typing import NamedTuple
+
+Address = tuple[str, int]
+
+AF_NETLINK, NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY = 16, 4, 20
+NLM_F_REQUEST, NLM_F_DUMP = 0x1, 0x300
+NLMSG_ERROR, NLMSG_DONE = 2, 3
+TCP_ESTABLISHED, TCP_LISTEN = 1, 10
+ANY_STATE = NO_COOKIE = 0xFFFFFFFF
+REPLY_BYTES_MAX = 64 * 1024
+
+_HEADER = struct.Struct("=IHHII")  # nlmsghdr
+_REQUEST = struct.Struct("=BBxxI36sIII")  # inet_diag_req_v2
+_REPLY = struct.Struct("=BBxx36s24xII")  # inet_diag_msg
+_ENDS = struct.Struct("!HH16s16s")  # the start of inet_diag_sockid
+
+
+class Socket(NamedTuple):
+    """`inode` is 0 if no process has it open."""
+
+    local: Address
+    remote: Address
+    is_listening: bool
+    uid: int
+    inode: int
+
+
+def find(local: Address, remote: Address) -> Socket | None:
+    """The socket that is connected between these addresses, if there is one."""
+    family = socket.AF_INET6 if ":" in local[0] else socket.AF_INET
+    ends = _ENDS.pack(local[1], remote[1], socket.inet_pton(family, local[0]), socket.inet_pton(family, remote[0]))
+    try:
+        found = next(_ask(family, ANY_STATE, ends, NLM_F_REQUEST), None)
+    except FileNotFoundError:
+        return None
+    return None if found is None or found.is_listening else found
+
+
+def open_sockets() -> list[Socket]:
+    """All sockets that listen or are connected."""
+    states = 1 << TCP_ESTABLISHED | 1 << TCP_LISTEN
+    families = (socket.AF_INET, socket.AF_INET6)
+    return [found for family in families for found in _ask(family, states, b"", NLM_F_REQUEST | NLM_F_DUMP)]
+
+
+def _ask(family: int, states: int, ends: bytes, flags: int) -> Iterator[Socket]:
+    request = _REQUEST.pack(family, socket.IPPROTO_TCP, states, ends, 0, NO_COOKIE, NO_COOKIE)
+    with socket.socket(AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as link:
+        link.send(_HEADER.pack(_HEADER.size + len(request), SOCK_DIAG_BY_FAMILY, flags, 0, 0) + request)
+        while True:
+            for kind, body in _messages(link.recv(REPLY_BYTES_MAX)):
+                if kind in (NLMSG_ERROR, NLMSG_DONE):
+                    if code := -struct.unpack_from("=i", body)[0]:
+                        raise OSError(code, os.strerror(code))
+                    return
+                yield _socket(body)
+
+
+def _messages(reply: bytes) -> Iterator[tuple[int, bytes]]:
+    offset = 0
+    while offset < len(reply):
+        length, kind, *_ = _HEADER.unpack_from(reply, offset)
+        if length < _HEADER.size:
+            raise OSError(errno.EPROTO, os.strerror(errno.EPROTO))
+        yield kind, reply[offset + _HEADER.size : offset + length]
+        offset += (length + 3) & ~3
+
+
+def _socket(body: bytes) -> Socket:
+    family, state, ends, uid, inode = _REPLY.unpack_from(body)
+    local_port, remote_port, local, remote = _ENDS.unpack(ends)
+    size = 4 if family == socket.AF_INET else 16
+    local, remote = (socket.inet_ntop(family, packed[:size]).removeprefix("::ffff:") for packed in (local, remote))
+    return Socket((local, local_port), (remote, remote_port), state == TCP_LISTEN, uid, inode)
