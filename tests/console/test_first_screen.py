@@ -177,8 +177,8 @@ def test_tasks_that_may_run_or_are_lost_are_named_so(observed) -> None:
     for name in ("n3", "n4", "n1"):
         cluster.order("kill", name)
     words = {node.name: " ".join(text for text, _ in task_words(node.tasks)) for node in observed.picture().nodes}
-    assert words["n2"].startswith("maybe agent web")
-    assert words["n1"].startswith("lost agent web")
+    assert words["n2"].startswith("unknown: agent web")
+    assert words["n1"].startswith("lost: agent web")
     assert words["n5"].startswith("agent web")
 
 

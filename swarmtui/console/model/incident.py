@@ -152,8 +152,13 @@ class Incident:
         if not why:
             return f"{moved} of {total} {noun} replaced{took}"
         left = total - moved
-        who = self.bound[0].rpartition(".")[0] if left == len(self.bound) == 1 else str(left)
-        return f"{moved} of {total} {noun} replaced{took}, {who} {'waits' if left == 1 else 'wait'}{why}"
+        services = {name.rpartition(".")[0] for name in self.bound}
+        who = (
+            f"{min(services)} waits"
+            if left == len(self.bound) and len(services) == 1
+            else f"{left} wait{'s' * (left == 1)}"
+        )
+        return f"{moved} of {total} {noun} replaced{took}, {who}{why}"
 
     def _waits(self, quorum: Quorum) -> bool:
         if self.closed:

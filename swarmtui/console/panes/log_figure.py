@@ -174,7 +174,7 @@ def _in_words(book: LogBook, picture: Picture, end: int, width: int, count: int)
     lines = []
     for run in runs:
         (index, term, text), is_longer = run[0], run[-1][0] == end - WORDS_DEPTH + 1
-        more = f", and {len(run) - 1}{'+' * is_longer} like it" if len(run) > 1 else ""
+        more = f" (+{'many' if is_longer else len(run) - 1} similar)" if len(run) > 1 else ""
         pen = Pen(width).write(f"{index} ", term_ink(term))
         lines.append(
             pen.write(shorten(one_line(without_condition(text)), max(1, pen.room - len(more))))

@@ -22,7 +22,7 @@ STANDINGS = {
     NodeCondition.CANDIDATE: Standing.CANDIDATE,
     NodeCondition.PRE_CANDIDATE: Standing.CANDIDATE,
 }
-TASK_HEADINGS = CERTAIN, MAYBE, LOST = "", "maybe", "lost"
+TASK_HEADINGS = CERTAIN, UNKNOWN, LOST = "", "unknown:", "lost:"
 AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
 
 
@@ -116,5 +116,5 @@ def _task_look(task: TaskRow) -> tuple[str, str]:
     if task.lost:
         return LOST, "struck"
     if task.is_unknown:
-        return MAYBE, "quiet"
+        return UNKNOWN, "quiet"
     return CERTAIN, service_ink(task.ink) if task.is_running else "quiet"
