@@ -124,15 +124,15 @@ class ConsoleApp(ClusterApp):
         if self.orders.is_read_only("partition"):
             return
         target = self.cluster.target
-        if target is None or target.kind != "node":
-            self.notify("select a node first (0) to partition it from the others")
+        if target is None:
+            self.notify(self.cluster.why_no_target)
             return
 
         def cut(order: Order | None) -> None:
             if order is not None:
                 self.orders.carry_out(order)
 
-        self.push_screen(Partition(self.live_picture(), target.name), cut)
+        self.push_screen(Partition(self.live_picture(), target), cut)
 
     # ---------------------------------------------------------------------------------------------------- looking
 

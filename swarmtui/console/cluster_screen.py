@@ -243,7 +243,7 @@ class ClusterScreen(Screen[None]):
             lists_entries=self.log_grid.shows_list,
             services=None if self.hides_services else len(picture.services),
             programs_width=programs_width(picture, width),
-            notice=0 if is_raft else len(self.story.rows(view, width, NOTICE_ROWS_MAX)),
+            notice=0 if is_raft else self.story.notice_height(view, width),
         )
 
     def pick(self, number: int, *, focus: bool = True) -> None:

@@ -19,7 +19,12 @@ LINE_WIDTH = 70  # characters; longer texts are broken
 
 
 def detail_lines(target: Target, picture: Picture, *, utc: bool = False, is_shared: bool = False) -> list[str]:
-    """The page of this target; says so if it is gone. A shared screen shows no environment values."""
+    """The page of this target, after all that the network faults miss. A shared screen shows no environment values."""
+    warnings = [("warning", f"{fault.text}: {warning}") for fault in picture.faults for warning in fault.warnings]
+    return [*_fields(warnings), *[""] * bool(warnings), *_target(target, picture, utc, is_shared)]
+
+
+def _target(target: Target, picture: Picture, utc: bool, is_shared: bool) -> list[str]:
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
         return _node(node, picture)
     if target.kind == "service" and (service := picture.service(target.name)) is not None:

@@ -42,6 +42,7 @@ SERVICE_LEGEND = (
     "SERVICES AND TASKS",
     "  ● running   ◐ starting   ↻ restarting   ■ stopped   ✓ complete",
     "  ✗ failed, or crashing: exited three times in a row",
+    "  cut, +100ms   a network fault stops or delays its connections",
     "  ! in Output, a line on standard error",
     "  path in Tasks: N new  A assigned  P preparing  S starting  R running",
     "                 C complete  F failed  X shut down",

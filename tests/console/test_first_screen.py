@@ -176,7 +176,8 @@ def test_tasks_that_may_run_or_are_lost_are_named_so(observed) -> None:
     cluster.count_down("n2")
     for name in ("n3", "n4", "n1"):
         cluster.order("kill", name)
-    words = {node.name: " ".join(text for text, _ in task_words(node.tasks)) for node in observed.picture().nodes}
+    picture = observed.picture()
+    words = {node.name: " ".join(text for text, _ in task_words(node, picture)) for node in picture.nodes}
     assert words["n2"].startswith("unknown: agent web")
     assert words["n1"].startswith("lost: agent web")
     assert words["n5"].startswith("agent web")

@@ -173,7 +173,7 @@ def question_for(
         lines.append("Tasks keep running.")
     elif effect.loses_quorum:
         lines.append(effect.text)
-    if verb == "partition":
+    if verb == "partition" and any(map(picture.node, order.words[1:])):
         sides = sides_of(parse_sides(order.words[1:]), [node.name for node in picture.nodes])
         lines.extend(side_sentence(side, picture) for side in sides)
     lines.extend(_ending_lines(effect))

@@ -51,7 +51,15 @@ CHANGE_KEYS: tuple[Key, ...] = (
     ),
     Key("target.pause", "P", "P", "order('pause')", "pause", "pause or resume, including its tasks", changes=True),
     Key("target.restart", "R", "R", "order('restart')", "restart", "start or restart", changes=True),
-    Key("node.partition", "X", "X", "partition", "partition", "split the network into two groups", changes=True),
+    Key(
+        "node.partition",
+        "X",
+        "X",
+        "partition",
+        "partition",
+        "cut nodes, services or tasks off from the others",
+        changes=True,
+    ),
     Key(
         "node.drain",
         "D",

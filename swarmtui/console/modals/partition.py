@@ -1,4 +1,4 @@
-"""Lets the user split the nodes into two groups and shows which group can still write."""
+"""Lets the user split the nodes, services or tasks into two groups, and says what that will do."""
 
 from __future__ import annotations
 
@@ -9,28 +9,38 @@ from textual.binding import Binding, BindingType
 from textual.containers import Vertical
 from textual.widgets import Label
 
-from swarmtui.console.keys.commands import Order, side_sentence
+from swarmtui.client.targets import word_for
+from swarmtui.console.keys.commands import Order, Target, side_sentence
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.model.picture import Picture
+from swarmtui.console.model.traffic_marks import place_of
+from swarmtui.objects.traffic import End, EndKind
+
+FOR_TASKS = [
+    "Connections between the sides stop. The tasks keep running.",
+    "For one pair, type :cut A B or :link A B delay=100ms.",
+]
 
 
 class Partition(Dialog[Order | None]):
-    """Nodes in a row; space moves the marked one to the other side. Enter gives the order, esc none."""
+    """Names in a row; space moves the marked one to the other side. Enter gives the order, esc none."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
-        Binding("left,h,up,k", "move(-1)", "previous node", show=False, priority=True),
-        Binding("right,l,down,j,tab", "move(1)", "next node", show=False, priority=True),
+        Binding("left,h,up,k", "move(-1)", "previous", show=False, priority=True),
+        Binding("right,l,down,j,tab", "move(1)", "next", show=False, priority=True),
         Binding("space,X,x", "switch", "switch side", show=False, priority=True),
         Binding("enter,y", "cut", "cut", show=False, priority=True),
         Binding("escape,n,q", "leave", "leave", show=False, priority=True),
     ]
 
-    def __init__(self, picture: Picture, chosen: str) -> None:
+    def __init__(self, picture: Picture, chosen: Target) -> None:
         super().__init__()
         self.picture = picture
-        self.names = [node.name for node in picture.nodes]
-        self.left = {chosen}
-        self.at = self.names.index(chosen) if chosen in self.names else 0
+        self.kind = chosen.kind
+        self.ends = _ends(picture, chosen.kind)
+        self.names = list(self.ends)
+        self.left = {chosen.name}
+        self.at = self.names.index(chosen.name) if chosen.name in self.names else 0
 
     def compose(self) -> ComposeResult:
         with Vertical(id="partition", classes="dialog") as dialog:
@@ -40,7 +50,7 @@ class Partition(Dialog[Order | None]):
             yield Label("", id="side-two", markup=False, classes="dialog--line")
             yield Label("", id="same", markup=False, classes="dialog--quiet")
             yield Label(
-                "← → node   space switch side   enter apply   esc cancel", markup=False, classes="dialog--quiet"
+                f"← → {self.kind}   space switch side   enter apply   esc cancel", markup=False, classes="dialog--quiet"
             )
 
     def on_mount(self) -> None:
@@ -53,29 +63,34 @@ class Partition(Dialog[Order | None]):
         one = [name for name in self.names if name in self.left]
         if not one or len(one) == len(self.names):
             return None
-        return Order(("partition", *one))
+        return Order(("partition", *(word_for(self.ends[name]) for name in one)))
 
     def _tell(self) -> None:
         def part(names: list[str]) -> str:
             return (
                 "  ".join(f"[reverse] {name} [/]" if name == self.names[self.at] else f" {name} " for name in names)
-                or " no node "
+                or f" no {self.kind} "
             )
 
         one = [name for name in self.names if name in self.left]
         two = [name for name in self.names if name not in self.left]
         self.query_one("#sides", Label).update(f"{part(one)}  [b]╳[/b]  {part(two)}")
-        self.query_one("#side-one", Label).update(side_sentence(one, self.picture) if one else "")
-        self.query_one("#side-two", Label).update(side_sentence(two, self.picture) if two else "")
+        sentences = (
+            [side_sentence(side, self.picture) if side else "" for side in (one, two)]
+            if self.kind == "node"
+            else FOR_TASKS
+        )
+        self.query_one("#side-one", Label).update(sentences[0])
+        self.query_one("#side-two", Label).update(sentences[1])
         order = self.order
-        self.query_one("#same", Label).update(f"Same as: {order.line}" if order else "both sides need a node")
+        self.query_one("#same", Label).update(f"Same as: {order.line}" if order else f"both sides need a {self.kind}")
 
     def action_move(self, step: int) -> None:
-        self.at = (self.at + step) % len(self.names)
+        self.at = (self.at + step) % max(1, len(self.names))
         self._tell()
 
     def action_switch(self) -> None:
-        self.left ^= {self.names[self.at]}
+        self.left ^= set(self.names[self.at : self.at + 1])
         self._tell()
 
     def action_cut(self) -> None:
@@ -84,3 +99,14 @@ class Partition(Dialog[Order | None]):
 
     def action_leave(self) -> None:
         self.dismiss(None)
+
+
+def _ends(picture: Picture, kind: str) -> dict[str, End]:
+    """All nodes, services or current tasks, by name."""
+    if kind == "node":
+        return {node.name: End(EndKind.NODE, node.name) for node in picture.nodes}
+    if kind == "service":
+        return {service.name: End(EndKind.SERVICE, service.name) for service in picture.services}
+    return {
+        task.name: End(EndKind.SERVICE, task.service, place_of(task).slot) for task in picture.tasks if not task.past
+    }

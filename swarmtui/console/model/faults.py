@@ -24,6 +24,8 @@ def fault_rows(faults: Iterable[FaultReport]) -> tuple[FaultRow, ...]:
             fault.until,
             fault.nodes,
             fault.stops_timers,
+            fault.held,
+            fault.warnings,
         )
         for fault in sorted(faults, key=lambda fault: -fault.id)
     )

@@ -44,6 +44,7 @@ from swarmtui.console.model.service_book import ServiceBook
 from swarmtui.console.model.service_table import ServiceTable, Surroundings
 from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.swarm_situation import SWARM_PROFILE, SwarmSituation
+from swarmtui.console.model.traffic_marks import traffic_marks
 from swarmtui.console.model.write_rate import WriteRate
 from swarmtui.explain.entries import is_truncation
 from swarmtui.explain.event_fields import what_of
@@ -330,6 +331,7 @@ class Model:
             banner = self.incidents.banner(ClusterState(situation, table.tasks))
             banner = self._or_recorded(self.reasons.added_to(banner, self.incidents.current, facts), now)
         banner = with_rollbacks(banner, self.records.stored(Service), now)
+        in_force = self.host.faults if self.host is not None else ()
         return Picture(
             now=now,
             name=self.manifest.name,
@@ -346,7 +348,8 @@ class Model:
             tasks=table.tasks,
             tasks_by_service=table.tasks_by_service,
             swarm=self.swarm,
-            faults=faults.fault_rows(self.host.faults) if self.host is not None else (),
+            faults=faults.fault_rows(in_force),
+            traffic_marks=traffic_marks(in_force, table.tasks),
             host_answers=self.host is not None,
             host_reason=self.host_reason,
             gone=self.gone,

@@ -66,7 +66,7 @@ class Incidents:
         self._endings(report, state, is_first)
 
     def _faults(self, report: HostReport, state: ClusterState, is_first: bool) -> None:
-        current = {fault.id: fault for fault in report.faults if fault.kind != "pace"}  # which breaks nothing
+        current = {fault.id: fault for fault in report.faults if fault.nodes}  # the others do not disturb the cluster
         new = [fault for fault_id, fault in current.items() if fault_id not in self._known_faults]
         ended = [fault for fault_id, fault in self._known_faults.items() if fault_id not in current]
         self._known_faults = current

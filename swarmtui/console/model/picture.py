@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Iterable, Mapping
 
 import attrs
 
@@ -15,6 +16,7 @@ from swarmtui.console.model.lanes import Changes
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import SwarmSeen, TaskUsage
 from swarmtui.console.model.services import ServiceRow, TaskRow
+from swarmtui.console.model.traffic_marks import TrafficMark
 from swarmtui.explain.facts import Facts
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability
@@ -59,8 +61,10 @@ class FaultRow:
     text: str
     since: float
     until: float | None
-    nodes: tuple[str, ...]
+    nodes: tuple[str, ...]  # none for a fault between services
     stops_timers: bool = False
+    held: int = 0  # connections between tasks
+    warnings: tuple[str, ...] = ()  # traffic that it does not affect, with the remedy
 
 
 @attrs.frozen
@@ -120,6 +124,7 @@ class Picture:
     services: tuple[ServiceRow, ...]
     tasks: tuple[TaskRow, ...]
     faults: tuple[FaultRow, ...]
+    traffic_marks: Mapping[str, TrafficMark]  # by task id
     host_answers: bool
     host_reason: str
     gone: str  # why this cluster will never answer again, "" while it may
@@ -143,6 +148,14 @@ class Picture:
 
     def service(self, name: str) -> ServiceRow | None:
         return next((service for service in self.services if service.name == name), None)
+
+    def marks_of(self, tasks: Iterable[TaskRow]) -> str:
+        """What network faults do to these tasks: `cut`, `+100ms`, `1 of 3 cut` or nothing."""
+        current = [self.traffic_marks.get(task.id) for task in tasks if not task.past] if self.traffic_marks else []
+        counts = Counter(mark.word for mark in current if mark is not None)
+        return ", ".join(
+            word if count == len(current) else f"{count} of {len(current)} {word}" for word, count in counts.items()
+        )
 
     @property
     def managers(self) -> tuple[NodeRow, ...]:

@@ -33,9 +33,15 @@ def _keys(*ids: str) -> tuple[Key, ...]:
 OF_TARGET = {
     "node": _keys("target.kill", "target.restart", "node.partition", "target.pause", "node.drain"),
     "service": _keys(
-        "target.restart", "target.stop", "view.output", "service.browse", "service.shell", "service.scale"
+        "target.restart",
+        "target.stop",
+        "view.output",
+        "service.browse",
+        "service.shell",
+        "node.partition",
+        "service.scale",
     ),
-    "task": _keys("target.kill", "view.output", "service.shell", "output.previous"),
+    "task": _keys("target.kill", "view.output", "service.shell", "output.previous", "node.partition"),
 }
 ON_SWARM = {
     "node": _keys("node.drain", "node.role"),
@@ -112,7 +118,7 @@ def key_word(key_id: str, word: str, target: Target | None, view: View) -> str:
         if key_id == "service.browse" and not service.address:
             return ""
     if target.kind != "node":
-        return "" if key_id in ("node.partition", "node.drain") else word
+        return "cut" if key_id == "node.partition" else word
     node = view.picture.node(target.name)
     if node is None:
         return word

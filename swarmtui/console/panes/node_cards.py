@@ -22,7 +22,6 @@ STANDINGS = {
     NodeCondition.CANDIDATE: Standing.CANDIDATE,
     NodeCondition.PRE_CANDIDATE: Standing.CANDIDATE,
 }
-TASK_HEADINGS = CERTAIN, UNKNOWN, LOST = "", "unknown:", "lost:"
 AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
 
 
@@ -45,7 +44,7 @@ def card_of(node: NodeRow, picture: Picture, *, is_selected: bool) -> Card:
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
         votes=tuple(name in node.votes for name in picture.voters) if node.votes else (),
         note=_note(node, picture),
-        tasks=card_words(node),
+        tasks=card_words(node, picture),
         follows="" if source is None else one_line(source.name),
         link_label=f"voted for {one_line(source.name)}"
         if is_recent and source is not None and node.name in source.votes
@@ -90,31 +89,33 @@ def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
     return next((text for text in texts if len(text) <= width and voters), texts[-1])
 
 
-def card_words(node: NodeRow) -> tuple[Span, ...]:
-    return *availability_words(node), *task_words(node.tasks)
+def card_words(node: NodeRow, picture: Picture) -> tuple[Span, ...]:
+    return *availability_words(node), *task_words(node, picture)
 
 
 def availability_words(node: NodeRow) -> list[Span]:
     return [(AVAILABILITIES[node.availability], "paused")] if node.availability in AVAILABILITIES else []
 
 
-def task_words(tasks: Sequence[TaskRow]) -> list[Span]:
-    """A word per service, with its number of tasks. Those that may or may not run, and the lost, follow a heading."""
-    counts = Counter((*_task_look(task), task.service) for task in tasks)
+def task_words(node: NodeRow, picture: Picture) -> list[Span]:
+    """A word per service, with its number of tasks. Tasks that are lost, unknown, cut off or slowed follow a heading."""
+    counts = Counter((*_task_look(task, picture), task.service) for task in node.tasks)
     words: list[Span] = []
-    for heading in TASK_HEADINGS:
-        group = [
+    for heading in sorted({heading for heading, _, _ in counts}):
+        words += [heading] if heading[0] else []
+        words += [
             (f"{one_line(service)}{f'×{count}' if count > 1 else ''}", ink)
             for (own, ink, service), count in counts.items()
             if own == heading
         ]
-        words += [(heading, "quiet"), *group] if heading and group else group
     return words
 
 
-def _task_look(task: TaskRow) -> tuple[str, str]:
+def _task_look(task: TaskRow, picture: Picture) -> tuple[Span, str]:
+    """The task's heading and ink."""
     if task.lost:
-        return LOST, "struck"
+        return ("lost:", "quiet"), "struck"
     if task.is_unknown:
-        return UNKNOWN, "quiet"
-    return CERTAIN, service_ink(task.ink) if task.is_running else "quiet"
+        return ("unknown:", "quiet"), "quiet"
+    mark, ink = picture.traffic_marks.get(task.id), service_ink(task.ink) if task.is_running else "quiet"
+    return ("", "") if mark is None or mark.is_between_nodes else (f"{mark.word}:", "warn"), ink

@@ -75,7 +75,7 @@ class NodeStrip(FramedPane, can_focus=True):
         picture = view.picture
         self._places, self._cursor_line = {}, None
         if height == 1:
-            return [self._line("nodes", picture.nodes, width, 0, with_tasks=False)]
+            return [self._line("nodes", picture.nodes, picture, width, 0, with_tasks=False)]
         sides = _carded(picture, width)
         return self._cards(sides, picture, width, height) if sides else self._table(picture, width, height)
 
@@ -96,7 +96,9 @@ class NodeStrip(FramedPane, can_focus=True):
         }
         captions = [caption_of(side, picture, card_width * len(side)) for side in sides]
         lines = [*[()] * top, *cluster_rows(cards, width, task_rows, captions)]
-        return [*lines, self._line("workers", workers, width, len(lines), with_tasks=True)] if workers else lines
+        return (
+            [*lines, self._line("workers", workers, picture, width, len(lines), with_tasks=True)] if workers else lines
+        )
 
     def _table(self, picture: Picture, width: int, height: int) -> list[Line]:
         rows, count = max(1, height - TABLE_EDGES), len(self._names)
@@ -110,11 +112,13 @@ class NodeStrip(FramedPane, can_focus=True):
         detail = [(f" {self.top + 1}–{self.top + rows} of {count} ", "quiet")] if count > rows else []
         return self.in_frame(node_table(shown, picture, width - 3, self._selected), (width, height), "Nodes", 0, detail)
 
-    def _line(self, title: str, nodes: Sequence[NodeRow], width: int, y: int, *, with_tasks: bool) -> Line:
+    def _line(
+        self, title: str, nodes: Sequence[NodeRow], picture: Picture, width: int, y: int, *, with_tasks: bool
+    ) -> Line:
         """Starts at the selected node if that would otherwise be out of sight."""
         pen = Pen(width).write(f" {title} ", "quiet")
         room = pen.room // len(nodes) if with_tasks else 0
-        entries = [_entry(node, room, is_selected=node.name == self._selected) for node in nodes]
+        entries = [_entry(node, picture, room, is_selected=node.name == self._selected) for node in nodes]
         at = next((at for at, node in enumerate(nodes) if node.name == self.chosen), 0)
         first = at if sum(map(length_of, entries[: at + 1])) > pen.room - len(" +99") else 0
         for position in range(first, len(nodes)):
@@ -165,7 +169,7 @@ def _carded(picture: Picture, width: int) -> list[list[NodeRow]]:
     return []
 
 
-def _entry(node: NodeRow, room: int, *, is_selected: bool) -> list[Span]:
+def _entry(node: NodeRow, picture: Picture, room: int, *, is_selected: bool) -> list[Span]:
     """A node's name, its condition unless that is the usual one, and as many tasks as fit in `room`."""
     look, name = LOOKS[node.condition], one_line(node.name)
     spans = [(" ", ""), (f" ▸ {name} ", "title-focus") if is_selected else (f" {name}", "strong")]
@@ -175,5 +179,5 @@ def _entry(node: NodeRow, room: int, *, is_selected: bool) -> list[Span]:
         spans.append((" ╳ cut off", "bad"))
     spans += [(f" {word}", ink) for word, ink in availability_words(node)]
     if node.tasks and (left := room - length_of(spans) - 2) >= CARD_WIDTH_MIN:
-        spans += [(" ", ""), *word_rows(task_words(node.tasks), left, 1)[0], (" ", "")]
+        spans += [(" ", ""), *word_rows(task_words(node, picture), left, 1)[0], (" ", "")]
     return spans

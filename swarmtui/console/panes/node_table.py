@@ -37,7 +37,7 @@ def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected:
         for title, room in columns.items():
             text, ink = values.get(title, ("", ""))
             pen.field(one_line(text), room, ink).skip()
-        words = word_rows(task_words(node.tasks), tasks, 1)[0]
+        words = word_rows(task_words(node, picture), tasks, 1)[0]
         pen.spans(words).skip(tasks + 1 - length_of(words))
         lines.append(pen.spans(merged(map(_lane_cell, lane_cells(node.lane, picture.now, lane)))).line())
     return lines

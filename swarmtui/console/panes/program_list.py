@@ -23,7 +23,10 @@ def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *,
     glyph, ink = look
     names = pen.room - STATE_WIDTH - USAGE_WIDTH * with_usage - 3
     pen.write(f"{glyph} ", ink).write(fit(one_line(service.name), names), service_ink(service.ink)).skip()
-    pen.field(_state(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink)
+    if service.state is ServiceState.RUNNING and (marks := picture.marks_of(picture.tasks_by_service[service.name])):
+        pen.field(marks, STATE_WIDTH, "warn")
+    else:
+        pen.field(_state(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink)
     if with_usage and (usage := usage_values(picture.tasks_by_service[service.name], picture)):
         pen.number(usage["cpu"][0], 5, "quiet").number(usage["memory"][0], 7, "quiet")
     return pen.line()

@@ -132,6 +132,8 @@ class ServiceList(ListPane):
             "mode": (service.mode, "quiet"),
         }
         write_columns(pen, self._columns, values)
+        if marks := picture.marks_of(picture.tasks_by_service[service.name]):
+            pen.write(f"{marks} ", "warn")
         return pen.field(self.shifted(one_line(service.text)), pen.room, ink).line()
 
     def _write_names(self, pen: Pen, stack: Span, service: Span) -> Pen:

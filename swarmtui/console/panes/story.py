@@ -6,7 +6,7 @@ import textwrap
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
-from swarmtui.console.drawing.ink import Line, Pen, Span, one_line
+from swarmtui.console.drawing.ink import Line, Pen, Span, length_of, one_line, shorten
 from swarmtui.console.model.picture import Banner, Connection, FaultRow, Picture
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.view import View
@@ -14,6 +14,7 @@ from swarmtui.util.durations import clock_text, elapsed
 
 FRAMED_ROWS_MIN = 4
 NOTICE_ROWS_MAX = 2
+WARNING_ROWS_MAX = 5
 TIME_WIDTH = len(" 12:01:07  ")
 BANNER_INKS = {"good": "", "warn": "warn", "bad": "error"}
 
@@ -49,21 +50,32 @@ class Story(FramedPane):
             glyph, ink, parts = _connection(view)
             return _paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
-        standing = [_fault_row(fault, view, width) for fault in _standing_faults(picture, banner)]
-        trouble = self._trouble(picture, width)
-        kept = min(len(standing) + len(trouble), max(0, room - NOTICE_ROWS_MAX))
-        rows = [] if banner is None else _banner_rows(banner, view, width, room - kept)
-        return [*rows, *trouble, *standing][:room]
+        faults = _standing_faults(picture, banner)
+        is_news = bool(faults) and (banner is None or faults[0].since > banner.since)
+        least = 0 if banner is None or is_news else 1 if any(fault.warnings for fault in faults) else NOTICE_ROWS_MAX
+        trouble = self._trouble(picture, width, room - least - bool(faults))
+        standing = _fault_rows(faults, view, width, room - least - len(trouble))
+        left = room - len(trouble) - len(standing)
+        told = _banner_rows(banner, view, width, left) if banner is not None and left > 0 else []
+        return [*standing, *trouble, *told] if is_news else [*told, *trouble, *standing]
+
+    def notice_height(self, view: View, width: int) -> int:
+        """The rows that it needs above other panes. Warnings are long, and get a frame."""
+        if any(fault.warnings for fault in view.picture.faults):
+            return max(FRAMED_ROWS_MIN, len(self.rows(view, width - FRAME_CELLS, WARNING_ROWS_MAX)) + FRAME_CELLS)
+        return len(self.rows(view, width, NOTICE_ROWS_MAX))
 
     def _is_shown(self, banner: Banner, view: View) -> bool:
         return banner.since > self._dismissed_since or (view.time is not None and view.time.is_past)
 
-    def _trouble(self, picture: Picture, width: int) -> list[Line]:
+    def _trouble(self, picture: Picture, width: int, room: int) -> list[Line]:
         troubled = [service for service in picture.services if service.trouble and self.tells_trouble]
         if not troubled:
             return []
         service = min(troubled, key=lambda service: service.name != self.service)
-        return _paragraph("✗", [one_line(f"{service.name}: {service.text}")], "error", width, NOTICE_ROWS_MAX)
+        return _paragraph(
+            "✗", [one_line(f"{service.name}: {service.text}")], "error", width, max(0, min(room, NOTICE_ROWS_MAX))
+        )
 
     def dismiss(self) -> None:
         """Clears what has happened so far."""
@@ -96,13 +108,34 @@ def _connection(view: View) -> tuple[str, str, list[str]]:
 def _standing_faults(picture: Picture, banner: Banner | None) -> list[FaultRow]:
     """The faults in force of which the cards and the banner do not tell everything."""
     faults = (fault for fault in picture.faults if fault.kind != "pace")
-    return [fault for fault in faults if banner is None or fault.until or fault.kind in ("cut", "link")]
+    return [
+        fault
+        for fault in faults
+        if banner is None or fault.until or fault.warnings or not fault.nodes or fault.kind in ("cut", "link")
+    ]
 
 
-def _fault_row(fault: FaultRow, view: View, width: int) -> Line:
-    pen = Pen(width).write(f" {clock_text(fault.since, utc=view.utc)}  ", "quiet")
-    pen.write(f"{fault.glyph} {one_line(fault.text)}", "warn")
-    return pen.write(f"  ends in {elapsed(fault.until - view.now)}" if fault.until else "", "quiet").line()
+def _fault_rows(faults: Sequence[FaultRow], view: View, width: int, room: int) -> list[Line]:
+    """A row for each fault and, while there is room, the traffic that it misses."""
+    lines: list[Line] = []
+    for position, fault in enumerate(faults[: max(0, room)], 1):
+        spare = room - len(lines) - 1 - (len(faults) - position)
+        wrapped = [textwrap.wrap(one_line(warning), max(9, width - 4)) for warning in fault.warnings]
+        while wrapped and sum(map(len, wrapped)) > spare:
+            wrapped.pop()
+        lines.append(_fault_row(fault, view, width, len(fault.warnings) - len(wrapped)))
+        lines += [((f" {' ' if at else '!'} {row}", "warn"),) for rows in wrapped for at, row in enumerate(rows)]
+    return lines
+
+
+def _fault_row(fault: FaultRow, view: View, width: int, unshown_warnings: int) -> Line:
+    notes = [(f"; {fault.held} connection{'s' * (fault.held > 1)} held", "quiet")] if fault.held else []
+    if fault.until:
+        notes.append((f"; ends in {elapsed(fault.until - view.now)}", "quiet"))
+    if unshown_warnings:
+        notes.append((f"; +{unshown_warnings} warning{'s' * (unshown_warnings > 1)} (enter)", "warn"))
+    pen = Pen(width).write(f" {clock_text(fault.since, utc=view.utc)}  ", "quiet").write(f"{fault.glyph} ", "warn")
+    return pen.write(shorten(one_line(fault.text), max(16, pen.room - length_of(notes))), "strong").spans(notes).line()
 
 
 def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: bool = False) -> list[Line]:

@@ -154,6 +154,8 @@ class TaskList(ListPane):
         if task.state.is_terminal or not task.node:  # it has no figures, and its reason needs their room
             columns = [column for column in columns if column.title == "version"]
         write_columns(pen, columns, values)
+        if marks := picture.marks_of([task]):
+            pen.write(f"{marks} ", "warn")
         return pen.field(
             self.shifted(self._why(task)), pen.room, "warn" if task.error and not task.past else "quiet"
         ).line()

@@ -1,0 +1,55 @@
+"""Finds the tasks that network faults cut off or slow down."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+import attrs
+
+from swarmtui.console.model.services import TaskRow
+from swarmtui.objects.traffic import Place, TrafficRule
+from swarmtui.wire.host_calls import FaultReport
+
+CUT = "cut"
+
+
+@attrs.frozen
+class TrafficMark:
+    """`word` is `cut`, or a delay such as `+100ms`."""
+
+    word: str
+    is_between_nodes: bool
+
+
+def traffic_marks(faults: Iterable[FaultReport], tasks: Sequence[TaskRow]) -> Mapping[str, TrafficMark]:
+    """The marks by task ID. As in the proxy, a cut counts for more than a delay, and the latest delay for more than others."""
+    marks = {}
+    for fault in sorted(faults, key=lambda fault: (fault.kind != "link", fault.id)):
+        if (rule := fault.traffic) is not None and (word := _word(rule)):
+            for task in tasks:
+                if not task.past and _is_singled_out(place_of(task), rule, is_partition=fault.kind == "partition"):
+                    marks[task.id] = TrafficMark(word, rule.is_between_nodes)
+    return marks
+
+
+def place_of(task: TaskRow) -> Place:
+    return Place(task.node, task.service, task.name.rpartition(".")[2])
+
+
+def _word(rule: TrafficRule) -> str:
+    """Empty for a link that only loses frames, which does not affect tasks."""
+    if rule.delay is None:
+        return CUT
+    if rule.delay.delay_ms:
+        return f"+{rule.delay.delay_ms:g}ms"
+    return f"±{rule.delay.jitter_ms:g}ms" if rule.delay.jitter_ms else ""
+
+
+def _is_singled_out(place: Place, rule: TrafficRule, *, is_partition: bool) -> bool:
+    """A partition affects every task, so marking all would say nothing: those that it leaves together go unmarked."""
+    side = rule.side_of(place)
+    if side is None or not is_partition:
+        return side is not None
+    if rule.is_between_nodes:
+        return rule.sides[side] != max(reversed(rule.sides), key=len)
+    return any(end in rule.sides[side] for end in place.ends)

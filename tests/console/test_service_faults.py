@@ -1,0 +1,102 @@
+"""Network faults between services and tasks: the key, the marks and the warnings."""
+
+from __future__ import annotations
+
+import re
+
+import attrs
+import pytest
+
+from swarmtui.console.modals.partition import Partition
+from swarmtui.console.modals.text import TextPage
+from swarmtui.host.faults import FaultTable
+from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
+from swarmtui.wire.host_calls import Bypass
+from tests.console.test_first_screen import after, on_cluster
+from tests.console.test_keys import asked, settle, shown
+
+WEB, TICKER, WEB_2 = End(EndKind.SERVICE, "web"), End(EndKind.SERVICE, "ticker"), End(EndKind.SERVICE, "web", "2")
+CUT = TrafficRule(((WEB,), (TICKER,)))
+SLOW = TrafficRule(((WEB_2,), (End(EndKind.SERVICE, "flaky"),)), Delay(100))
+ALL_WEB = [f"web.{slot}" for slot in range(1, 6)]
+
+
+def inject(cluster, *rules: TrafficRule, **findings) -> None:
+    table = FaultTable(tuple(cluster.nodes))
+    for rule in rules:
+        table = table.between_services(rule, cluster.now)
+    cluster.faults = [attrs.evolve(report, **findings) for report in table.reports()]
+    cluster.say_host()
+
+
+def marks(observed) -> dict[str, str]:
+    picture = observed.picture()
+    return {task.name: word for task in picture.tasks if (word := picture.marks_of([task]))}
+
+
+@pytest.mark.parametrize(
+    ("rules", "expected"),
+    [
+        ([CUT], dict.fromkeys([*ALL_WEB, "ticker.1"], "cut")),
+        ([SLOW], {"web.2": "+100ms", "flaky.1": "+100ms"}),
+        ([CUT, SLOW], {**dict.fromkeys([*ALL_WEB, "ticker.1"], "cut"), "flaky.1": "+100ms"}),
+        ([TrafficRule(((WEB_2,), ()), has_rest=True)], {"web.2": "cut"}),
+        ([TrafficRule(((End(EndKind.SERVICE, "agent", "n3"),), ()), has_rest=True)], {"agent.n3": "cut"}),
+    ],
+)
+def test_the_tasks_that_a_fault_names_are_marked_and_the_cluster_is_not(observed, rules, expected) -> None:
+    inject(observed.cluster, *rules)
+    assert marks(observed) == expected
+    assert (observed.picture().banner, len(observed.picture().sides)) == (None, 1)
+    inject(observed.cluster)
+    assert (marks(observed), observed.picture().banner) == ({}, None)
+
+
+def test_a_partition_of_nodes_marks_the_tasks_on_its_smaller_side(observed) -> None:
+    cluster = observed.cluster
+    cluster.faults = list(FaultTable(tuple(cluster.nodes)).partition([["n2"]], cluster.now).reports())
+    cluster.say_host()
+    assert marks(observed) == {task.name: "cut" for task in observed.picture().node("n2").tasks} != {}
+
+
+def test_x_cuts_off_a_service_or_some_tasks(ui) -> None:
+    async def scene(app, cluster, pilot):
+        cluster.order = lambda *words: None
+        for keys in (("2", "end", "X", "enter"), ("3", "end", "X", "left", "space", "enter")):
+            await pilot.press(*keys[:3])
+            await asked(app, pilot, Partition)
+            await pilot.press(*keys[3:])
+            await settle(app, pilot)
+        assert cluster.ran == [("partition", "service/web"), ("partition", "task/web.4", "task/web.5")]
+
+    ui(scene)
+
+
+def test_cards_services_and_tasks_show_the_fault(ui) -> None:
+    async def scene(app, cluster, pilot):
+        inject(cluster, SLOW)
+        await pilot.press("3", "end")
+        await after(app, cluster, pilot)
+        assert "agent +100ms:" in shown(app)
+        assert re.search(r"web .* 1 of 5 \+100ms", shown(app))
+        assert re.search(r"web\.2 .* \+100ms", shown(app))
+        assert "~ link web.2 flaky delay=100ms" in shown(app)
+
+    ui(scene, size=(160, 48))
+
+
+@pytest.mark.parametrize("managers", [1, 5])
+def test_a_bypass_is_named_with_its_remedy_at_80x24(managers: int) -> None:
+    bypasses = tuple(Bypass(f"web.{slot}", "ticker.1", 6302, 6202) for slot in range(1, 6))
+
+    async def scene(app, cluster, pilot):
+        inject(cluster, CUT, held=2, bypasses=bypasses)
+        text = " ".join(" ".join(await after(app, cluster, pilot)).replace("│", "").split())
+        assert re.search(r"╳ cut web ticker; 2 connections held; \+\d warnings \(enter\)", text)
+        assert bypasses[0].text in text
+        assert managers > 1 or re.search(r"● web +cut", text)
+        await pilot.press("enter")
+        await asked(app, pilot, TextPage)
+        assert shown(app).count("warning") >= len(bypasses)
+
+    on_cluster(scene, managers, 0)
