@@ -1,0 +1,259 @@
+"""Published ports obey faults. The callers are real processes, found with `sock_diag` and with psutil; `web` is in this process,
+which is also the caller from outside."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import AsyncIterator
+from functools import partial
+from pathlib import Path
+from subprocess import PIPE
+
+import attrs
+import pytest
+import trio
+
+from swarmtui.agent.launcher.task_labels import label_for, set_label
+from swarmtui.agent.task.sweep import MARK, mark_for
+from swarmtui.host import ports as ports_module
+from swarmtui.host.faults import FaultTable
+from swarmtui.objects.records import Service, Task, TaskStatus
+from swarmtui.objects.specs import PortConfig, ServiceSpec
+from swarmtui.objects.states import TaskState
+from swarmtui.objects.traffic import Delay, TrafficRule
+from swarmtui.platforms import connections
+from swarmtui.wire.host_calls import Bypass, FaultReport
+from tests.host.helpers import until
+from tests.host.test_ports import CLUSTER_ID, World, world
+from tests.objects.test_traffic import sides
+
+CALLER = Path(__file__).with_name("caller.py")
+QUIET_S = 0.1  # within which loopback would deliver
+
+
+@attrs.frozen
+class Program:
+    process: trio.Process
+    task: Task
+
+    async def do(self, expression: str) -> str:
+        await self.process.stdin.send_all(f"{expression}\n".encode())
+        return (await self.process.stdout.receive_some()).decode().strip()
+
+
+@attrs.define
+class Scene:
+    world: World
+    received: list[tuple[int, bytes]] = attrs.field(factory=list)  # by the slots of web
+    table: FaultTable = FaultTable(("N1", "N2"))
+
+    async def serve(self, slot: int) -> None:
+        async def note(stream: trio.SocketStream) -> None:
+            async for data in stream:
+                self.received.append((slot, data))
+
+        await self.world.task(slot, note)
+
+    async def start(self, service: str, sign: str = "mark") -> Program:
+        """A task on N2 that shows only one of the signs by which a task is known."""
+        mark = mark_for(CLUSTER_ID, "N2", service)
+        start = partial(
+            trio.run_process,
+            [sys.executable, "-S", CALLER],
+            stdin=PIPE,
+            stdout=PIPE,
+            check=False,
+            env={**os.environ, MARK: mark if sign == "mark" else ""},
+            start_new_session=True,
+            preexec_fn=partial(set_label, label_for(mark)) if sign == "label" else None,
+        )
+        process = await self.world.nursery.start(start)
+        status = TaskStatus(TaskState.RUNNING, pid=process.pid if sign == "session" else 0)
+        task = Task(id=service, service_id=service, service_name=service, slot=1, node_id="N2", status=status)
+        self.world.view.services[service] = Service(id=service, spec=ServiceSpec(service))
+        self.world.view.tasks[task.id] = task
+        return Program(process, task)
+
+    async def call(self, program: Program, text: str) -> None:
+        await program.do(f"connect({self.world.port})")
+        await program.do(f"send({text!r})")
+
+    async def set(self, table: FaultTable) -> None:
+        self.table = table
+        self.world.network.set_faults(table.faults)
+        await self.world.network.settled()
+
+    async def cut(self, *written: str) -> None:
+        await self.set(self.table.between_services(TrafficRule(sides(*written)), 0.0))
+
+    async def heal(self) -> None:
+        await self.set(self.table.heal())
+
+    @property
+    def fault(self) -> FaultReport:
+        return self.world.network.with_findings(self.table.reports()[-1])
+
+    async def until_held(self, count: int) -> None:
+        await until(lambda: self.fault.held == count, f"{count} connections are held", 30)
+
+    async def until_received(self, *texts: bytes) -> None:
+        await until(lambda: len(self.received) >= len(texts), f"{len(texts)} messages arrive", 30)
+        assert [data for _, data in self.received] == list(texts)
+
+
+@pytest.fixture(params=["sock_diag", "psutil"])
+async def scene(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Scene]:
+    if request.param == "psutil":
+        monkeypatch.setattr(connections, "_has_sock_diag", lambda: False)
+    elif sys.platform != "linux":
+        pytest.skip("sock_diag is Linux's")
+    else:
+        assert connections._has_sock_diag()
+    async with world() as made:
+        scene = Scene(made)
+        await scene.serve(1)
+        await made.listening()
+        yield scene
+
+
+@pytest.mark.parametrize("sign", ["mark", "session", *["label"] * (sys.platform == "linux")])
+async def test_a_cut_holds_open_and_new_connections_of_its_end_and_spares_others(scene: Scene, sign: str) -> None:
+    app, worker = await scene.start("app", sign), await scene.start("worker", sign)
+    await scene.call(app, "before")
+    await scene.until_received(b"before")
+
+    await scene.cut("app", "web")
+    assert scene.fault.held == 1
+    await app.do("send('held')")
+    await scene.call(app, "held")
+    await scene.until_held(2)
+    await scene.call(worker, "worker")
+    await scene.until_received(b"before", b"worker")
+    await scene.world.get(b"outside")  # which closes its sending side at once
+    await scene.until_received(b"before", b"worker", b"outside")
+
+    await scene.heal()
+    await scene.until_received(b"before", b"worker", b"outside", b"held", b"held")
+
+
+async def test_a_child_without_any_sign_belongs_to_its_parents_task(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.cut("app", "web")
+    child = f"import socket; s = socket.create_connection(('127.0.0.1', {scene.world.port})); s.send(b'x'); s.recv(1)"
+    await app.do(f"__import__('subprocess').Popen([sys.executable, '-c', {child!r}], env={{}}, start_new_session=True)")
+    await scene.until_held(1)
+    assert not scene.received
+    await scene.set(scene.table.heal().between_services(TrafficRule(sides("worker", "web")), 0.0))
+    await scene.until_received(b"x")  # an unknown caller would still be held
+
+
+async def test_none_of_200_calls_that_send_and_close_crosses_a_cut(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.cut("app", "web")
+    await app.do(f"send_and_close({scene.world.port}, 200)")
+    await scene.until_held(200)
+    assert not scene.received
+    await scene.heal()
+    await scene.until_received(*[b"note"] * 200)
+
+
+async def test_a_task_that_the_host_has_not_heard_of_is_held_until_it_has(scene: Scene) -> None:
+    await scene.start("app")
+    worker = await scene.start("worker")
+    del scene.world.view.tasks["worker"]
+    await scene.cut("app", "web")
+    await scene.call(worker, "early")
+    await scene.until_held(1)
+    scene.world.view.tasks["worker"] = worker.task
+    scene.world.network.changed()
+    await scene.until_received(b"early")
+
+
+async def test_a_new_connection_goes_to_a_replica_that_its_caller_reaches(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.set(scene.table.partition([["N1"]], 0.0))
+    await scene.call(app, "first")
+    await scene.until_held(1)
+    await scene.serve(2)  # on the caller's node
+    for _ in range(3):
+        await scene.call(app, "later")
+    await until(lambda: len(scene.received) == 4, "all arrive")
+    assert {slot for slot, _ in scene.received} == {2}
+
+
+async def test_a_held_connection_outlasts_the_time_limit_and_its_targets_restart(scene: Scene, monkeypatch) -> None:
+    monkeypatch.setattr(ports_module, "TARGET_LIMIT_S", QUIET_S)
+    app = await scene.start("app")
+    await scene.cut("app", "web")
+    await scene.call(app, "patient")
+    await scene.until_held(1)
+    scene.world.crash(1)
+    del scene.world.view.tasks["t1"]
+    scene.world.ports.changed()
+    await trio.sleep(3 * QUIET_S)
+    await scene.serve(1)
+    assert scene.fault.held == 1
+    await scene.heal()
+    await scene.until_received(b"patient")
+
+
+async def test_a_cut_hides_that_the_targets_node_was_killed(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.call(app, "before")
+    await scene.until_received(b"before")
+    await scene.cut("app", "web")
+    scene.world.dead.add("N1")
+    scene.world.ports.changed()
+    assert await app.do(f"__import__('select').select(connections, [], [], {QUIET_S})[0]") == "[]"
+    await scene.heal()
+    assert await app.do("connections[0].recv(1)") == "b''"
+
+
+async def test_a_delay_applies_to_its_end(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.set(scene.table.between_services(TrafficRule(sides("app", "web"), Delay(60_000.0)), 0.0))
+    await scene.call(app, "slow")
+    await scene.world.get(b"outside")
+    await scene.until_received(b"outside")
+    await scene.heal()
+    await scene.until_received(b"outside", b"slow")
+
+
+async def test_shutting_down_releases_what_is_held(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.cut("app", "web")
+    await scene.call(app, "held")
+    await scene.until_held(1)
+    scene.world.network.release()
+    await scene.until_received(b"held")
+
+
+async def test_no_caller_is_looked_up_unless_a_fault_concerns_the_target(scene: Scene, monkeypatch) -> None:
+    monkeypatch.setattr("swarmtui.host.network.callers.find_owners", lambda *_: pytest.fail("a caller was looked up"))
+    await scene.world.get(b"one")
+    await scene.cut("app", "db")
+    await scene.world.get(b"two")
+    await scene.until_received(b"one", b"two")
+
+
+async def test_a_direct_connection_across_a_fault_is_reported_with_its_remedy(scene: Scene) -> None:
+    app, db = await scene.start("app"), await scene.start("db")
+    port = int(await db.do("listen()"))
+    await app.do(f"connect({port})")
+    await db.do("accept()")
+    await scene.cut("app", "web")
+    assert not scene.fault.warnings
+
+    await scene.cut("app", "db")
+    assert scene.fault.bypasses == (Bypass("app.1", "db.1", port),)
+    assert scene.fault.gaps[0].startswith("db has no port that swarmtui forwards")
+
+    scene.world.view.tasks["db"] = attrs.evolve(db.task, ports=(PortConfig(6202, port),))
+    await scene.cut("db", "app")
+    warning = (
+        f"app.1 connects to db.1 directly on port {port}, which this fault does not affect; "
+        "connect to its published port 6202"
+    )
+    assert scene.fault.warnings[0] == warning
+    assert f"warning: {warning}" in scene.world.told

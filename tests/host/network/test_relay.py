@@ -1,0 +1,171 @@
+"""The relay holds and delays a connection's bytes, and loses none. Its two connections are real, on loopback."""
+
+from __future__ import annotations
+
+import hashlib
+import random
+import socket
+import struct
+import sys
+from collections.abc import AsyncIterator
+
+import attrs
+import pytest
+import trio
+
+from swarmtui.host.network.relay import UNAFFECTED, Relay
+from swarmtui.objects.traffic import Conditions, Delay
+
+CUT = Conditions(is_cut=True)
+MEGABYTE = 1024 * 1024
+QUIET_S = 0.1  # within which loopback would deliver
+linux_only = pytest.mark.skipif(sys.platform != "linux", reason="only Linux can ignore the packets of a connection")
+
+
+def delayed(delay_ms: float, jitter_ms: float = 0.0) -> Conditions:
+    return Conditions(False, Delay(delay_ms, jitter_ms), Delay(delay_ms, jitter_ms))
+
+
+@attrs.frozen
+class Relayed:
+    client: trio.SocketStream
+    relay: Relay
+    server: trio.SocketStream
+
+
+async def connected_pair() -> tuple[trio.SocketStream, trio.SocketStream]:
+    (listener,) = await trio.open_tcp_listeners(0, host="127.0.0.1")
+    async with listener:
+        return await trio.open_tcp_stream(*listener.socket.getsockname()), await listener.accept()
+
+
+@pytest.fixture
+async def relayed(nursery: trio.Nursery) -> AsyncIterator[Relayed]:
+    (client, accepted), (backend, server) = await connected_pair(), await connected_pair()
+    relay = Relay(accepted)
+
+    async def run() -> None:
+        async with accepted, backend:
+            await relay.run(backend)
+
+    nursery.start_soon(run)
+    async with client, server:
+        await client.send_all(b"hello")
+        assert await server.receive_some() == b"hello"
+        yield Relayed(client, relay, server)
+
+
+async def is_quiet(stream: trio.SocketStream) -> bool:
+    with trio.move_on_after(QUIET_S):
+        await trio.lowlevel.wait_readable(stream.socket)
+        return False
+    return True
+
+
+async def read_all(stream: trio.SocketStream) -> bytes:
+    return b"".join([data async for data in stream])
+
+
+async def echo(stream: trio.SocketStream) -> None:
+    async for data in stream:
+        await stream.send_all(data)
+    await stream.send_eof()
+
+
+def reset(stream: trio.SocketStream) -> None:
+    stream.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    stream.socket.close()
+
+
+async def test_a_cut_holds_data_and_the_end_of_file_in_both_directions(relayed: Relayed) -> None:
+    relayed.relay.set_conditions(CUT)
+    for stream in (relayed.client, relayed.server):
+        await stream.send_all(b"held")
+        await stream.send_eof()
+    assert await is_quiet(relayed.client)
+    assert await is_quiet(relayed.server)
+    relayed.relay.set_conditions(UNAFFECTED)
+    assert await read_all(relayed.client) == await read_all(relayed.server) == b"held"
+
+
+async def test_a_cut_holds_a_reset(relayed: Relayed) -> None:
+    relayed.relay.set_conditions(CUT)
+    reset(relayed.server)
+    assert await is_quiet(relayed.client)
+    relayed.relay.set_conditions(UNAFFECTED)
+    assert await read_all(relayed.client) == b""
+
+
+async def test_a_reset_does_not_overtake_delayed_data(relayed: Relayed) -> None:
+    relayed.relay.set_conditions(delayed(60_000))
+    await relayed.server.send_all(b"last words")
+    assert await is_quiet(relayed.client)
+    reset(relayed.server)
+    assert await is_quiet(relayed.client)
+    relayed.relay.set_conditions(UNAFFECTED)  # which also releases what is queued
+    assert await read_all(relayed.client) == b"last words"
+
+
+async def test_a_delay_is_added_once_in_each_direction_however_many_chunks_wait(relayed: Relayed, nursery) -> None:
+    nursery.start_soon(echo, relayed.server)
+    relayed.relay.set_conditions(delayed(100))
+    began = trio.current_time()
+    await relayed.client.send_all(b"ping")
+    assert await relayed.client.receive_some() == b"ping"
+    assert trio.current_time() - began >= 0.2
+
+    began = trio.current_time()
+    for _ in range(100):
+        await relayed.client.send_all(b".")
+        await trio.sleep(0.001)
+    await relayed.client.send_eof()
+    assert await read_all(relayed.client) == b"." * 100
+    assert trio.current_time() - began < 5  # a sleep for each chunk would take 10 s
+
+
+@pytest.mark.slow
+async def test_32_megabytes_arrive_intact_through_two_cuts_and_two_delays(relayed: Relayed, nursery) -> None:
+    sent, received = random.Random(1).randbytes(32 * MEGABYTE), bytearray()
+    stages = [CUT, delayed(10, 10), UNAFFECTED, delayed(20), CUT, UNAFFECTED]
+
+    async def send() -> None:
+        await relayed.client.send_all(sent)
+        await relayed.client.send_eof()
+
+    nursery.start_soon(echo, relayed.server)
+    nursery.start_soon(send)
+    for conditions in stages:
+        goal = len(received) + 4 * MEGABYTE
+        relayed.relay.set_conditions(conditions)
+        if conditions.is_cut:
+            while not await is_quiet(relayed.client):
+                received += await relayed.client.receive_some()
+        while not conditions.is_cut and len(received) < goal:
+            received += await relayed.client.receive_some()
+    received += await read_all(relayed.client)
+    assert hashlib.sha256(received).digest() == hashlib.sha256(sent).digest()
+
+
+@pytest.mark.parametrize("conditions", [CUT, delayed(60_000)])
+async def test_a_sender_that_never_stops_is_stopped_by_tcp(relayed: Relayed, conditions: Conditions) -> None:
+    relayed.relay.set_conditions(conditions)
+    for _ in range(64):  # more than the kernel buffers
+        with trio.move_on_after(2 * QUIET_S) as blocked:
+            await relayed.client.send_all(bytes(MEGABYTE))
+        if blocked.cancelled_caught:
+            break
+    assert blocked.cancelled_caught
+
+
+@linux_only
+@pytest.mark.slow
+async def test_a_keepalive_ends_a_connection_that_is_cut_and_the_server_learns_after_healing(relayed: Relayed) -> None:
+    relayed.client.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    for option in (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL, socket.TCP_KEEPCNT):
+        relayed.client.setsockopt(socket.IPPROTO_TCP, option, 1)
+    relayed.relay.set_conditions(CUT)
+    with pytest.raises(trio.BrokenResourceError, match="timed out"):
+        await relayed.client.receive_some()
+    assert await is_quiet(relayed.server)
+    relayed.relay.set_conditions(UNAFFECTED)
+    assert await read_all(relayed.server) == b""

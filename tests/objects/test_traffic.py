@@ -1,0 +1,60 @@
+"""Which traffic between two tasks a set of faults cuts or delays."""
+
+from __future__ import annotations
+
+from swarmtui.objects.traffic import Conditions, Delay, End, EndKind, Place, TrafficRule, conditions_between
+
+WEB1, WEB2 = Place("n1", "web", "1"), Place("n2", "web", "2")
+DB, WORKER = Place("n1", "db", "1"), Place("n2", "worker", "1")
+CUT, SLOW = Conditions(is_cut=True), Delay(100.0)
+
+
+def sides(*written: str) -> tuple[tuple[End, ...], ...]:
+    return tuple(tuple(End(EndKind.SERVICE, *word.split(".")) for word in side.split()) for side in written)
+
+
+def test_a_cut_affects_only_its_two_ends() -> None:
+    rules = [TrafficRule(sides("web", "db"))]
+    assert conditions_between(rules, WEB1, DB) == conditions_between(rules, DB, WEB2) == CUT
+    assert conditions_between(rules, WORKER, DB) == conditions_between(rules, WEB1, WEB2) == Conditions()
+
+
+def test_a_one_way_cut_stops_connections_in_both_directions() -> None:
+    rules = [TrafficRule(sides("web", "db"), one_way=True)]
+    assert conditions_between(rules, WEB1, DB) == conditions_between(rules, DB, WEB1) == CUT
+
+
+def test_a_one_way_delay_follows_the_data_whoever_connects() -> None:
+    rules = [TrafficRule(sides("web", "db"), SLOW, one_way=True)]
+    assert conditions_between(rules, WEB1, DB) == Conditions(outbound=SLOW)
+    assert conditions_between(rules, DB, WEB1) == Conditions(inbound=SLOW)
+
+
+def test_any_cut_counts_and_the_latest_delay() -> None:
+    pair = sides("web", "db")
+    rules = [TrafficRule(pair, Delay(5.0)), TrafficRule(pair), TrafficRule(pair, SLOW, one_way=True)]
+    assert conditions_between(rules, WEB1, DB) == Conditions(True, SLOW, Delay(5.0))
+
+
+def test_unlisted_tasks_are_on_the_last_side_of_a_partition() -> None:
+    rule = TrafficRule(sides("web", "db"), has_rest=True)
+    assert rule.separates(WORKER, WEB1)
+    assert not rule.separates(WORKER, DB)
+
+
+def test_a_named_slot_counts_for_more_than_its_service() -> None:
+    rule = TrafficRule(sides("web", "web.2 db"))
+    assert rule.separates(WEB1, WEB2)
+    assert not rule.separates(WEB2, DB)
+
+
+def test_a_fault_between_nodes_goes_by_where_the_tasks_run() -> None:
+    rule = TrafficRule(((End(EndKind.NODE, "n1"),), (End(EndKind.NODE, "n2"),)))
+    assert rule.separates(WEB2, DB)
+    assert not rule.separates(WEB1, DB)
+
+
+def test_an_unknown_caller_is_across_every_fault_that_concerns_its_target() -> None:
+    rules = [TrafficRule(sides("web", "db"))]
+    assert conditions_between(rules, None, DB) == CUT
+    assert conditions_between(rules, None, WORKER) == Conditions()
