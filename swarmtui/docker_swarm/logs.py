@@ -20,7 +20,9 @@ from swarmtui.docker_swarm.errors import Refused, SwarmError
 from swarmtui.docker_swarm.fields import Fields, parse_time
 from swarmtui.docker_swarm.records import read_node
 from swarmtui.docker_swarm.redaction import without_tokens
+from swarmtui.docker_swarm.specs import LOG_DRIVER, LOG_OPTIONS
 from swarmtui.engine.responses import LINE_BYTES_MAX, STREAM_HEAD_BYTES
+from swarmtui.objects.specs import TaskSpec
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.util.screen_text import one_line
 
@@ -30,6 +32,7 @@ CHECK_INTERVAL_S = 5.0
 OVERLAP_S = 10.0  # read again after a break, because the clocks of the nodes differ
 SILENCE_LIMIT_S = 15.0
 STDOUT, DOCKER_ERRORS = 1, 3
+READABLE_DRIVERS = ("", "json-file", "local", "journald")  # for the others, Docker reads a local cache
 
 _HEADER = re.compile(
     rb"(\d{4}-\d\d-\d\dT[\d:.]+Z) \S*?com\.docker\.swarm\.node\.id=(\w*),"
@@ -62,6 +65,17 @@ class LogGap:
 
 
 Report = Callable[[LogLine | LogGap], Awaitable[object]]
+
+
+def why_unreadable(spec: TaskSpec) -> str:
+    """Why Docker has no output of such a task, or an empty string. Docker itself just sends nothing."""
+    options = spec.container_spec.engine_options
+    driver = options.get(LOG_DRIVER, "")
+    if driver == "none":
+        return "Docker keeps no output, because the log driver is none"
+    if driver not in READABLE_DRIVERS and options.get(LOG_OPTIONS, {}).get("cache-disabled") == "true":
+        return f"Docker keeps no output, because the log driver is {driver} and its cache is disabled"
+    return ""
 
 
 class LogParser:

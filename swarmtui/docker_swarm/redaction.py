@@ -31,7 +31,8 @@ OWN_LABELS = ("com.docker.", "swarmtui.")
 _KEY = secrets.token_bytes(32)
 _TOKEN = re.compile(r"SWM(?:TKN|KEY)-\d-[A-Za-z0-9+/-]+")
 _TAG = r"<hidden [0-9a-f]+>"
-_QUOTED = re.compile(r'"((?:[^"\\]|\\.)+)"|<([^<>]+)>')
+_BEFORE_VALUE = re.compile(r"|-p|.*[=: ]", re.DOTALL)
+_QUOTED = re.compile(r'"((?:[^"\\]|\\.)+)"|<([^<>]+)>|(?<=field )(\w+)')
 
 
 def redacted(value: Any, known: Collection[str] = ()) -> Any:
@@ -66,6 +67,8 @@ def credentials_in(value: Any) -> set[str]:
             found.update(credentials.in_pairs(dict(str(entry).partition("=")[::2] for entry in item)))
         elif name in COMMANDS:
             found.update(credentials.in_command(list(map(str, item))))
+        elif name == "Source":
+            found.update(credentials.in_pairs({name: item}))
         elif isinstance(item, dict):
             found.update(credentials.in_options(item) if name in OPTIONS else credentials.in_pairs(item))
     return found
@@ -76,7 +79,7 @@ def _fields(value: Any) -> Iterator[tuple[str, Any]]:
     for item in value if isinstance(value, list) else ():
         yield from _fields(item)
     for name, item in value.items() if isinstance(value, dict) else ():
-        if name in (("Env", *COMMANDS) if isinstance(item, list) else ("Labels", *OPTIONS)):
+        if name in (("Env", *COMMANDS) if isinstance(item, list) else ("Labels", "Source", *OPTIONS)):
             yield name, item
         else:
             yield from _fields(item)
@@ -109,7 +112,15 @@ def _field(name: str, value: Any, owner: dict[str, Any], known: Collection[str])
 
 def _command(words: list[str], known: Collection[str]) -> list[str]:
     own = set(credentials.in_command(words))
-    return [_hidden(word) if word in own else _without(word, known, own) for word in words]
+    return [_without(_without_last(word, own), {*known, *own}) for word in words]
+
+
+def _without_last(word: str, values: Collection[str]) -> str:
+    """Hides a value of any length that is a whole word, or follows its name as in `-pVALUE` or `user:VALUE`."""
+    for value in sorted(values, key=len, reverse=True):
+        if word.endswith(value) and _BEFORE_VALUE.fullmatch(before := word.removesuffix(value)):
+            return before + _hidden(value)
+    return word
 
 
 def _option(key: str, value: Any, known: Collection[str]) -> Any:
@@ -124,9 +135,9 @@ def _label(key: str, value: Any, known: Collection[str]) -> Any:
     return _hidden(value) if credentials.is_named(key, value) else _without(value, known)
 
 
-def _without(text: str, known: Collection[str], own: Collection[str] = ()) -> str:
-    """Hides the credentials that `text` shows by its notation, those of `own`, and those of `known` that are long enough."""
-    values = {*own, *(value for value in known if len(value) >= SEARCHED_LENGTH_MIN)}
+def _without(text: str, known: Collection[str]) -> str:
+    """Hides the credentials that `text` shows by its notation, and those of `known` that are long enough."""
+    values = [value for value in known if len(value) >= SEARCHED_LENGTH_MIN]
     spellings = {one: value for value in values for one in _spellings(value) if one in text}
     if spellings:
         pattern = "|".join([_TAG, *map(re.escape, sorted(spellings, key=len, reverse=True))])
@@ -145,7 +156,7 @@ def _without_variable(error: str, entry: str) -> str:
         return error
 
     def hide(found: re.Match[str]) -> str:
-        quoted = found[1] or found[2]
+        quoted = found[1] or found[2] or found[3]
         if quoted.startswith(f"{name}=") and not re.fullmatch(_TAG, quoted.partition("=")[2]):
             return f'"{_variable(entry)}"'  # Go escapes some characters differently from JSON
         return found[0].replace(quoted, _hidden(quoted)) if "{{" in value and quoted in value else found[0]

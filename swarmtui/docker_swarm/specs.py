@@ -30,6 +30,8 @@ from swarmtui.objects.specs import (
 )
 from swarmtui.objects.states import Availability, MountType, NodeRole, PublishMode, RestartCondition, Runtime
 
+LOG_DRIVER, LOG_OPTIONS = "HostConfig.LogConfig.Type", "HostConfig.LogConfig.Config"
+
 
 def read_service_spec(json: Any, strict: bool = False) -> ServiceSpec:
     """With `strict`, raises ValueError for a value of the wrong type or an unknown choice."""
@@ -110,7 +112,7 @@ def _container_spec(task: Fields) -> ContainerSpec:
         open_stdin=spec.get("OpenStdin", False),
         secrets=tuple(_reference("Secret", one) for one in spec.each("Secrets")),
         configs=tuple(_reference("Config", one) for one in spec.each("Configs")),
-        engine_options=_engine_options(spec),
+        engine_options=_engine_options(spec) | _log_driver(task["LogDriver"]),
         networks=tuple(
             NetworkAttachment(NetworkSpec(key=one.text("Target")), one.texts("Aliases"))
             for one in task.each("Networks")
@@ -129,6 +131,11 @@ def _engine_options(spec: Fields) -> dict[str, Any]:
     if hosts := [f"{name}:{words[0]}" for words in lines for name in words[1:]]:
         options["HostConfig.ExtraHosts"] = hosts
     return options
+
+
+def _log_driver(driver: Fields) -> dict[str, Any]:
+    options = {LOG_DRIVER: driver.text("Name"), LOG_OPTIONS: driver.mapping("Options")}
+    return {option: value for option, value in options.items() if value}
 
 
 def _healthcheck(check: Fields) -> HealthConfig:

@@ -11,6 +11,7 @@ import re
 import socket
 import subprocess
 import tempfile
+from collections.abc import Collection
 from contextlib import suppress
 from typing import Any
 
@@ -23,14 +24,9 @@ from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util.screen_text import one_line
 
 ERROR_BYTES_MAX = 4096
-OVERRIDING_VARIABLES = (
-    "DOCKER_HOST",
-    "DOCKER_CONTEXT",
-    "DOCKER_TLS",
-    "DOCKER_TLS_VERIFY",
-    "DOCKER_CERT_PATH",
-    "DOCKER_API_VERSION",
-)
+DEFAULT_CONTEXT = "default"
+DEFAULT_CONTEXT_VARIABLES = ("DOCKER_HOST", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH")
+OVERRIDING_VARIABLES = (*DEFAULT_CONTEXT_VARIABLES, "DOCKER_CONTEXT", "DOCKER_API_VERSION")
 _CONTEXT_NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9_.+-]*")
 _LOG_LINE = re.compile(r'^time=".*', re.MULTILINE)
 _UNKNOWN_CONTEXT = re.compile(r'context not found|context "[^"]*" does not exist')
@@ -40,12 +36,14 @@ def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, s
     """Returns the arguments and environment of a docker command that can only reach this context."""
     if not _CONTEXT_NAME.fullmatch(context):  # for an empty name, docker would use the current context
         raise Unreachable(f"invalid Docker context name {context!r}; see: docker context ls")
-    return ["docker", "--context", context, *words], docker_environment()
+    # These variables are the definition of the default context, as `docker context ls` shows.
+    kept = DEFAULT_CONTEXT_VARIABLES if context == DEFAULT_CONTEXT else ()
+    return ["docker", "--context", context, *words], docker_environment(kept)
 
 
-def docker_environment() -> dict[str, str]:
-    """This process's variables, without those that choose an engine."""
-    return {name: value for name, value in os.environ.items() if name not in OVERRIDING_VARIABLES}
+def docker_environment(kept: Collection[str] = ()) -> dict[str, str]:
+    """This process's variables, without those that choose an engine, unless they are `kept`."""
+    return {name: value for name, value in os.environ.items() if name in kept or name not in OVERRIDING_VARIABLES}
 
 
 class Dialer(httpcore.AsyncNetworkBackend):

@@ -99,6 +99,15 @@ def test_errors_updates_and_logs_are_shown(console, fake_swarm):
     console(scene)
 
 
+def test_the_output_pane_says_if_the_log_driver_keeps_nothing(console, fake_swarm):
+    async def scene(screen):
+        await screen.type("logs solo")
+        await screen.shows("Docker keeps no output")
+
+    fake_swarm.tasks_of("solo")[0]["Spec"]["LogDriver"] = {"Name": "none"}
+    console(scene)
+
+
 def test_a_task_that_moves_is_not_blamed_on_an_older_failure(console, fake_swarm):
     async def scene(screen):
         with fake_swarm.changed:

@@ -65,7 +65,14 @@ async def test_variables_and_the_current_context_do_not_redirect(fake_swarm, mon
         with pytest.raises(Unreachable, match="invalid Docker context name ''"):
             await DockerSwarm("").open()
         assert not other.requests
-        assert "DOCKER_HOST" not in docker_invocation("default")[1]
+
+
+async def test_the_default_context_is_the_one_that_docker_lists(fake_swarm, monkeypatch):
+    monkeypatch.setenv("DOCKER_HOST", fake_swarm.address)
+    monkeypatch.setenv("DOCKER_CONTEXT", "other")
+    assert docker_invocation("default")[1]["DOCKER_HOST"] == fake_swarm.address
+    async with connect("default") as swarm:
+        assert swarm.cluster_id == fake_swarm.cluster_id
 
 
 async def test_connection_errors(fake_swarm, monkeypatch, tmp_path):

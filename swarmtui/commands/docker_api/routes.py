@@ -37,6 +37,8 @@ ROUTES: dict[str, Handler] = {
     "GET /_ping": system.ping,
     "GET /version": system.version,
     "GET /info": system.info,
+    "GET /swarm": system.swarm,
+    "GET /swarm/unlockkey": system.unlock_key,
     "GET /distribution/.+/json": system.image_digest,
     "GET /events": events.stream,
     "GET /nodes": nodes.list_all,

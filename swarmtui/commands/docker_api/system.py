@@ -1,4 +1,4 @@
-"""Answers `docker version` and `docker info`."""
+"""Answers `docker version` and `docker info`, and describes the swarm."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import platform
 from swarmtui.client.errors import NoQuorum
 from swarmtui.commands.docker_api.messages import API_VERSION, API_VERSION_MIN, Json, Request, Response
 from swarmtui.commands.docker_api.nodes import host_of
-from swarmtui.commands.docker_api.reads import versioned
+from swarmtui.commands.docker_api.reads import read, versioned
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.inspect_json import engine_time
 from swarmtui.commands.query.listings import manager_status
@@ -16,6 +16,8 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.objects.states import NodeRole
 from swarmtui.util.natural_order import natural
 from swarmtui.version import __version__
+
+NO_JOIN_TOKEN = "<none; use swarmtui swarm join>"  # `docker swarm join-token` prints it
 
 
 async def ping(context: Context, request: Request) -> Response:
@@ -59,6 +61,17 @@ async def info(context: Context, request: Request) -> Response:
             "Warnings": ["NOTE: this is swarmtui; details of containers, images and drivers are not reported"],
         }
     )
+
+
+async def swarm(context: Context, request: Request) -> Response:
+    """Clients take an answer as proof of a manager."""
+    cluster = (await read(context, "cluster")).clusters[0]
+    return Response(versioned(cluster) | {"JoinTokens": dict.fromkeys(("Worker", "Manager"), NO_JOIN_TOKEN)})
+
+
+async def unlock_key(context: Context, request: Request) -> Response:
+    """Docker's answer for a swarm that is not locked."""
+    return Response({"UnlockKey": ""})
 
 
 async def _swarm(context: Context) -> Json:

@@ -67,4 +67,5 @@ def _desired_state(task: Task) -> str:
 def _task_json(task: Task, manifest: Manifest) -> Json:
     shown = {key: value for key, value in to_engine(task).items() if key not in ("Name", "Slot")}
     shown |= {"Spec": template_json(task.spec, manifest), "DesiredState": _desired_state(task)}
+    shown["Status"]["PortStatus"] = {}  # Docker lists only ports of host mode, which swarmtui does not have
     return shown | ({"Slot": slot} if (slot := _slot(task)) else {})

@@ -16,7 +16,7 @@ from swarmtui.commands.query.targets import find_node, find_service, resolve_nod
 from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.specs import read_service_spec
-from swarmtui.objects.records import Node
+from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import ServiceSpec
 
 
@@ -25,18 +25,19 @@ async def services(context: Context, arguments: Arguments) -> None:
     found, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
     objects = [await context.swarm.get(f"/services/{one.id}", {"insertDefaults": "true"}) for one in found]
     pretty = (
-        pretty_service(attrs.evolve(one, spec=_shown_spec(raw["Spec"])), on_docker=True)
+        pretty_service(attrs.evolve(one, spec=_shown_spec(raw["Spec"], one)), on_docker=True)
         for one, raw in zip(found, objects, strict=True)
     )
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.flag("pretty") else ""))
     fail_for(context, missing)
 
 
-def _shown_spec(raw: dict[str, Any]) -> ServiceSpec:
-    """Without a stop signal in the spec, Docker uses the image's, which we do not know."""
+def _shown_spec(raw: dict[str, Any], record: Service) -> ServiceSpec:
+    """Without a stop signal in the spec, Docker uses the image's, which we do not know. `record` has the networks' names."""
     spec = read_service_spec(raw)
     signal = Fields(raw)["TaskTemplate"]["ContainerSpec"].text("StopSignal")
-    container = attrs.evolve(spec.task_template.container_spec, stop_signal=signal)
+    networks = record.spec.task_template.container_spec.networks
+    container = attrs.evolve(spec.task_template.container_spec, stop_signal=signal, networks=networks)
     return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, container_spec=container))
 
 

@@ -17,12 +17,12 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import Live
-from swarmtui.commands.logs.sources import Source, source_of
+from swarmtui.commands.logs.sources import Source, source_of, with_stacks_expanded
 from swarmtui.commands.logs.task_output import LATE_S
 from swarmtui.commands.query.targets import EVERY_KIND, Kind, node_names, resolve
 from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.errors import SwarmError
-from swarmtui.docker_swarm.logs import STDOUT, LogGap, LogLine, follow_logs, open_logs
+from swarmtui.docker_swarm.logs import STDOUT, LogGap, LogLine, follow_logs, open_logs, why_unreadable
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Service, Task
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine
@@ -45,9 +45,13 @@ async def _show(
 ) -> None:
     request = LogRequest.of(arguments, context.wall(), apart)
     view = await read_view(context.swarm, tasks=True)
+    words = with_stacks_expanded(words, view, kinds)
     targets = {resolve(word, view, kinds).id for word in words} or {service.id for service in view.services}
     ids = targets | {task.service_id for task in view.tasks if targets & {task.id, task.node_id}}
     services = [service for service in view.services if service.id in ids]
+    for service in services:
+        if why := why_unreadable(service.spec.task_template):
+            context.out.show(Note(f"{service.name}: {why}"))
     reader = _LogReader(context, arguments, request, view, targets)
     await (reader.follow(services) if request.follow else reader.read(services))
 

@@ -8,7 +8,7 @@ from http import HTTPStatus
 
 import trio
 
-from swarmtui.commands.docker_swarm.confirmation import confirm, quorum_unchanged, stopped_services
+from swarmtui.commands.docker_swarm.confirmation import confirm, quorum_unchanged
 from swarmtui.commands.docker_swarm.patching import with_labels, write
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import wait_until
@@ -24,7 +24,7 @@ from swarmtui.docker_swarm.changes import Change, begin_change
 from swarmtui.docker_swarm.errors import OutcomeUnknown, Refused
 from swarmtui.docker_swarm.spec_fields import Field
 from swarmtui.objects.records import Node
-from swarmtui.objects.states import Availability, NodeRole, NodeState, UpdateOrder
+from swarmtui.objects.states import Availability, NodeRole, NodeState, RestartCondition, UpdateOrder
 
 ROLE, AVAILABILITY = ("Role",), ("Availability",)
 ROLE_TIMEOUT_S = 30.0  # for `node update`, which has no --timeout
@@ -109,10 +109,22 @@ def _effects(values: Values, names: Sequence[str], view: View) -> list[str]:
     _check_role(values, names, view)  # a manager may have failed while the question was open
     lines = []
     if values.get(AVAILABILITY) is Availability.DRAIN:
-        lines = [draining(view, names).text, stopped_services(losing_nodes(view, names))]
+        lines = _drain_effects(view, names)
     if ROLE in values and (text := (joining if values[ROLE] is NodeRole.MANAGER else leaving)(view, names).text):
         return [*lines, text]
     return [*lines, *quorum_unchanged(view)]
+
+
+def _drain_effects(view: View, names: Sequence[str]) -> list[str]:
+    """A service that is set not to restart is not moved either; `losses_by_drain` says so."""
+    stranded = draining(view, names)
+    restarted = {
+        one.name
+        for one in view.services
+        if one.spec.task_template.restart_policy.condition is not RestartCondition.NONE
+    }
+    moved = sorted(restarted.intersection(losing_nodes(view, names).last_replicas).difference(stranded.last_replicas))
+    return [stranded.text, f"{', '.join(moved)} will be down until a task has started on another node" if moved else ""]
 
 
 async def _wait_for_role(context: Context, change: Change, timeout_s: float) -> None:

@@ -13,6 +13,7 @@ from swarmtui.commands.query.convergence import Convergence
 from swarmtui.commands.waiting.services import UpdateVerdict, wait_for_service
 from swarmtui.docker_swarm.errors import NoLeader, OutcomeUnknown, Unreachable
 from swarmtui.objects.records import Service, Task
+from swarmtui.placement.node_usage import has_failed
 
 POLL_S = 0.5
 OUTAGE_MAX_S = 60.0  # Docker needs 10 to 30 s for an election
@@ -81,9 +82,15 @@ class DockerVerdict(UpdateVerdict):
     def __init__(self, *, fails_on_rollback: bool) -> None:
         super().__init__()
         self._fails_on_rollback = fails_on_rollback
+        self._cause = ""
 
     def look(self, service: Service, own: Sequence[Task], standing: Convergence) -> None:
         super().look(service, own, standing)
         status = service.update_status
-        has_failed = self._fails_on_rollback and status is not None and status.state.is_rollback
-        self.rolled_back = "the update failed and was rolled back" if has_failed else ""
+        if not self._fails_on_rollback or status is None or not status.state.is_rollback:
+            self.rolled_back = ""
+            return
+        failed = [task for task in own if has_failed(task) and task.created_at >= status.started_at]
+        if first := min(failed, key=lambda task: task.created_at, default=None):
+            self._cause = self._cause or first.status.error  # Docker may delete that task before the rollback ends
+        self.rolled_back = ": ".join(filter(None, ("the update failed and was rolled back", self._cause)))

@@ -15,10 +15,12 @@ import attrs
 from swarmtui.client.targets import LIVE_MANAGER_STATES as LIVE_MANAGER_STATES
 from swarmtui.client.targets import Names
 from swarmtui.commands.framework.quorum import Health, quorum_of
+from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import TaskState
+from swarmtui.placement.filters import is_available
 
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
@@ -159,14 +161,20 @@ def cutting(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
 
 
 def draining(view: View, names: Collection[str]) -> Effect:
-    """A drain moves tasks and costs no voter; said only where no other node could take them."""
-    others = [node for node in view.nodes if node.name not in names and node.spec.availability == "active"]
-    if others or not view.nodes:
-        return Effect()
-    ended = {task.id for task in view.tasks}
-    return Effect(
-        "no other node is active: its tasks cannot be replaced", endings=_endings(view, ended, of_any_mode=True)
+    """A drain moves tasks and costs no voter. It has an effect only on services that no other node can take."""
+    gone = {*names, *(node.name for node in view.status.nodes if node.state in ("down", "stopped"))}
+    others = [node for node in view.nodes if node.name not in gone and is_available(node)]
+    placements = {service.name: service.spec.task_template.placement for service in view.services}
+    endings = tuple(
+        attrs.evolve(ending, comes_back=False)
+        for ending in _endings(view, _tasks_on(view, names), of_any_mode=True)
+        if not any(satisfies(node, placements[ending.service]) for node in others)
     )
+    down = f"{', '.join(ending.service for ending in endings)} will stay down" if endings else ""
+    if view.nodes and not others:
+        text = "; ".join(filter(None, ["no other node is active and ready: its tasks cannot be replaced", down]))
+        return Effect(text, endings=endings)
+    return Effect(f"{down}: no other node satisfies the placement constraints" if down else "", endings=endings)
 
 
 def standing(view: View) -> str:

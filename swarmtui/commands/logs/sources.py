@@ -9,9 +9,13 @@ import attrs
 from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.query.listings import shown_name
-from swarmtui.commands.query.targets import EVERY_KIND, Kind, TaskTarget, resolve, tasks_of
+from swarmtui.commands.query.targets import EVERY_KIND, Kind, TaskTarget, UnknownTarget, node_names, resolve, tasks_of
 from swarmtui.objects.records import Task
+from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.traffic import NODE_ROLES
+
+STACK_PREFIX = "stack/"
 
 
 @attrs.frozen
@@ -36,7 +40,7 @@ def sources_of(
         return as_sources(view.tasks, names, arguments, since)
     wanted: list[Task] = []
     named: list[Task] = []
-    for word in words:
+    for word in with_stacks_expanded(words, view, kinds):
         target = resolve(word, view, kinds)
         wanted += tasks_of(view, target)
         if isinstance(target, TaskTarget):
@@ -44,6 +48,21 @@ def sources_of(
     found = {source.task.id: source for source in as_sources(wanted, names, arguments, since)}
     found |= {source.task.id: source for source in as_sources(named, names, arguments)}
     return sorted(found.values(), key=_age)
+
+
+def with_stacks_expanded(words: Sequence[str], view: View, kinds: Collection[Kind] = EVERY_KIND) -> list[str]:
+    """Replaces the name of a stack by its services. Any other name wins over it; `stack/NAME` always means the stack."""
+    if Kind.NODE not in kinds:  # `service logs` takes one service or task, as in Docker
+        return list(words)
+    taken = {*NODE_ROLES, *node_names(view).values(), *(service.name for service in view.services)}
+    expanded = []
+    for word in words:
+        stack = "" if word in taken else word.removeprefix(STACK_PREFIX)
+        services = [one for one in view.services if stack and stack_of(one.spec.labels) == stack]
+        if not services and word.startswith(STACK_PREFIX):
+            raise UnknownTarget(f"no such stack: {stack}; see: swarmtui stack ls")
+        expanded += [f"{Kind.SERVICE}/{service.name}" for service in services] or [word]
+    return expanded
 
 
 def _age(source: Source) -> tuple[int, str]:

@@ -78,9 +78,7 @@ def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now
     if service.stopped:
         return None
     if (update := current_update(service)) is not None and update.state.is_paused and not service.wants_none:
-        cause = why_behind(service, own, standing) if _ENDS_WITH_TASK_ID.search(update.message) else ""
-        why = f": {cause}" if cause else ""
-        return Trouble(name, Kind.PAUSED, f"{name}: {update.message}{why}", ways_on(service, own, standing))
+        return paused_update(service, update.message, own, standing)
     loop = crash_loop_of(service, own, now) if standing.wanted else None
     if loop is not None and loop.failed:
         kind = Kind.CRASHING if loop.ran else Kind.NOT_STARTING
@@ -94,6 +92,12 @@ def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now
         advice = where_to_look(service, own) if has_crashed else f"its restart policy is no; use: swarmtui start {name}"
         return Trouble(name, Kind.FAILED, f"{name}: {standing.what_failed}", advice)
     return None
+
+
+def paused_update(service: Service, message: str, own: Sequence[Task], standing: Convergence) -> Trouble:
+    cause = why_behind(service, own, standing) if _ENDS_WITH_TASK_ID.search(message) else ""
+    text = ": ".join(filter(None, (service.name, message, cause)))
+    return Trouble(service.name, Kind.PAUSED, text, ways_on(service, own, standing))
 
 
 def rolled_back_since(service: Service, when: float) -> Trouble | None:

@@ -13,7 +13,7 @@ async def run_logs(context: Context, arguments: Arguments) -> None:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("logs",),
-        summary="Show the logs of all tasks, or of services, nodes or slots",
+        summary="Show the logs of all tasks, or of stacks, services, nodes or slots",
         detail="Shows the output of every task since the cluster last started, in chronological order.",
         parameters=(
             *LOG_OPTIONS,

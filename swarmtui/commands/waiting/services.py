@@ -15,8 +15,9 @@ import trio
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Progress
-from swarmtui.commands.query.convergence import Convergence, convergence_of, ways_on
+from swarmtui.commands.query.convergence import Convergence, convergence_of
 from swarmtui.commands.query.port_notes import say_ports_in_trouble
+from swarmtui.commands.query.service_health import paused_update
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
 from swarmtui.commands.waiting.jobs import wait_for_job
@@ -106,7 +107,7 @@ class UpdateVerdict:
         self._ordered_at = min(self._ordered_at, service.version)
         update = None if service.wants_none else current_update(service)  # there is no verdict without tasks
         if update is not None and update.state.is_paused:
-            raise CommandFailed(f"{service.name}: {update.message}; {ways_on(service, own, standing)}")
+            raise CommandFailed(str(paused_update(service, update.message, own, standing)))
         self.is_open = update is not None
         status = service.update_status
         if status is not None and is_automatic_rollback(status) and (self.is_open or status.since >= self._ordered_at):

@@ -6,10 +6,13 @@ answered at once.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import attrs
 
 from swarmtui.commands.framework.command import Command, Risk
 from swarmtui.commands.framework.effects import Effect, View
+from swarmtui.commands.logs.sources import with_stacks_expanded
 from swarmtui.commands.query.target_effects import effect_of
 from swarmtui.commands.query.targets import resolve
 from swarmtui.console.keys.commands import Order, Target
@@ -60,6 +63,11 @@ def target_named(word: str, model: Model, picture: Picture) -> Target:
     """What this word means, by the rule of every command. Raises CommandFailed."""
     found = resolve(word, view_of(model, picture))
     return Target(str(found.kind), found.name, found.id)
+
+
+def outputs_named(words: Sequence[str], model: Model, picture: Picture) -> list[Target]:
+    """What these words mean after `logs`, where a stack stands for its services. Raises CommandFailed."""
+    return [target_named(word, model, picture) for word in with_stacks_expanded(words, view_of(model, picture))]
 
 
 def view_of(model: Model, picture: Picture) -> View:

@@ -13,7 +13,7 @@ from swarmtui.console.live.output_streams import OUTPUT_TAIL
 from swarmtui.console.model.observations import OutputSeen
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.docker_swarm.logs import STDOUT, LogGap, LogLine, follow_logs
+from swarmtui.docker_swarm.logs import STDOUT, LogGap, LogLine, follow_logs, why_unreadable
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.objects.records import Service
 from swarmtui.wire.task_calls import OutputLine, OutputLines
@@ -41,6 +41,9 @@ class SwarmOutput:
         self._unclaimed.clear()
         for line in waiting:
             self._queue(line)
+        for task in snapshot.tasks:
+            if task.id in task_ids and (why := why_unreadable(task.spec)):
+                self._sink(OutputSeen("", OutputLines(task.id, (), missing=why)))
         wanted = {task.service_id for task in snapshot.tasks if task.id in task_ids}
         if anew:
             while self._streams:

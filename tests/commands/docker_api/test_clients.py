@@ -33,6 +33,7 @@ from swarmtui.objects.specs import (
 from swarmtui.objects.states import MountType, PublishMode, Runtime
 from tests.cluster.conftest import PATIENCE_S, is_whole, wait_for
 from tests.commands.docker_api.conftest import served_cluster, started
+from tests.ports import free_port
 
 pytestmark = [
     pytest.mark.slow,
@@ -77,6 +78,24 @@ def test_version_info_and_inspect(api):
     assert api.docker("node", "inspect", "self", "--format", "{{.Description.Hostname}}") == "n1"
     assert api.docker("inspect", "web", "--format", "{{.Spec.Name}}") == "web"
     assert "GET /containers/json is not supported by swarmtui" in api.docker("ps", expect=1)
+
+
+def test_the_swarm_is_described_to_the_sdk(api):
+    swarm = api.sdk.swarm
+    assert swarm.id == api.sdk.info()["Swarm"]["Cluster"]["ID"]
+    assert (swarm.attrs["Spec"]["Name"], swarm.get_unlock_key()) == ("api", {"UnlockKey": ""})
+    assert swarm.version > 0
+    assert "swarmtui swarm join" in api.docker("swarm", "join-token", "worker")
+
+
+def test_a_task_does_not_show_its_internal_port(api):
+    port = PortConfig(published_port=free_port(), target_port=0)
+    template = TaskSpec(container_spec=ContainerSpec(command=("sleep", "1000")))
+    spec = ServiceSpec(name="ported", task_template=template, endpoint_spec=EndpointSpec((port,)))
+    api.cluster.ask(lambda cluster: cluster.services.create(spec))
+    api.docker("service", "scale", "ported=1")
+    assert api.docker("service", "ps", "ported", "--format", "{{.Name}} {{.Ports}}") == "ported.1"
+    api.docker("service", "rm", "ported")
 
 
 def test_scaling_keeps_the_rest_of_the_spec_and_the_running_tasks(api):

@@ -5,6 +5,7 @@ import copy
 import pytest
 
 from tests.commands.docker_swarm.conftest import writes
+from tests.docker_swarm.fake_state import now
 
 CHANGES = (
     "service scale shop_web=2",
@@ -90,6 +91,37 @@ def test_nodes_are_drained_labelled_promoted_and_demoted(shell, fake_swarm):
     shell("--write node update --label-rm disk --availability active n4")
     shell("--write node demote n4")
     assert node["Spec"] == {"Labels": {}, "Role": "worker", "Availability": "active"}
+
+
+def test_the_question_before_a_drain_says_which_services_stay_down(shell, fake_swarm):
+    fake_swarm.find("nodes", "n1")["Description"]["Engine"]["Labels"] = {"disk": "ssd"}
+    for name, constraint in {"pinned": "engine.labels.disk==ssd", "near": "node.ip==192.0.2.0/24"}.items():
+        fake_swarm.add_service(name)["Spec"]["TaskTemplate"]["Placement"] = {"Constraints": [constraint]}
+    shell.on_terminal(lambda: False)
+    shell("--write drain n1", expect=1)
+    assert "\n  pinned will stay down: no other node satisfies" in shell.questions[-1]
+    assert "\n  near, solo will be down until a task has started on another node" in shell.questions[-1]
+    fake_swarm.kill_node("n4")
+    shell("--write drain n1 n2 n3", expect=1)
+    assert "its tasks cannot be replaced; near, pinned, shop_web, solo will stay down" in shell.questions[-1]
+    assert "until" not in shell.questions[-1]
+
+
+@pytest.mark.parametrize("state", ["paused", "rollback_completed"])
+def test_a_failed_update_names_the_error_of_its_task(shell, fake_swarm, state):
+    service, update = fake_swarm.find("services", "solo"), fake_swarm.update_service
+
+    def update_and_fail(*arguments):
+        began = now()
+        update(*arguments)
+        fake_swarm.set_task(task := fake_swarm.tasks_of("solo")[-1], "failed", "task: non-zero exit (173)")
+        if state != "paused":
+            update(service, service["PreviousSpec"], True)
+        message = f"update paused due to failure or early termination of task {task['ID']}"
+        service["UpdateStatus"] = {"State": state, "StartedAt": began, "Message": message}
+
+    fake_swarm.update_service = update_and_fail
+    assert "173" in shell("--write service update --quiet --force solo", expect=1).err.partition(";")[0]
 
 
 def test_a_manager_that_fails_while_the_question_is_open_stops_a_demotion(shell, fake_swarm):

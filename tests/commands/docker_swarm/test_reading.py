@@ -60,6 +60,30 @@ def test_tasks_of_a_dead_node_do_not_count_and_its_logs_are_named(shell, fake_sw
     assert "cannot read the logs on n4" in result.err
 
 
+def test_logs_of_a_stack_are_those_of_its_services(shell, fake_swarm):
+    fake_swarm.add_service("shop_db", stack="shop")
+    for name in ("shop_web", "solo", "shop_db"):
+        fake_swarm.log(fake_swarm.tasks_of(name)[0], name)
+    assert shell("logs --raw shop").out.split() == ["shop_web", "shop_db"]
+
+
+@pytest.mark.parametrize("driver", [{"Name": "none"}, {"Name": "gelf", "Options": {"cache-disabled": "true"}}])
+def test_logs_say_if_the_driver_keeps_none(shell, fake_swarm, driver):
+    fake_swarm.find("services", "solo")["Spec"]["TaskTemplate"]["LogDriver"] = driver
+    assert f"solo: Docker keeps no output, because the log driver is {driver['Name']}" in shell("logs solo").err
+    assert not shell("logs shop_web").err
+
+
+def test_networks_are_shown_by_name(shell, fake_swarm):
+    listed, predefined, gone = (letter * 25 for letter in "abc")
+    answers = {"/networks": [{"Id": listed, "Name": "shop_back"}], f"/networks/{predefined}": {"Name": "host"}}
+    fake_swarm.intercept = lambda request: (200, answers[request.path]) if request.path in answers else None
+    networks = [{"Target": id} for id in (listed, predefined, gone)]
+    fake_swarm.find("services", "solo")["Spec"]["TaskTemplate"]["Networks"] = networks
+    assert f"shop_back, host, {gone}" in shell("service inspect --pretty solo").out
+    assert json.loads(shell("service inspect solo").out)[0]["Spec"]["TaskTemplate"]["Networks"] == networks
+
+
 def test_a_task_has_dockers_own_error(shell, fake_swarm):
     fake_swarm.set_task(fake_swarm.tasks_of("solo")[0], "rejected", "No such image: box:1")
     assert "No such image: box:1" in shell("service ps --no-trunc solo").out

@@ -17,6 +17,7 @@ from swarmtui.objects.events import Event
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec, TaskSpec
+from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.objects.states import MountType, Runtime, TaskState
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import Done, GetStatus, LogLine, PeerReport, TakeSnapshot
@@ -75,6 +76,18 @@ async def test_logs_of_a_task_a_node_and_everything(order, talking):
     assert len((await order("logs n1")).items) == 3
     assert len((await order("logs")).items) == 6
     assert len((await order("service logs web")).items) == 6
+
+
+async def test_logs_of_a_stack_are_those_of_its_services(order, talking):
+    for name in ("shop_api", "shop_db", "web_api"):
+        await order(f"service create -d --name {name} --label {STACK_LABEL}={name.partition('_')[0]} -- sleep 1")
+        task = next(task for task in talking.store.all(Task) if task.service_name == name)
+        talking.outputs[task.id] = (OutputLine(NOW, "stdout", name),)
+    assert sorted(item.text for item in (await order("logs --raw shop")).items) == ["shop_api", "shop_db"]
+    assert len((await order("logs web")).items) == 6  # the service of that name
+    assert [item.text for item in (await order("logs --raw stack/web")).items] == ["web_api"]
+    with pytest.raises(CommandFailed, match="no such stack: shops"):
+        await order("logs stack/shops")
 
 
 async def test_tail_since_raw_and_timestamps(order, talking):

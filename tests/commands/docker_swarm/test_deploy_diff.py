@@ -1,0 +1,152 @@
+"""What `stack deploy` shows before it changes a Docker swarm. The real docker command converts the files."""
+
+import copy
+import json
+import re
+
+import pytest
+
+from swarmtui.commands.machine.machine import ThisMachine
+from tests.commands.docker_swarm.conftest import Shell, writes
+
+DRY_RUN = "stack deploy --dry-run --resolve-image never"
+WEB = {"image": "box:1", "command": ["sleep", "100000"], "deploy": {"replicas": 3}}
+
+
+@pytest.fixture
+def shell(fake_swarm, monkeypatch, tmp_path):
+    """The stack shop has the service web, with a task on each of n1 to n3."""
+    (tmp_path / "shop").mkdir()
+    monkeypatch.chdir(tmp_path / "shop")
+    service = fake_swarm.add_service("shop_web", 3, stack="shop")
+    service["Spec"]["Labels"]["com.docker.stack.image"] = "box:1"
+    for template in (service["Spec"]["TaskTemplate"], *(task["Spec"] for task in fake_swarm.tasks.values())):
+        template["ContainerSpec"]["Privileges"] = {"CredentialSpec": None, "SELinuxContext": None}
+        template |= {"Resources": {}, "Networks": [{"Target": "shop_default", "Aliases": ["web"]}]}
+    write({"web": WEB})
+    return Shell(fake_swarm.context, monkeypatch, machine=ThisMachine())
+
+
+def write(services, name="compose.yaml", **tables):
+    with open(name, "w") as file:
+        json.dump({"services": services} | tables, file)
+
+
+def text_of(name, text):
+    with open(name, "w") as file:
+        file.write(text)
+
+
+def without_tags(text):
+    return re.sub(r"<hidden \w+>", "<hidden>", text)
+
+
+def test_a_dry_run_shows_the_whole_diff_and_writes_nothing(shell, fake_swarm):
+    fake_swarm.add_service("shop_old", stack="shop")
+    text_of(".env", "DB_PASSWORD=swordfish\n")
+    text_of("web.env", "MODE=hunter2\n")
+    text_of("token", "hunter2")
+    changed = {"command": ["wipe", "-W${DB_PASSWORD}"], "env_file": "web.env", "volumes": ["data:/data"]}
+    write(
+        {"web": WEB | changed, "new": {"image": "box:1", "secrets": ["token"], "deploy": {"mode": "global"}}},
+        volumes={"data": {}},
+        secrets={"token": {"file": "token"}},
+    )
+    result = shell(f"{DRY_RUN} --prune")
+    lines = without_tags(result.out).splitlines()
+    assert lines[:5] == [
+        "Docker swarm prod: deploy stack shop",
+        "  read compose.yaml, .env, web.env, token",
+        "  create network shop_default",
+        "  remove service shop_old",
+        "  create secret shop_token",
+    ]
+    assert {"  create service shop_new", "    Mode.Global: {}", "    Secrets[token].SecretName: shop_token"} < {*lines}
+    assert lines[lines.index("  update service shop_web: every task is replaced") :][1:5] == [
+        "    Args: sleep 100000 -> wipe '-W<hidden>'",
+        "    Env.MODE: (none) -> <hidden>",
+        "    Mounts[/data].Source: (none) -> shop_data",
+        "    Mounts[/data].Target: (none) -> /data",
+    ]
+    assert not re.search("hunter2|swordfish", result.out + result.err)
+    shell(f"--write {DRY_RUN} --prune")
+    assert not writes(fake_swarm)
+
+
+def test_an_unchanged_file_changes_no_field(shell):
+    assert "  keep service shop_web: no task is replaced\n  every update" in shell(DRY_RUN).out
+
+
+@pytest.mark.parametrize(
+    ("constraint", "replaces"), [("node.role==manager", "none"), ("node.hostname!=n2", "some"), ("node.id==x", "all")]
+)
+def test_a_new_constraint_replaces_the_tasks_whose_node_no_longer_fits(shell, constraint, replaces):
+    write({"web": WEB | {"deploy": {"replicas": 3, "placement": {"constraints": [constraint]}}}})
+    (service,) = shell(f"{DRY_RUN} --format json").json[0]["Services"]
+    assert service["Fields"] == [{"Field": "Placement.Constraints", "Old": None, "New": [constraint]}]
+    assert service["Replaces"] == replaces
+
+
+def test_a_task_that_an_update_has_not_reached_is_replaced_without_a_change(shell, fake_swarm):
+    task = fake_swarm.tasks_of("shop_web")[0]
+    task["Spec"] = copy.deepcopy(task["Spec"])
+    task["Spec"]["ContainerSpec"]["Image"] = "box:0"
+    assert "  update service shop_web: some tasks are replaced\n  every update" in shell(DRY_RUN).out
+
+
+def test_an_override_is_named_and_warned_of_unless_it_was_asked_for(shell, monkeypatch):
+    write({"web": {"command": ["--no-auth"]}}, "compose.override.yaml")
+    warning = "compose.override.yaml is merged although it was not asked for; to leave it out, use: -c compose.yaml"
+    for words in (DRY_RUN, f"{DRY_RUN} -c .", "stack config"):
+        assert warning in shell(words).err
+    both = shell(f"{DRY_RUN} -c compose.yaml -c compose.override.yaml")
+    assert ("read compose.yaml, compose.override.yaml\n" in both.out, both.err) == (True, "")
+    assert "no-auth" not in shell(f"{DRY_RUN} -c compose.yaml").out
+    monkeypatch.setenv("COMPOSE_FILE", "compose.yaml:compose.override.yaml")
+    assert not shell(DRY_RUN).err
+
+
+def test_without_a_terminal_the_diff_goes_to_standard_error(shell, fake_swarm):
+    fake_swarm.intercept = lambda request: (201, {"Id": "id"}) if request.path == "/networks/create" else None
+    write({"web": WEB | {"user": "nobody"}})
+    result = shell("--write stack deploy -d --resolve-image never --format json")
+    assert "    User: (none) -> nobody\n" in result.err
+    assert [line["Name"].split(" (")[0] for line in result.json] == [
+        "Creating network shop_default",
+        "Updating service shop_web",
+    ]
+
+
+def test_the_question_is_asked_again_if_the_diff_changes_while_it_is_open(shell, fake_swarm):
+    def answer():
+        fake_swarm.find("services", "shop_web")["Spec"]["Mode"]["Replicated"]["Replicas"] = 9
+        return len(shell.questions) == 1
+
+    shell.on_terminal(answer)
+    assert "nothing was changed" in shell("--write stack deploy --resolve-image never", expect=1).err
+    assert ["Replicas: 9 -> 3" in question for question in shell.questions] == [False, True]
+    assert not writes(fake_swarm)
+
+
+def test_a_file_that_docker_rejects_changes_nothing(shell, fake_swarm):
+    fake_swarm.add_service("shop_old", stack="shop")
+    write({"web": WEB | {"stop_grace_period": "1s", "volumes": [{"type": "tmpfs", "source": "/a", "target": "/b"}]}})
+    assert "nothing was changed" in shell("--write stack deploy --prune --resolve-image never", expect=1).err
+    assert not writes(fake_swarm)
+
+
+def test_dockers_refusal_does_not_quote_a_credential(shell, fake_swarm):
+    message = 'expanding env "KEY=hunter2{{": unclosed action; bad option swordfish'
+    fake_swarm.intercept = lambda request: (
+        None if request.method != "POST" else (400, {"message": message}) if "services" in request.path else (201, {})
+    )
+    write({"web": WEB | {"environment": {"KEY": "hunter2{{"}, "logging": {"options": {"splunk-token": "swordfish"}}}})
+    said = shell("--write stack deploy --resolve-image never", expect=1).err
+    assert "unclosed action; bad option <hidden " in said
+    assert not re.search("hunter2|swordfish", said)
+
+
+def test_a_dry_run_fails_if_the_swarm_loses_its_leader_halfway(shell, fake_swarm):
+    fake_swarm.intercept = lambda request: fake_swarm.lose_leader() if "label" in str(request.query) else None
+    result = shell(DRY_RUN, expect=4)
+    assert (result.out, "has no leader" in result.err) == ("", True)

@@ -1,0 +1,184 @@
+"""The diff of a deploy is a promise. It is compared with what a real Docker stores, and with the tasks that it replaces."""
+
+from __future__ import annotations
+
+import json
+from contextlib import closing
+
+import docker
+import pytest
+
+from swarmtui.commands.machine.machine import ThisMachine
+from swarmtui.docker_swarm.spec_diff import changed_fields
+from tests.commands.docker_swarm.conftest import Shell
+from tests.container_engine import busybox_archive, why_none
+from tests.docker_swarm.real_swarm import wait_until
+from tests.docker_swarm.test_stack_deploy import PASSWORD, REGISTRY, box, private_registry
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+
+IMAGE = f"{REGISTRY}/promised"
+EMPTY = (None, 0, "", [])
+RICH = {
+    "entrypoint": ["sh"],
+    "environment": {"A": "", "B": "2"},
+    "labels": {"empty": ""},
+    "hostname": "rich",
+    "user": "nobody",
+    "init": False,
+    "read_only": True,
+    "cap_add": ["NET_ADMIN"],
+    "dns": ["192.0.2.1"],
+    "extra_hosts": ["db:192.0.2.2"],
+    "sysctls": {"net.core.somaxconn": "99"},
+    "ulimits": {"nofile": {"soft": 0, "hard": 9}},
+    "logging": {"driver": "local", "options": {"max-size": "1m"}},
+    "healthcheck": {"test": "true", "interval": "1s", "retries": 0, "start_interval": "1s"},
+    "networks": {"back": {"aliases": ["other"]}},
+    "ports": ["8053:53/udp", {"target": 80, "published": 8080, "mode": "host"}],
+    "secrets": [{"source": "token", "target": "key", "mode": 256}],
+    "configs": ["motd"],
+    "volumes": [
+        "data:/data:nocopy",
+        "/etc:/host:ro,rslave",
+        {"type": "bind", "source": "/tmp", "target": "/t", "consistency": "cached", "bind": {}},
+        {"type": "tmpfs", "target": "/run", "tmpfs": {"size": 4096}},
+    ],
+    "deploy": {
+        "replicas": 0,
+        "labels": {"tier": "1"},
+        "resources": {"limits": {"cpus": "0.1", "pids": 9}, "reservations": {"memory": "8M"}},
+        "restart_policy": {"condition": "on-failure", "delay": "0s", "max_attempts": 0, "window": "0s"},
+        "update_config": {"parallelism": 0, "max_failure_ratio": 0.3},
+        "rollback_config": {"order": "start-first"},
+        "placement": {"preferences": [{"spread": "node.id"}], "max_replicas_per_node": 2},
+    },
+}
+
+
+class Stack:
+    """The stack `app`, deployed in this process so that the tags of hidden values can be compared."""
+
+    def __init__(self, swarm, api, directory, monkeypatch):
+        monkeypatch.chdir(directory)
+        self.swarm, self.api, self.file = swarm, api, directory / "compose.yaml"
+        self.shell = Shell(swarm.context, monkeypatch, machine=ThisMachine())
+
+    def write(self, services, **tables):
+        networks = {"host": {"external": True}, "back": {}}
+        self.file.write_text(json.dumps({"version": "3.9", "services": services, "networks": networks} | tables))
+
+    def services(self):
+        return {one["Spec"]["Name"]: one for one in self.api.services()}
+
+    def running(self):
+        tasks = self.api.tasks()
+        return {
+            name: {
+                task["ID"]
+                for task in tasks
+                if task["ServiceID"] == service["ID"] and task["DesiredState"] == task["Status"]["State"] == "running"
+            }
+            for name, service in self.services().items()
+        }
+
+    def deploy(self, *words):
+        """Checks the promise of a dry run against the deploy, and returns what it said of each service's tasks."""
+        line, before, tasks = " ".join(("stack deploy", *words, "app")), self.services(), self.running()
+        (diff,) = self.shell(f"{line} --dry-run --format json").json
+        assert {name: one["Spec"] for name, one in self.services().items()} == {
+            name: one["Spec"] for name, one in before.items()
+        }
+        self.shell(f"--write {line}")
+        after, kept = self.services(), self.running()
+        assert {service["Name"] for service in diff["Services"]} == after.keys()
+        for service in diff["Services"]:
+            name = service["Name"]
+            promised = {one["Field"]: (one["Old"], one["New"]) for one in service["Fields"]}
+            old = self.named(before[name]["Spec"]) if name in before else {"Name": name}
+            stored = {one.name: (one.old, one.new) for one in changed_fields(old, self.named(after[name]["Spec"]))}
+            assert significant(promised, name in before) == significant(stored, name in before), name
+            if name in before and service["Replaces"] != "job":
+                assert service["Replaces"] == ("all" if tasks[name] - kept[name] else "none"), name
+        return {service["Name"].removeprefix("app_"): service["Replaces"] for service in diff["Services"]}
+
+    def named(self, spec):
+        """The diff shows names where Docker stores IDs, and leaves out what every service has."""
+        template = (spec := json.loads(json.dumps(spec)))["TaskTemplate"]
+        for network in template.get("Networks", ()):
+            network["Target"] = self.swarm.inspect("network", network["Target"])["Name"]
+        for kind in ("Secret", "Config"):
+            for reference in template["ContainerSpec"].get(f"{kind}s", ()):
+                del reference[f"{kind}ID"]
+        assert (template.pop("Runtime"), template["ContainerSpec"].pop("Isolation")) == ("container", "default")
+        return spec
+
+
+def significant(fields, is_update):
+    """Docker writes some absent fields as 0 or null, and the diff of a new service leaves out empty objects."""
+
+    def plain(value):
+        if isinstance(value, dict):
+            return {key: plain(item) for key, item in value.items() if item not in EMPTY} if is_update else None
+        return None if value in EMPTY else value
+
+    pairs = {name: (plain(old), plain(new)) for name, (old, new) in fields.items()}
+    return {name: pair for name, pair in pairs.items() if pair[0] != pair[1]}
+
+
+@pytest.fixture
+def stack(one_node_swarm, tmp_path, monkeypatch):
+    with closing(docker.APIClient(one_node_swarm.nodes[0].address, version="auto")) as api:
+        yield Stack(one_node_swarm, api, tmp_path, monkeypatch)
+    one_node_swarm.nodes[0].run("stack", "rm", "app")
+
+
+def push(swarm, version):
+    swarm.docker("import", f"--change=ENV VERSION={version}", "-", IMAGE, stdin=busybox_archive())
+    swarm.docker("push", IMAGE)
+
+
+@pytest.mark.parametrize("mode", ["always", "changed", "never"])
+def test_the_diff_holds_for_a_stack_that_docker_deployed(stack, mode):
+    swarm, same = stack.swarm, box(image=IMAGE)
+    edits = {
+        "same": {},
+        "variable": {"environment": {"A": "1"}},
+        "scaled": {"deploy": same["deploy"] | {"replicas": 2, "labels": {"tier": "1"}}},
+        "placed": {"deploy": same["deploy"] | {"placement": {"constraints": ["node.role==manager"]}}},
+        "renamed": {"image": f"{IMAGE}:latest"},
+    }
+    with private_registry(swarm):
+        swarm.docker("login", "--username=tester", "--password-stdin", REGISTRY, stdin=PASSWORD.encode())
+        try:
+            push(swarm, 1)
+            stack.write(dict.fromkeys(edits, same))
+            swarm.docker("stack", "deploy", "--with-registry-auth", "-c", str(stack.file), "app")
+            wait_until("the tasks", lambda: all(stack.running().values()))
+            push(swarm, 2)
+            stack.write({name: same | edit for name, edit in edits.items()})
+            replaced = {name for name, said in stack.deploy(f"--resolve-image={mode}").items() if said == "all"}
+        finally:
+            swarm.docker("logout", REGISTRY)
+    assert replaced == (edits.keys() if mode == "always" else {"variable", "renamed"})
+
+
+def test_the_diff_holds_for_fields_that_docker_rewrites(stack, monkeypatch):
+    tables = {
+        "volumes": {"data": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}},
+        "secrets": {"token": {"environment": "TOKEN"}},
+        "configs": {"motd": {"content": "hello"}},
+    }
+    idle, job = box(deploy={"replicas": 0}), box("true") | {"deploy": {"mode": "replicated-job"}}
+    port = box(ports=[{"target": 80, "published": 8081, "mode": "host"}])
+    monkeypatch.setenv("TOKEN", "1")
+    first = {"gains": idle, "loses": idle | RICH | {"ports": []}, "job": job, "port": box()}
+    stack.write(first | {"secret": box(secrets=["token"])}, **tables)
+    stack.deploy("--resolve-image=never")
+
+    stack.swarm.docker("service", "update", "--detach", "--env-add=Z=1", "--env-add=A=1", "app_gains")
+    monkeypatch.setenv("TOKEN", "2")
+    second = {"gains": idle | RICH, "loses": idle, "job": job, "port": port}
+    stack.write(second | {"secret": box(secrets=["token"])}, **tables)
+    said = stack.deploy("--resolve-image=never")
+    assert said == {"gains": "none", "loses": "none", "job": "job", "port": "all", "secret": "all"}
