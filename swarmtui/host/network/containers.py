@@ -23,30 +23,46 @@ class ContainersUnknown(Exception):
 
 
 @attrs.frozen
+class Address:
+    """An IPv4 or IPv6 address on the network with this ID."""
+
+    network: str
+    ip: str
+
+
+@attrs.frozen
 class Container:
-    """`task` is None if the host has not heard of its task yet. `addresses` are its IPv4 addresses by network ID."""
+    """`task` is None if it has none, or the host has not heard of it yet. `addresses` are its IPv4 addresses by network ID.
+    `run` changes whenever it gets new network interfaces, as at each start."""
 
     id: str
     engine: str
     task: Task | None
     addresses: Mapping[str, str]
+    all_addresses: tuple[Address, ...] = ()
+    run: str = ""
 
 
-async def running_containers(directory: Path, cluster_id: str, tasks: Collection[Task]) -> list[Container]:
-    """`tasks` are those that have not ended. The containers of `run` are left out. Raises ContainersUnknown."""
+async def running_containers(
+    directory: Path, cluster_id: str, tasks: Collection[Task], *, with_others: bool = False
+) -> list[Container]:
+    """`tasks` are those that have not ended. Only `with_others` includes the containers of `run` and those that are not the
+    cluster's. Raises ContainersUnknown."""
+    labels = {} if with_others else {CLUSTER: cluster_id}
     found: list[Container] = []
     for address in node_engines(directory):
         try:
             with trio.fail_after(LIST_LIMIT_S):
                 async with aclosing(Engine(address)) as engine:
-                    listed = await engine.list_containers({CLUSTER: cluster_id}, status=["running", "paused"])
+                    listed = await engine.list_containers(labels, status=["running", "paused"])
         except (EngineAway, EngineRefused, trio.TooSlowError) as error:
             raise ContainersUnknown(f"cannot list the containers at {address}: {str(error) or 'timed out'}") from None
-        found += [
-            Container(one["Id"], address, _task_of(one, tasks), _addresses(one))
-            for one in listed
-            if one["Labels"].get(NODE)
-        ]
+        for one in listed:
+            own = one.get("Labels") or {}
+            if own.get(NODE) and own.get(CLUSTER) == cluster_id:
+                found.append(_container(one, address, _task_of(one, tasks)))
+            elif with_others:
+                found.append(_container(one, address, None))
     return found
 
 
@@ -58,6 +74,14 @@ def _task_of(container: Mapping[str, Any], tasks: Collection[Task]) -> Task | No
     return min(own or in_slot, key=lambda task: task.desired_state, default=None)
 
 
-def _addresses(container: Mapping[str, Any]) -> dict[str, str]:
-    networks = (container.get("NetworkSettings") or {}).get("Networks") or {}
-    return {one.get("NetworkID") or name: one["IPAddress"] for name, one in networks.items() if one.get("IPAddress")}
+def _container(listed: Mapping[str, Any], engine: str, task: Task | None) -> Container:
+    by_name = (listed.get("NetworkSettings") or {}).get("Networks") or {}
+    endpoints = {one.get("NetworkID") or name: one for name, one in by_name.items()}
+    ipv4, ipv6 = (
+        {network: one[key] for network, one in endpoints.items() if one.get(key)}
+        for key in ("IPAddress", "GlobalIPv6Address")
+    )
+    addresses = tuple(Address(network, ip) for network, ip in (*ipv4.items(), *ipv6.items()))
+    # Podman has no endpoint IDs, but a new MAC address at each start.
+    interfaces = sorted(f"{one.get('EndpointID')}/{one.get('MacAddress')}" for one in endpoints.values())
+    return Container(listed["Id"], engine, task, ipv4, addresses, " ".join((listed["Id"], *interfaces)))

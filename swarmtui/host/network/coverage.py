@@ -11,12 +11,11 @@ from itertools import permutations
 import attrs
 
 from swarmtui.host.port_targets import is_forwarded
-from swarmtui.objects.networks import shared_service
+from swarmtui.objects.networks import CONTAINER_MODE, shared_service
 from swarmtui.objects.records import Service
-from swarmtui.objects.stacks import stack_of
+from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.traffic import Place, TrafficRule
 
-CONTAINERS_NOT_CUT = "traffic between containers cannot be cut"
 CONTAINERS_NOT_DELAYED = "traffic between containers cannot be delayed"
 NAMES_MAX = 6  # in one sentence
 
@@ -33,26 +32,35 @@ class Coverage:
         ends = [end for side in rule.sides for end in side]
         if missing := [end.name for end in ends if end.name not in self.services]:
             return f"no such service: {missing[0]}"
-        slots = [Place("", end.name, end.slot) for end in ends if end.slot]
-        pairs = self._pairs(rule, [*slots, *(Place("", name, "") for name in self.services)])
+        places = self._possible_places(rule)
+        pairs = self._pairs(rule, places)
         if not pairs:
             return "every task is on one side; list only the services of one side"
-        if between_containers := self._between_containers(rule, pairs):
-            return between_containers
-        if any(self._passes_proxy(caller, target) for caller, target in pairs):
+        if not_delayed := _not_delayed(rule, pairs):
+            return not_delayed
+        if self.cuts_containers(rule) or any(self._passes_proxy(caller, target) for caller, target in pairs):
             return ""
-        if unbridged := self._unbridged(pairs):
-            return unbridged
+        if missed := next(self._without_own_network(rule, places), "") or self._unbridged(pairs):
+            return missed
         names = _listed(service.name for pair in pairs for service in pair)
+        if all(_is_container(service) for service, _ in pairs):
+            return f"{names} share no network across this fault, so it would have no effect"
         return (
             f"swarmtui forwards no port between {names}, so this fault would have no effect; "
             'publish the port that is called as "PORT:auto" or "PORT:OTHER", and connect to PORT'
         )
 
-    def gaps(self, rule: TrafficRule, places: Iterable[Place], listening: Collection[str]) -> Iterator[str]:
+    def cuts_containers(self, rule: TrafficRule, places: Iterable[Place] | None = None) -> bool:
+        """Whether this is a cut between containers on one network, among these tasks or else among all that there may be."""
+        pairs = self._pairs(rule, self._possible_places(rule) if places is None else places)
+        return rule.delay is None and any(_networks(one) & _networks(other) for one, other in pairs)
+
+    def gaps(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
         """What this fault misses among these tasks. `listening` are the services that were seen to listen on any port."""
         pairs = self._pairs(rule, places)
-        yield from filter(None, [self._between_containers(rule, pairs), self._unbridged(pairs)])
+        yield from filter(None, [_not_delayed(rule, pairs), self._unbridged(pairs)])
+        if rule.delay is None:
+            yield from self._without_own_network(rule, places)
         called = {target.name: target for caller, target in pairs if not _is_container(caller)}
         for name, target in called.items():
             ports = target.spec.endpoint_spec.ports
@@ -61,6 +69,10 @@ class Coverage:
                     f"{name} has no port that swarmtui forwards, so this fault does not affect connections to it; "
                     f"{_way_to_forward(target)}"
                 )
+
+    def _possible_places(self, rule: TrafficRule) -> list[Place]:
+        slots = [Place("", end.name, end.slot) for side in rule.sides for end in side if end.slot]
+        return [*slots, *(Place("", name, "") for name in self.services)]
 
     def _pairs(self, rule: TrafficRule, places: Iterable[Place]) -> list[tuple[Service, Service]]:
         """The services that have tasks on different sides, in both orders."""
@@ -82,9 +94,22 @@ class Coverage:
         spec = service.spec.task_template.container_spec
         return bool(spec.attachments or shared_service(spec.network_mode)) and stack_of(spec.labels) in self.bridged
 
-    def _between_containers(self, rule: TrafficRule, pairs: Iterable[tuple[Service, Service]]) -> str:
-        names = _listed(one.name for one, other in pairs if _is_container(one) and _is_container(other))
-        return names and f"{CONTAINERS_NOT_CUT if rule.delay is None else CONTAINERS_NOT_DELAYED}: {names}"
+    def _without_own_network(self, rule: TrafficRule, places: Collection[Place]) -> Iterator[str]:
+        """A sentence for each container service that this cut misses because it uses another's network."""
+
+        def sides_of(name: str) -> set[int | None]:
+            return {rule.side_of(place) for place in places if place.service == name}
+
+        pairs = self._pairs(rule, places)
+        for name in sorted({one.name for one, other in pairs if _is_container(one) and _is_container(other)}):
+            spec = self.services[name].spec.task_template.container_spec
+            missed = "so this fault does not cut it off from other containers"
+            if owner := shared_service(spec.network_mode):
+                owner = prefix_of(stack_of(spec.labels)) + owner
+                if sides_of(owner) != sides_of(name):
+                    yield f"{name} shares the network of {owner}, {missed}; a fault of {owner} affects both"
+            elif spec.network_mode == "host" or spec.network_mode.startswith(CONTAINER_MODE):
+                yield f"{name} has network_mode {spec.network_mode}, {missed}; attach it to a network"
 
     def _unbridged(self, pairs: Iterable[tuple[Service, Service]]) -> str:
         names = _listed(
@@ -97,6 +122,22 @@ class Coverage:
             f"faults do not affect connections from {names} to processes: "
             "that needs a container on a network of the project, and rootful Docker on Linux"
         )
+
+
+def _not_delayed(rule: TrafficRule, pairs: Iterable[tuple[Service, Service]]) -> str:
+    names = _listed(one.name for one, other in pairs if _is_container(one) and _is_container(other))
+    return f"{CONTAINERS_NOT_DELAYED}: {names}" if names and rule.delay is not None else ""
+
+
+def _networks(service: Service) -> set[str]:
+    """Those on which its containers have addresses of their own."""
+    if not _is_container(service):
+        return set()
+    spec = service.spec.task_template.container_spec
+    if spec.network_mode:
+        is_network = spec.network_mode not in ("host", "none") and ":" not in spec.network_mode
+        return {spec.network_mode} if is_network else set()
+    return {one.network.name or f"{stack_of(spec.labels)}/{one.network.key}" for one in spec.attachments}
 
 
 def _is_container(service: Service) -> bool:

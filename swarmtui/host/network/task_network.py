@@ -16,6 +16,7 @@ from swarmtui.host.faults import Fault, InvalidFault
 from swarmtui.host.feed import View
 from swarmtui.host.network.bypasses import DirectConnection, Survey, survey
 from swarmtui.host.network.callers import Callers
+from swarmtui.host.network.container_cuts import ContainerCuts
 from swarmtui.host.network.containers import Container, ContainersUnknown, running_containers
 from swarmtui.host.network.coverage import Coverage
 from swarmtui.host.network.proxy import Proxy
@@ -39,6 +40,7 @@ class _Applied:
     has_loss: bool
     direct: tuple[DirectConnection, ...] = ()
     gaps: tuple[str, ...] = ()
+    cuts_containers: bool = False
 
     @property
     def warnings(self) -> list[str]:
@@ -59,6 +61,12 @@ class TaskNetwork:
         self._directory, self._cluster_id, self._view, self._node_pids = directory, cluster_id, view, node_pids
         self._events = events
         self.proxy = Proxy(Callers(self._index, self._containers), lambda task: place_of(task, view()))
+        self._cuts = ContainerCuts(
+            cluster_id,
+            lambda: self._containers(self._index(), with_others=True),
+            lambda task: place_of(task, view()),
+            lambda text: events.emit("host", text),
+        )
         self._faults: dict[int, _Applied] = {}  # by ID, oldest first
         self._is_released = False
         self._changed = trio.Event()
@@ -73,8 +81,11 @@ class TaskNetwork:
     async def prepare(self, rule: TrafficRule) -> None:
         """Raises InvalidFault if this fault between services cannot be applied."""
         await trio.lowlevel.checkpoint()
-        if refusal := self._coverage(self._index()).refusal(rule):
+        coverage = self._coverage(self._index())
+        if refusal := coverage.refusal(rule):
             raise InvalidFault(refusal)
+        if coverage.cuts_containers(rule):
+            await self._cuts.prepare(rule)
 
     def set_faults(self, faults: Sequence[Fault]) -> None:
         wanted = {
@@ -87,6 +98,7 @@ class TaskNetwork:
         if wanted != self._faults:
             self._faults = wanted
             self.proxy.set_rules([fault.rule for fault in wanted.values()])
+            self._cuts.set_rules(fault.rule for fault in wanted.values())
             self._survey_at = -math.inf
             self._unsettled.append(trio.Event())
             self._changed.set()
@@ -98,25 +110,33 @@ class TaskNetwork:
 
     async def settled(self) -> None:
         """Returns when all traffic obeys the faults that were last set, and what they miss is known."""
-        if self._unsettled:
-            with trio.move_on_after(SETTLE_LIMIT_S):
+        with trio.move_on_after(SETTLE_LIMIT_S):
+            if self._unsettled:
                 await self._unsettled[-1].wait()
+            await self._cuts.settled()
 
     def with_findings(self, report: FaultReport) -> FaultReport:
         fault = self._faults.get(report.id)
         if fault is None:
             return report
         bypasses = tuple(dict.fromkeys(one.bypass for one in fault.direct))
-        return attrs.evolve(report, held=self.proxy.held_by(fault.rule), bypasses=bypasses, gaps=fault.gaps)
+        gaps = (*fault.gaps, self._cuts.failure) if fault.cuts_containers and self._cuts.failure else fault.gaps
+        return attrs.evolve(report, held=self.proxy.held_by(fault.rule), bypasses=bypasses, gaps=gaps)
 
     # ------------------------------------------------------------------------------------------------------ the loop
 
     def changed(self) -> None:
         if self._faults:
             self._changed.set()
+            self._cuts.changed()
 
     async def run(self) -> None:
         """For ever. May be run again when it has failed."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._cuts.run)  # on its own, so that a slow engine does not delay the proxy
+            await self._follow_faults()
+
+    async def _follow_faults(self) -> None:
         while True:
             self._changed = trio.Event()
             settling = list(self._unsettled)
@@ -148,7 +168,12 @@ class TaskNetwork:
                 for place in found.hidden
                 if rule.side_of(place) is not None
             )
-            self._faults[id] = attrs.evolve(fault, direct=tuple(dict.fromkeys(direct))[:BYPASSES_MAX], gaps=tuple(gaps))
+            self._faults[id] = attrs.evolve(
+                fault,
+                direct=tuple(dict.fromkeys(direct))[:BYPASSES_MAX],
+                gaps=tuple(gaps),
+                cuts_containers=coverage.cuts_containers(rule, places),
+            )
             for warning in self._faults[id].warnings:
                 if warning not in fault.warnings:
                     self._events.emit("host", f"warning: {warning}", data={"fault": id})
@@ -166,10 +191,10 @@ class TaskNetwork:
     def _index(self) -> TaskIndex:
         return TaskIndex(self._view(), self._cluster_id, self._node_pids())
 
-    async def _containers(self, index: TaskIndex) -> list[Container]:
+    async def _containers(self, index: TaskIndex, *, with_others: bool = False) -> list[Container]:
         if not any(service.spec.task_template.is_container for service in index.services.values()):
             return []
-        return await running_containers(self._directory, self._cluster_id, index.live.values())
+        return await running_containers(self._directory, self._cluster_id, index.live.values(), with_others=with_others)
 
     def _coverage(self, index: TaskIndex) -> Coverage:
         stacks = {stack_of(service.spec.task_template.container_spec.labels) for service in index.services.values()}

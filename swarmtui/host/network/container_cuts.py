@@ -1,0 +1,209 @@
+"""Cuts the traffic between containers, which passes no proxy.
+
+Each container is told to drop what it sends to the addresses of the tasks that a cut separates it from (`engine.blocked_peers`).
+That is worked out again whenever faults or tasks change, and every second, because the engine may restart a container on its own.
+
+A new container starts without blocked addresses. So the address of a container that has stopped stays blocked until another one
+gets it: the engine usually gives it to the replacement, whose peers then never answer. With a new address, traffic can pass until
+the next look, and an event says so.
+"""
+
+from __future__ import annotations
+
+import math
+import os
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from contextlib import aclosing
+
+import trio
+
+from swarmtui.agent.containers.executor import have_images
+from swarmtui.agent.task.executor import TaskRejected, silent
+from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+from swarmtui.engine.blocked_peers import HELPER_IMAGE, set_blocked_peers
+from swarmtui.host.faults import InvalidFault
+from swarmtui.host.network.containers import Address, Container, ContainersUnknown
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import ContainerSpec
+from swarmtui.objects.traffic import Place, TrafficRule
+
+LOOK_S = 1.0
+RETRY_S = 5.0  # after a failure
+PULL_LIMIT_S = 20.0  # the command waits for it
+HELPER_LIMIT_S = 20.0
+HELPERS_MAX = 8  # at once
+NOT_CUT = "cannot cut the traffic between containers"
+NOT_HEALED = "cannot restore the traffic between containers yet"
+
+
+class _CutFailed(Exception):
+    """The cause, and the next step if there is one."""
+
+
+def blocked_addresses(
+    rules: Iterable[TrafficRule], place: Place, networks: Iterable[str], owners: Mapping[Address, Place]
+) -> frozenset[str]:
+    """The addresses on these networks to which the task at `place` may not send."""
+    sending = [rule for rule in rules if (side := rule.side_of(place)) is not None and not (rule.one_way and side)]
+    own = set(networks)
+    return frozenset(
+        address.ip
+        for address, owner in owners.items()
+        if address.network in own and any(rule.separates(place, owner) for rule in sending)
+    )
+
+
+class ContainerCuts:
+    """`containers` lists all that run on the cluster's engines. `tell` is given the text of an event."""
+
+    def __init__(
+        self,
+        cluster_id: str,
+        containers: Callable[[], Awaitable[Sequence[Container]]],
+        place_of: Callable[[Task], Place],
+        tell: Callable[[str], object],
+    ) -> None:
+        self._cluster_id, self._containers, self._place_of, self._tell = cluster_id, containers, place_of, tell
+        self._rules: Sequence[TrafficRule] = ()  # only cuts
+        self._owners: dict[Address, Place] = {}
+        self._blocked: dict[
+            str, frozenset[str] | None
+        ] = {}  # by `Container.run`; None if a helper failed or is at work
+        self._seen: set[str] | None = None  # the runs at the last look, if a cut was in force
+        self._may_pull = False  # once for each change of the faults
+        self._turn = trio.StrictFIFOLock()
+        self._changed = trio.Event()
+        self._settled = trio.Event()
+        self._settled.set()
+        self.failure = ""  # of the last look
+
+    async def prepare(self, rule: TrafficRule) -> None:
+        """Applies a cut before it becomes a fault, so that it can be refused. It is taken back unless `set_rules` follows at once.
+        Raises InvalidFault."""
+        try:
+            async with self._turn:
+                self._may_pull = True
+                await self._apply([*self._rules, rule])
+        except _CutFailed as error:
+            self._wake()
+            await self.settled()
+            raise InvalidFault(f"{NOT_CUT}: {error}") from None
+        finally:
+            self._wake()
+
+    def set_rules(self, rules: Iterable[TrafficRule]) -> None:
+        if (cuts := [rule for rule in rules if rule.delay is None]) != self._rules:
+            self._rules, self._may_pull = cuts, True
+            self._wake()
+
+    def changed(self) -> None:
+        """To be called when tasks have changed."""
+        if self._rules and not self.failure:
+            self._changed.set()
+
+    async def settled(self) -> None:
+        """Returns when the containers obey the rules that were last set, or `failure` says why not."""
+        await self._settled.wait()
+
+    def _wake(self) -> None:
+        if self._settled.is_set():
+            self._settled = trio.Event()
+        self._changed.set()
+
+    async def run(self) -> None:
+        """For ever. May be run again when it has failed."""
+        while True:
+            async with self._turn:
+                self._changed, rules = trio.Event(), self._rules
+                await self._look(rules)
+                if rules is self._rules:
+                    self._settled.set()
+            with trio.move_on_after(RETRY_S if self.failure else LOOK_S if rules else math.inf):
+                await self._changed.wait()
+
+    async def _look(self, rules: Sequence[TrafficRule]) -> None:
+        failure = ""
+        try:
+            if rules or self._blocked:
+                await self._apply(rules)
+        except _CutFailed as error:
+            failure = f"{NOT_CUT if rules else NOT_HEALED}: {error}"
+            if failure != self.failure:
+                self._tell(f"warning: {failure}")
+        self.failure = failure
+        if not rules:
+            self._owners, self._seen = {}, None
+
+    async def _apply(self, rules: Sequence[TrafficRule]) -> None:
+        """Raises _CutFailed, after doing what it can."""
+        containers = await self._list()
+        wanted = self._wanted(rules, containers)
+        running = {container.run for container in containers}
+        self._blocked = {run: blocked for run, blocked in self._blocked.items() if run in running}
+        due = [one for one in containers if self._blocked.get(one.run, frozenset()) != wanted[one.run]]
+        new = [one for one in due if self._seen is not None and one.run not in self._seen]
+        self._seen = running
+        for address in {container.engine for container in due}:
+            await self._have_helper(address)
+        await self._block_all(due, wanted)
+        for task in filter(None, (container.task for container in new)):
+            self._tell(f"the cut now applies to {self._place_of(task)}; packets may have passed while it started")
+
+    def _wanted(self, rules: Sequence[TrafficRule], containers: Sequence[Container]) -> dict[str, frozenset[str]]:
+        """The addresses to block, by `Container.run`."""
+        places = {one.run: self._place_of(one.task) for one in containers if one.task is not None}
+        for container in containers:
+            for address in container.all_addresses:
+                self._owners.pop(address, None)
+                if container.run in places:
+                    self._owners[address] = places[container.run]
+        return {
+            one.run: blocked_addresses(rules, places[one.run], (own.network for own in one.all_addresses), self._owners)
+            if one.run in places
+            else frozenset()
+            for one in containers
+        }
+
+    async def _block_all(self, containers: Iterable[Container], wanted: Mapping[str, frozenset[str]]) -> None:
+        failures: dict[str, str] = {}
+        helpers = trio.CapacityLimiter(HELPERS_MAX)
+
+        async def block(container: Container) -> None:
+            self._blocked[container.run] = None
+            try:
+                async with helpers, aclosing(Engine(container.engine)) as engine:
+                    with trio.fail_after(HELPER_LIMIT_S):
+                        await set_blocked_peers(engine, container.id, wanted[container.run], self._cluster_id)
+            except (EngineAway, EngineRefused, trio.TooSlowError) as error:
+                failures[container.run] = str(error) or "the engine timed out"
+                return
+            self._blocked[container.run] = wanted[container.run]
+            if not wanted[container.run]:
+                del self._blocked[container.run]
+
+        async with trio.open_nursery() as nursery:
+            for container in containers:
+                nursery.start_soon(block, container)
+        for container in await self._list() if failures else ():  # one that has stopped meanwhile is no failure
+            if container.run in failures:
+                raise _CutFailed(failures[container.run])
+
+    async def _list(self) -> Sequence[Container]:
+        try:
+            return await self._containers()
+        except ContainersUnknown as error:
+            raise _CutFailed(str(error)) from None
+
+    async def _have_helper(self, address: str) -> None:
+        spec = ContainerSpec(HELPER_IMAGE, pull_policy="" if self._may_pull else "never")
+        self._may_pull = False
+        try:
+            with trio.fail_after(PULL_LIMIT_S):
+                async with aclosing(Engine(address)) as engine:
+                    await have_images(engine, spec, os.environ, silent)
+        except EngineAway as error:
+            raise _CutFailed(str(error)) from None
+        except (TaskRejected, trio.TooSlowError):
+            raise _CutFailed(
+                f"the helper image {HELPER_IMAGE} is missing and could not be pulled; get it with: docker pull {HELPER_IMAGE}"
+            ) from None

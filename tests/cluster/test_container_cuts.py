@@ -1,0 +1,164 @@
+"""Cuts between containers, on the tests' own engine. Its helper image is the tests' busybox under the helper's name."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+from collections.abc import Iterator
+
+import pytest
+
+from swarmtui.engine.blocked_peers import HELPER_IMAGE
+from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.test_containers import box, compose, page
+from tests.container_engine import IMAGE, OwnEngine, own_engine, why_none
+from tests.ports import free_port
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+
+ANSWERED, FAILED, SILENT = 0, 1, 143  # the exit codes of a request; `timeout` ends one that gets no answer
+PREFIX = f"fd5a:{os.getpid() % 9999}:"
+
+
+class Shop:
+    """Three containers that serve a page, and a process. `db` has a node to itself, and shares two networks with `web`."""
+
+    def __init__(self, cluster: RealCluster, engine: OwnEngine) -> None:
+        self.cluster, self.engine, self.run = cluster, engine, cluster.run
+        self.db_port, self.process_port = free_port(), free_port()
+
+    def up(self) -> None:
+        def server(node: str, *networks: str, **more: object) -> dict[str, object]:
+            deploy = {"placement": {"constraints": [f"node.hostname=={node}"]}}
+            script = "echo hello > /tmp/word; exec httpd -f -h /tmp"
+            return box(script, restart="always", cap_drop=["NET_ADMIN"], deploy=deploy, networks=networks, **more)
+
+        services = {
+            "web": server("n1", "default", "back"),
+            "db": server("n2", "default", "back", ports=[f"{self.db_port}:80"]),
+            "third": server("n1", "default"),
+            "sidecar": box(network_mode="service:third", restart="always"),
+            "local": {"command": f"{sys.executable} -m tests.web_server $PORT", "ports": [f"{self.process_port}:auto"]},
+        }
+        networks = {"back": {"enable_ipv6": True, "ipam": {"config": [{"subnet": f"{PREFIX}:/64"}]}}}
+        self.cluster.environment["DOCKER_HOST"] = self.engine.address
+        (self.cluster.directory / "word").write_text("hello")
+        compose(self.cluster, services, networks=networks, **{"x-swarmtui": {"managers": 1, "workers": 1}})
+        self.run("up", "-d")
+
+    def container(self, service: str) -> str:
+        return wait_for(service, lambda: self.engine.names(f"label=swarmtui.service={service}", "status=running"))[0]
+
+    def inside(self, service: str, *command: str) -> int:
+        return self.engine.docker("exec", self.container(service), "busybox", *command, check=False).returncode
+
+    def get(self, service: str, host: str) -> int:
+        return self.inside(service, "timeout", "1", "wget", "-Y", "off", "-qO-", f"http://{host}/word")
+
+    def addresses(self, service: str) -> list[str]:
+        each = "{{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}} {{end}}"
+        found = self.engine.docker("inspect", "--format", each, self.container(service)).stdout.decode().split()
+        return [f"[{one}]" if ":" in one else one for one in found]
+
+    def wait_reaches(self, service: str, host: str) -> None:
+        wait_for(f"{service} to reach {host}", lambda: self.get(service, host) == ANSWERED)
+
+    def wait_cut(self, service: str, other: str) -> None:
+        """Until both drop what they send to each other. The other is known to listen."""
+        self.wait_reaches("third", other)
+        for one in (service, other):
+            wait_for(f"blocked peers in {one}", lambda one=one: self.inside(one, "grep", "de:ad", "/proc/net/arp") == 0)
+        wait_for(f"{service} to lose {other}", lambda: self.get(service, other) == SILENT)
+        assert self.get(other, service) == SILENT
+
+    def warnings(self) -> list[str]:
+        report = self.cluster.ask(lambda cluster: cluster.host.report())
+        return [warning for fault in report.faults for warning in fault.warnings]
+
+
+@pytest.fixture(scope="module")
+def running_shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shop]:
+    with own_engine() as engine:
+        shop = Shop(RealCluster(tmp_path_factory.mktemp("cuts")), engine)
+        try:
+            shop.up()
+            yield shop
+        finally:
+            ended(shop.cluster)
+        assert engine.names() == []
+
+
+@pytest.fixture
+def shop(running_shop: Shop) -> Iterator[Shop]:
+    running_shop.engine.docker("tag", IMAGE, HELPER_IMAGE)
+    running_shop.wait_reaches("web", "db")
+    yield running_shop
+    running_shop.run("heal")
+
+
+def test_a_cut_silently_drops_everything_between_the_pair_and_nothing_else(shop: Shop) -> None:
+    addresses = shop.addresses("db")
+    assert len(addresses) == 3
+    assert shop.run("cut", "web", "db").stderr == ""
+    assert [shop.get("web", host) for host in addresses] == [FAILED if ":" in host else SILENT for host in addresses]
+    assert shop.get("db", "web") == SILENT
+    assert shop.inside("web", "ping", "-c", "1", "-W", "1", "db") == 1
+    shop.wait_reaches("third", "db")
+    shop.wait_reaches("web", "third")
+    shop.wait_reaches("web", f"local:{shop.process_port}")
+    assert page(shop.db_port) == "hello"
+
+    shop.run("cut", "web", "third")
+    shop.run("undo")
+    shop.wait_reaches("web", "third")
+    assert shop.get("web", "db") == SILENT
+    shop.run("heal")
+    assert shop.inside("web", "grep", "de:ad", "/proc/net/arp") == 1
+    assert shop.inside("web", "sh", "-c", "busybox ip -6 route | busybox grep unreachable") == 1
+    for host in addresses:
+        shop.wait_reaches("web", host)
+    assert shop.engine.names("name=swarmtui-cut") == []
+
+
+def test_a_cut_holds_when_containers_are_replaced_and_when_the_host_is_restarted(shop: Shop) -> None:
+    shop.run("cut", "web", "db")
+    shop.run("service", "update", "--force", "--update-monitor", "1ms", "--update-order", "start-first", "db")
+    shop.wait_cut("web", "db")  # at a new address
+    shop.engine.docker("restart", "--time", "0", shop.container("web"))
+    shop.wait_cut("web", "db")
+    os.kill(shop.cluster.host_pid(), signal.SIGKILL)
+    wait_for("the end of the containers", lambda: not shop.engine.names("status=running"))
+    shop.run("up", "-d")
+    shop.wait_cut("web", "db")
+
+
+def test_a_cut_ends_when_its_time_is_up(shop: Shop) -> None:
+    shop.run("cut", "web", "db", "--for", "1s")
+    wait_for("the end of the fault", lambda: not shop.cluster.status()["faults"])
+    shop.wait_reaches("web", "db")
+
+
+def test_a_cut_between_a_container_and_a_process_spares_the_other_containers(shop: Shop) -> None:
+    process = f"local:{shop.process_port}"
+    shop.run("partition", "web")
+    assert (shop.get("web", process), shop.get("web", "db")) == (SILENT, SILENT)
+    shop.wait_reaches("db", process)
+
+
+def test_a_partition_of_nodes_reaches_their_containers(shop: Shop) -> None:
+    shop.run("partition", "n2")
+    assert shop.get("web", "db") == SILENT
+    shop.wait_reaches("web", "third")
+
+
+def test_what_cannot_be_applied_is_refused_between_services_and_a_warning_between_nodes(shop: Shop) -> None:
+    assert "cannot be delayed" in shop.run("link", "web", "db", "delay=10ms", expect=1).stderr
+    assert "sidecar shares the network of third" in shop.run("cut", "sidecar", "db", expect=1).stderr
+    shop.engine.docker("rmi", HELPER_IMAGE)
+    assert f"docker pull {HELPER_IMAGE}" in shop.run("cut", "web", "db", expect=1).stderr
+    assert shop.cluster.status()["faults"] == ()
+    assert f"docker pull {HELPER_IMAGE}" in shop.run("cut", "n1", "n2").stderr
+    shop.engine.docker("tag", IMAGE, HELPER_IMAGE)
+    shop.wait_cut("db", "web")
+    wait_for("the warning to go", lambda: not any(HELPER_IMAGE in one for one in shop.warnings()))
