@@ -12,7 +12,7 @@ from swarmtui.objects.states import PublishMode
 
 
 def auto_port_hint(port: PortConfig) -> str:
-    return f'use "{port.published_port}:auto" and have the program listen on $PORT'
+    return f'use "{0 if port.published_range else port.published_port}:auto" and have the program listen on $PORT'
 
 
 def is_own(port: PortConfig) -> bool:

@@ -1,9 +1,10 @@
-"""Decides what a file leaves open about a container's ports: which free port to use, and who listens on a privileged one."""
+"""Decides what a file leaves open about a service's ports: which free port to use, and who listens on a privileged one."""
 
 from __future__ import annotations
 
 import errno
 import itertools
+import random
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
 import attrs
@@ -21,6 +22,7 @@ from swarmtui.project.compose.ports import port_conflicts
 from swarmtui.util import loopback
 
 PRIVILEGED_PORT_MAX = 1023
+PROCESS_PORTS_SPREAD = 2_500  # keeps the first choice below the ports of outgoing connections
 
 Probe = Callable[[PortConfig], int]
 """Returns the errno of listening on the published port, or 0."""
@@ -38,17 +40,18 @@ async def with_chosen_ports(context: Context, wanted: Mapping[str, ServiceSpec])
     existing = (await fetch(context, "service", consistent=True)).services
     published = (await context.cluster.host.report()).published
     lost = {one.port for one in published if one.trouble and not one.listening}
-    chosen, notes = choose_ports(wanted, existing, lost, _probe)
+    chosen, notes = choose_ports(wanted, existing, lost, _probe, random.randrange(PROCESS_PORTS_SPREAD))
     for text in notes:
         context.out.show(Note(text))
     return chosen
 
 
 def choose_ports(
-    wanted: Mapping[str, ServiceSpec], existing: Sequence[Service], lost: Collection[int], probe: Probe
+    wanted: Mapping[str, ServiceSpec], existing: Sequence[Service], lost: Collection[int], probe: Probe, skip: int = 0
 ) -> tuple[dict[str, ServiceSpec], list[str]]:
     """Returns the services and notes for the user. An earlier choice is kept, unless the file now gives that port to another
-    service or it is `lost` to another program."""
+    service or it is `lost` to another program. The search for a process's `0:auto` skips the first `skip` ports, so that clusters
+    that start at the same moment do not find the same one free."""
     taken = {_key(port) for port in _ports(wanted.values()) if not port.published_range}
     taken |= {(taken_by_program(port), port.protocol) for port in _ports(wanted.values())}
     taken |= {(number, "tcp") for number in lost}
@@ -60,13 +63,13 @@ def choose_ports(
         for port in spec.endpoint_spec.ports:
             if port.published_range:
                 kept = (old for old in before.get(name, ()) if old == _at(port, old.published_port))
-                free = (one for one in _candidates(port) if _key(one) not in in_cluster and not probe(one))
+                free = (one for one in _candidates(port, skip) if _key(one) not in in_cluster and not probe(one))
                 usable = (one for one in itertools.chain(kept, free) if _key(one) not in taken)
                 # If the whole range is taken, its first port is reported like any other port in use.
                 choice = next(usable, _at(port, port.published_port))
                 taken.add(_key(choice))
-                if choice.published_range:
-                    notes.append(f"{name}: port {port.target_port} is published at {choice.published_port}")
+                if choice.published_range or not port.target_port:
+                    notes.append(f"{name}: port {port.target_port or 'auto'} is published at {choice.published_port}")
             elif not _is_privileged(port) or probe(port) != errno.EACCES:
                 choice = port
             elif runs_alone(spec):
@@ -82,9 +85,11 @@ def choose_ports(
     return chosen, notes
 
 
-def _candidates(port: PortConfig) -> Iterable[PortConfig]:
+def _candidates(port: PortConfig, skip: int) -> Iterable[PortConfig]:
     preferred = [port.published_port] if port.published_range == ANY_PORT else []
     first, last = EPHEMERAL_PORTS if preferred else port.published_range
+    if port.published_range == EPHEMERAL_PORTS and port.publish_mode is PublishMode.UNSET:
+        first += skip
     return (_at(port, number) for number in itertools.chain(preferred, range(first, last + 1)))
 
 

@@ -1,6 +1,6 @@
 """Parses the `ports` of a service.
 
-    process      8080 or "8080:auto" (each task listens on $PORT), "8080:80", or the long syntax
+    process      8080 or "8080:auto" (each task listens on $PORT), "0:auto" (any free port), "8080:80", or the long syntax
     container    "8080:80", "0.0.0.0:8080:80", "53:53/udp", "80" (any free port), "8000-8009:80", or the long syntax
 
 Ports from a Compose file first go through `normalize_ports`, which expands ranges and removes duplicates.
@@ -26,6 +26,9 @@ from swarmtui.project.loader import ProjectReader
 RANGE_PORTS_MAX = 1024
 _ANY_ADDRESS = re.compile(r"(?:0\.0\.0\.0|\[::\]):(?=\d)")
 _RANGES = re.compile(r"(.+:)?(\d{1,5})-(\d{1,5}):(\d{1,5})-(\d{1,5})(/\w+)?")
+_CHOSEN = re.compile(
+    r"(?P<address>localhost:|127\.0\.0\.1:)?(?P<published>0?|\d+-\d+):(?P<target>(?:auto|\d+)(?:/tcp)?)"
+)
 
 _LOOPBACK = ("127.0.0.1", "localhost")
 _PROCESS_PORT_HINT = '"8080:auto" (each task listens on $PORT), "8080:80" or 8080'
@@ -46,7 +49,7 @@ def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
             if isinstance(item, dict):
                 ports.append((_long_container_port if is_container else _long_port)(item, path, table.problems))
             else:
-                ports.append(_short_port(item, path, parse_container_port if is_container else parse_port))
+                ports.append(_short_port(item, path, parse_container_port if is_container else _process_port))
     if is_container:
         ports = list(dict.fromkeys(ports))  # the same port in two notations
     published = Counter(port.binding for port in ports if not port.published_range)
@@ -81,16 +84,28 @@ def parse_port(text: str | int) -> PortConfig:
     return PortConfig(_port_number(parts[0], text), 0 if target == "auto" else _port_number(target, text))
 
 
+def _process_port(text: str | int) -> PortConfig:
+    """In a file, `0:auto`, `127.0.0.1::auto` and `8000-8009:auto` also let `up` choose the published port."""
+    found = _CHOSEN.fullmatch(str(text).strip())
+    if found is None or not (found["published"] or found["address"]):
+        return parse_port(text)
+    port = parse_port(f"{found['address'] or ''}{EPHEMERAL_PORTS[0]}:{found['target']}")
+    if found["published"] in ("", "0"):
+        return attrs.evolve(port, published_range=EPHEMERAL_PORTS)
+    first, choices = _port_range(found["published"], text, _PROCESS_PORT_HINT)
+    return attrs.evolve(port, published_port=first, published_range=choices)
+
+
 def _long_port(value: object, path: str, problems: Problems) -> PortConfig:
     """Compose's long form: `{ published = 8080, target = 80 }`."""
     table = Table(
         value, path, ("published", "target", "protocol", "mode", "name", "app_protocol"), problems, skipped=("host_ip",)
     )
-    published = table.integer("published", low=1, high=PORT_MAX)
+    published = table.integer("published", low=0, high=PORT_MAX)
     target = 0 if table.raw("target", "auto") == "auto" else table.integer("target", low=1, high=PORT_MAX)
     if table.text("protocol", "tcp") != "tcp":
         table.refuse("protocol", "only tcp can be published")
-    return PortConfig(published, target)
+    return PortConfig(published or EPHEMERAL_PORTS[0], target, published_range=() if published else EPHEMERAL_PORTS)
 
 
 def parse_container_port(text: str | int) -> PortConfig:
@@ -108,11 +123,17 @@ def _container_port(published: str, target: int, text: object) -> PortConfig:
     """`published` is a port, a range to choose from, "0" for an ephemeral port, or "" for any port, preferably `target`."""
     if published in ("", "0"):
         return PortConfig(target, target, published_range=EPHEMERAL_PORTS if published else ANY_PORT)
-    numbers = [_port_number(word, text, _CONTAINER_PORT_HINT) for word in published.split("-", 1)]
+    first, choices = _port_range(published, text, _CONTAINER_PORT_HINT)
+    return PortConfig(first, target, published_range=choices)
+
+
+def _port_range(published: str, text: object, hint: str) -> tuple[int, tuple[int, ...]]:
+    """The first port of `8000-8009` and the range, or a single port and ()."""
+    numbers = [_port_number(word, text, hint) for word in published.split("-", 1)]
     first, last = numbers[0], numbers[-1]
     if first > last:
         raise ValueError(f"invalid port {text!r}: the range ends before it starts")
-    return PortConfig(first, target, published_range=(first, last) if first < last else ())
+    return first, (first, last) if first < last else ()
 
 
 def _long_container_port(value: object, path: str, problems: Problems) -> PortConfig:
@@ -213,8 +234,8 @@ def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:
     owners: dict[tuple[int, str], str] = {}
     conflicts: dict[tuple[str, str], str] = {}
     for name, service in services.items():
-        for port in (one for one in service.endpoint_spec.ports if not one.published_range):
-            for number in filter(None, (port.published_port, taken_by_program(port))):
+        for port in service.endpoint_spec.ports:
+            for number in filter(None, (0 if port.published_range else port.published_port, taken_by_program(port))):
                 if (owner := owners.setdefault((number, port.protocol), name)) != name:
                     advice = _ONE_AT_A_TIME if number == port.published_port else auto_port_hint(port)
                     conflicts.setdefault((owner, name), f"both need port {number}; {advice}")

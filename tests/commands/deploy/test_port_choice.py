@@ -6,8 +6,9 @@ from collections.abc import Collection, Mapping
 
 import pytest
 
-from swarmtui.commands.deploy.port_choice import choose_ports
+from swarmtui.commands.deploy.port_choice import choose_ports, refuse_port_conflicts
 from swarmtui.commands.framework.docker_text import port_words
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import PublishMode
@@ -77,3 +78,28 @@ def test_the_engine_publishes_a_port_that_we_may_not_bind(error: int, mode: Publ
 )
 def test_long_ranges_two_addresses_and_duplicates(ports: list[str], shown: str) -> None:
     assert port_words(up(ports)["s0"].endpoint_spec) == shown
+
+
+def up_processes(*ports: object, before: Mapping[str, ServiceSpec] = {}, skip: int = 0) -> Specs:
+    services = {f"s{number}": {"command": "x", "ports": [port]} for number, port in enumerate(ports)}
+    existing = [Service(id=name, spec=spec, file_spec=spec) for name, spec in before.items()]
+    wanted = project(json.dumps({"services": services})).services
+    refuse_port_conflicts(wanted)
+    return choose_ports(wanted, existing, (), lambda port: 0, skip)[0]
+
+
+@pytest.mark.parametrize("port", ["0:auto", "127.0.0.1::auto", "127.0.0.1:0:auto/tcp", {"published": 0}])
+@pytest.mark.parametrize("skip", [0, 700])
+def test_a_process_gets_a_free_port_and_keeps_it(port: object, skip: int) -> None:
+    first = up_processes(port, port, skip=skip)
+    assert numbers(first) == [30000 + skip, 30001 + skip]
+    assert up_processes(port, port, before=first, skip=55) == first
+
+
+def test_a_process_gets_the_first_free_port_of_a_range() -> None:
+    assert numbers(up_processes("8000-8009:auto", "8000:auto", "8000-8009:81", skip=5)) == [8001, 8000, 8002]
+
+
+def test_processes_with_free_published_ports_still_cannot_listen_on_the_same_port() -> None:
+    with pytest.raises(CommandFailed, match='both need port 80; use "0:auto"'):
+        up_processes("0:80", "0:80")
