@@ -5,6 +5,9 @@
     with swarmtui.connect() as cluster:  # in trio and asyncio: `async with`, and `await`
         version = cluster.kv.put("color", "green")
 
+    with swarmtui.start("compose.yaml") as cluster:  # a temporary cluster, for a test
+        cluster.host.link("web", "db", cut=True)
+
 These names are imported when they are first used, so that `import swarmtui` costs nothing.
 """
 
@@ -16,9 +19,9 @@ TYPE_CHECKING = False  # type checkers take it for true; `typing` itself takes l
 if TYPE_CHECKING:
     from typing import Any
 
-    from swarmtui.client import BlockingCluster, Cluster, connect
+    from swarmtui.client import BlockingCluster, Cluster, connect, start
 
-__all__ = ["BlockingCluster", "Cluster", "__version__", "connect"]
+__all__ = ["BlockingCluster", "Cluster", "__version__", "connect", "start"]
 
 
 def __getattr__(name: str) -> Any:

@@ -12,9 +12,12 @@ Each part builds on the ones above it:
     writes            retries a write until its outcome is known, using sessions, leader_finder and write_watchdog
     replicated_state  reads, writes and watches records through any manager
     lookups           reads keys, confirmed by quorum_reads and batched by coalescing
+    health            waits until services are healthy; silent_tasks finds those that do not listen yet
+    power             kills, stops and restarts services and tasks
     kv, locks, services, nodes, tasks, secrets, host, events, backup   the methods that programs call
     cluster           `Cluster`, the public interface to all of these
     connection        `connect`; outside trio, asyncio_bridge or blocking_bridge passes calls to a trio_thread
+    temporary         `start`, which runs a project on a temporary cluster and connects to it
 
 A write succeeds, is refused, or has an unknown outcome; `errors` has the exceptions and their exit codes. A write that gets no
 response is retried within the client's session, so it is applied at most once. Unknown is raised when the retries time out.
@@ -44,11 +47,15 @@ if TYPE_CHECKING:
         NoHost,
         NoLeader,
         NoQuorum,
+        NotHealthy,
         NotReached,
         Refused,
+        StartFailed,
+        TryAgain,
         Unknown,
     )
     from swarmtui.client.locks import Fence, LockHeld, LockLost
+    from swarmtui.client.temporary import start
 
 __all__ = [
     "BlockingCluster",
@@ -62,16 +69,21 @@ __all__ = [
     "NoHost",
     "NoLeader",
     "NoQuorum",
+    "NotHealthy",
     "NotReached",
     "Refused",
+    "StartFailed",
+    "TryAgain",
     "Unknown",
     "connect",
+    "start",
 ]
 
 _HOMES = {
     "Cluster": "cluster",
     "BlockingCluster": "blocking",
     "connect": "connection",
+    "start": "temporary",
     "Fence": "locks",
     "LockHeld": "locks",
     "LockLost": "locks",

@@ -21,7 +21,7 @@ class AsyncioConnection:
         try:
             return cast(Cluster, Proxy(await asyncio.wrap_future(self._thread.opened), _AsyncioBridge(self._thread)))
         except BaseException:
-            self._thread.close()
+            await self.__aexit__()
             raise
 
     async def __aexit__(self, *_: object) -> None:

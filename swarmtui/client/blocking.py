@@ -54,6 +54,8 @@ if TYPE_CHECKING:
         start = _call(Services.start)
         remove = _call(Services.remove)
         tasks = _call(Services.tasks)
+        address = _call(Services.address)
+        wait_healthy = _call(Services.wait_healthy)
 
     class BlockingNodes:
         list = _call(Nodes.list)

@@ -23,7 +23,7 @@ class BlockingConnection:
         try:
             return BlockingCluster(self._thread.opened.result(), _BlockingBridge(self._thread))
         except BaseException:
-            self._thread.close()
+            self.__exit__()
             raise
 
     def __exit__(self, *_: object) -> None:

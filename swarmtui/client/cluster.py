@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -15,6 +16,7 @@ from swarmtui.client.errors import ClientError, NoCluster
 from swarmtui.client.events import merged_events
 from swarmtui.client.kv import Keys
 from swarmtui.client.nodes import Nodes
+from swarmtui.client.power import switch
 from swarmtui.client.replicated_state import PROPOSE_TIMEOUT_S, ReplicatedState
 from swarmtui.client.secrets import Values
 from swarmtui.client.services import Services
@@ -69,6 +71,7 @@ class Cluster:
         self.clock = self._connections.clock
         self.suspects = self._connections.suspects
         self.host = self._connections.host
+        self.host.switch_tasks = partial(switch, self._state)
         self.kv = Keys(self._state)
         self.services = Services(self._state)
         self.nodes = Nodes(self)

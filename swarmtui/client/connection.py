@@ -24,7 +24,7 @@ def connect(directory: Path | str | None = None, *, role: str = "") -> Connectio
 
 
 class Connection:
-    """The single-use context manager that `connect` returns. Outside trio, the client runs in its own thread."""
+    """The single-use context manager that `connect` and `start` return. Outside trio, the client runs in its own thread."""
 
     _blocking: AbstractContextManager[BlockingCluster]
 
@@ -55,5 +55,5 @@ class Connection:
 
     def _use(self) -> None:
         if self._used:
-            raise RuntimeError("a connection can only be used once; call connect() again")
+            raise RuntimeError("a connection can only be used once; call connect() or start() again")
         self._used = True

@@ -1,4 +1,4 @@
-"""The client's exceptions, each with a one-line message and an exit code.
+"""The client's exceptions, each with a message and an exit code.
 
 1 refused or failed, nothing changed    3 outcome unknown    4 no cluster or no quorum, try later
 """
@@ -31,10 +31,14 @@ class Conflict(Refused):
         self.found = found
 
 
-class NoQuorum(ClientError):
-    """Too few managers are reachable to accept writes. Running tasks keep running."""
+class TryAgain(ClientError):
+    """Base class of the errors that mean that the request had no effect, and may succeed later."""
 
     exit_code = TRY_LATER
+
+
+class NoQuorum(TryAgain):
+    """Too few managers are reachable to accept writes. Running tasks keep running."""
 
     def __init__(self, reachable: int, needed: int, voters: int, *, instead: str = "", known: bool = True) -> None:
         """`instead`: what can be done without one. `known`: False if others may only be slow to answer."""
@@ -47,10 +51,8 @@ class NoQuorum(ClientError):
         self.reachable, self.needed, self.voters = reachable, needed, voters
 
 
-class NoLeader(ClientError):
+class NoLeader(TryAgain):
     """Enough managers are reachable, but they have not elected a leader yet."""
-
-    exit_code = TRY_LATER
 
 
 class Unknown(ClientError):
@@ -59,10 +61,8 @@ class Unknown(ClientError):
     exit_code = UNKNOWN
 
 
-class NotReached(ClientError):
+class NotReached(TryAgain):
     """A node is unreachable. `refused` is true if nothing is listening at its address."""
-
-    exit_code = TRY_LATER
 
     def __init__(self, node: str, reason: str, *, refused: bool = False) -> None:
         super().__init__(f"{node} is unreachable: {reason}; see swarmtui status")
@@ -71,13 +71,17 @@ class NotReached(ClientError):
         self.refused = refused
 
 
-class NoHost(ClientError):
+class NoHost(TryAgain):
     """The cluster is not running on this machine."""
 
-    exit_code = TRY_LATER
 
-
-class NoCluster(ClientError):
+class NoCluster(TryAgain):
     """No matching cluster was found."""
 
-    exit_code = TRY_LATER
+
+class NotHealthy(ClientError):
+    """Services did not become healthy in time. The message ends with their last output."""
+
+
+class StartFailed(ClientError):
+    """`start` could not run the project. If a service failed, the message ends with its last output."""

@@ -11,12 +11,21 @@ from swarmtui.client.arguments import as_names
 from swarmtui.client.compatibility import VersionCheck
 from swarmtui.client.errors import ClientError, NoHost, NotReached, Refused, Unknown
 from swarmtui.client.links import Link
-from swarmtui.client.targets import Names, NoSuchTarget, resolve_end, resolve_sides
+from swarmtui.client.targets import (
+    Names,
+    NodeTarget,
+    NoSuchTarget,
+    ServiceTarget,
+    TaskTarget,
+    resolve,
+    resolve_end,
+    resolve_sides,
+)
 from swarmtui.datadir.host_info import HostInfo, running_host
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import HOLD_S, PACE_MAX
-from swarmtui.objects.traffic import NODE_ROLES, Delay, End, EndKind, TrafficRule
+from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import HOST_ID, Credentials
 from swarmtui.wire.host_calls import (
@@ -50,6 +59,7 @@ class HostClient:
     the cluster is not running."""
 
     read_names: Callable[[], Awaitable[Names]]  # set by `ReplicatedState`, whose status needs this client first
+    switch_tasks: Callable[[Names, ServiceTarget | TaskTarget, PowerAction], Awaitable[None]]  # set by `Cluster`
 
     def __init__(
         self, directory: Path, credentials: Credentials, nursery: trio.Nursery, manifest: Callable[[], Manifest]
@@ -76,22 +86,23 @@ class HostClient:
         return answer
 
     async def power(self, node: str, action: PowerAction, for_s: float | None = None, *, order: str = "") -> str:
-        """Kill, stop, start, restart, pause or resume a node, given by name, ID or role, such as `leader`. The console
-        shows calls with the same `order` as one incident."""
-        return await self._order(PowerNode(await self._node_name(node), action, for_s, order))
-
-    async def _node_name(self, word: str) -> str:
-        if self._are_nodes([word]):
-            return word
+        """Kill, stop, start, restart, pause or resume a node, service or task, named as for the commands: `n1`,
+        `leader`, `web`, `web.2`. Does not wait for new tasks. `for_s` applies only to nodes. The console shows calls
+        with the same `order` as one incident."""
+        if self._are_nodes([node]):
+            return await self._order(PowerNode(node, action, for_s, order))
+        names = await self.read_names()
         try:
-            end = resolve_end(word, await self.read_names())
-        except NoSuchTarget:
-            if word in NODE_ROLES:
-                raise
-            return word  # the host lists the nodes that it has
-        if end.kind is not EndKind.NODE:
-            raise Refused("host", f"{end} is not a node; use cluster.tasks.signal for services and tasks")
-        return end.name
+            target = resolve(node, names)
+        except NoSuchTarget as error:
+            self._info()  # raises NoHost if that is why
+            raise Refused("host", str(error)) from None
+        if isinstance(target, NodeTarget):
+            return await self._order(PowerNode(target.name, action, for_s, order))
+        if for_s is not None:
+            raise Refused("host", f"for_s applies only to nodes; {target.name} is a {target.kind}")
+        await self.switch_tasks(names, target, action)
+        return f"{action} {target.name}"
 
     async def partition(self, groups: Sequence[Sequence[str]], for_s: float | None = None) -> str:
         """Split the network into isolated groups of nodes, or of services and tasks. Those that are not listed join

@@ -15,7 +15,7 @@ from swarmtui.client.targets import Names
 from swarmtui.client.writes import Writes
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction
-from swarmtui.objects.records import KeyValue, Service, Task
+from swarmtui.objects.records import KeyValue, Node, Service, Task
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import (
     Consistency,
@@ -117,7 +117,8 @@ class ReplicatedState:
         status, records, _ = await self.status_with_sources()
         found = () if records is None else records.records
         services = tuple(record for record in found if isinstance(record, Service))
-        return Names(status, services=services, tasks=tuple(record for record in found if isinstance(record, Task)))
+        nodes = tuple(record for record in found if isinstance(record, Node))
+        return Names(status, nodes, services, tuple(record for record in found if isinstance(record, Task)))
 
     async def status_with_sources(self) -> tuple[ClusterStatus, Records | None, HostReport | None]:
         """`status`, the nodes, services and tasks that it was made from, and the host's report; None for what did not come."""

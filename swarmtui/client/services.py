@@ -6,11 +6,12 @@ from collections.abc import Callable, Mapping, Sequence
 
 import attrs
 
-from swarmtui.client.arguments import as_names
+from swarmtui.client.arguments import as_names, as_text
 from swarmtui.client.changes import change_service, change_spec, resume, roll_back, spec_update
 from swarmtui.client.errors import Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.secrets import binder
+from swarmtui.objects.addresses import published_address
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.operations import Create, Remove, Transaction
@@ -74,6 +75,22 @@ class Services:
             if service in (found.id, found.name):
                 return found
         raise Refused("absent", f"no such service: {service}; see swarmtui service ls")
+
+    async def address(self, service: str, port: int | None = None) -> str:
+        """Return the service's published address, such as `127.0.0.1:8080`: the first, or the one for the TCP `port`
+        that the service listens on. Raises Refused if there is none."""
+        found = await self.inspect(service)
+        if address := published_address(found.spec, port):
+            return address
+        what = "a port" if port is None else f"port {port}"
+        raise Refused("absent", f"{found.name} does not publish {what}; add it to the service's `ports`")
+
+    async def wait_healthy(self, *services: str, timeout_s: float = 60.0) -> None:
+        """Wait until every replica of these services is healthy or has completed; by default, of all services that are
+        not stopped or scheduled. Raises NotHealthy after the timeout, or Refused if a service does not exist."""
+        from swarmtui.client.health import wait_healthy  # the command line never needs it
+
+        await wait_healthy(self._state, [as_text("each service", name) for name in services], timeout_s)
 
     async def update(
         self, service: str, change: Callable[[ServiceSpec], ServiceSpec], *, against: Service | None = None

@@ -2,16 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
+from contextlib import suppress
+from typing import Literal
 
 import attrs
+import trio
 
-from swarmtui.client.errors import NotReached, Refused
+from swarmtui.client.connections import Connections
+from swarmtui.client.errors import ClientError, NotReached, Refused
 from swarmtui.client.replicated_state import ReplicatedState
+from swarmtui.client.targets import (
+    Kind,
+    Names,
+    NodeTarget,
+    NoSuchTarget,
+    ServiceTarget,
+    TaskTarget,
+    live_task,
+    live_tasks,
+    resolve,
+)
+from swarmtui.client.waiting import LOOK_S
+from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.states import TaskState
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, SignalTask, TaskOutput
 
 SPEAKS_WITHIN_S = 0.8
+REPORTED_WITHIN_S = 5.0  # for the managers to learn that a task has ended
+
+SignalAction = Literal["kill", "stop", "pause", "resume"]
 
 
 @attrs.frozen
@@ -49,17 +70,16 @@ class Tasks:
                 return found
         raise Refused("absent", f"no such task: {task}; see swarmtui ps")
 
-    async def signal(self, task: str, action: str) -> None:
-        """Kill, stop, pause or resume all of a task's processes. Raises Refused, NotReached or Unknown."""
-        found = await self.inspect(task)
-        node = self._node_of(found)
-        if (
-            await self._state.connections.report(node, SPEAKS_WITHIN_S) is None
-        ):  # a paused one would obey when it goes on
-            raise NotReached(self._state.connections.link(node).name, "it is not responding")
-        answer = await self._state.connections.ask(node, SignalTask(found.id, action))
-        if refused := getattr(answer, "refused", ""):
-            raise Refused("task", refused)
+    async def signal(self, task: str, action: SignalAction) -> None:
+        """Kill, stop, pause or resume all processes of a task, or of every task of a service. The restart policy
+        applies to a task that is killed or stopped. Raises Refused, NotReached or Unknown."""
+        names = await self._state.names()
+        try:
+            target = resolve(task, names, (Kind.TASK, Kind.SERVICE))
+        except NoSuchTarget:
+            target = TaskTarget(await self.inspect(task), "")  # `Task.name` of a global service has the node's ID
+        assert not isinstance(target, NodeTarget)
+        await signal_target(self._state, names, target, action)
 
     async def output(
         self, task: str, *, follow: bool = False, tail: int = OUTPUT_TAIL_MAX, since: float = 0.0
@@ -67,14 +87,47 @@ class Tasks:
         """Yield a task's output; with `follow`, continue until it exits. `since` is a Unix timestamp. Raises Refused or
         NotReached."""
         found = await self.inspect(task)
-        async for answer in self._state.connections.stream(
-            self._node_of(found), TaskOutput(found.id, follow, tail, since)
-        ):
+        async for answer in self._state.connections.stream(_node_of(found), TaskOutput(found.id, follow, tail, since)):
             if isinstance(answer, OutputLines):
                 for line in answer.lines:
                     yield TaskLine(found, line)
 
-    def _node_of(self, task: Task) -> str:
-        if not task.node_id:
-            raise Refused("absent", f"{task.name} is not assigned to a node yet; see swarmtui ps")
-        return task.node_id
+
+async def signal_target(
+    state: ReplicatedState, names: Names, target: ServiceTarget | TaskTarget, action: SignalAction
+) -> None:
+    """After kill and stop, it returns when the managers know of the end, so that no later read shows the task as healthy."""
+    tasks = live_tasks(names, target) if isinstance(target, ServiceTarget) else [live_task(names, target)]
+    if not tasks:
+        raise Refused("task", f"{target.name} has no running task")
+    for task in tasks:
+        await _signal(state.connections, task, action)
+    if action in ("kill", "stop"):
+        grace_ns = max(task.spec.container_spec.stop_grace_period_ns for task in tasks) if action == "stop" else 0
+        await _until_ended(state, tasks, grace_ns / SECOND_NS + REPORTED_WITHIN_S)
+
+
+async def _signal(connections: Connections, task: Task, action: SignalAction) -> None:
+    node = _node_of(task)
+    if await connections.report(node, SPEAKS_WITHIN_S) is None:  # a paused node would obey when it is resumed
+        raise NotReached(connections.link(node).name, "it is not responding")
+    answer = await connections.ask(node, SignalTask(task.id, action))
+    if refused := getattr(answer, "refused", ""):
+        raise Refused("task", refused)
+
+
+async def _until_ended(state: ReplicatedState, tasks: Sequence[Task], limit_s: float) -> None:
+    """The signal was delivered, so it is no error if the managers cannot record its effect."""
+    ids = {task.id for task in tasks}
+    with trio.move_on_after(limit_s), suppress(ClientError):
+        while not (read := await state.records(Task.TABLE, service_id=tasks[0].service_id)).stale:
+            own = [one for one in read.records if isinstance(one, Task) and one.id in ids]
+            if all(task.desired_state > TaskState.RUNNING for task in own):
+                return
+            await trio.sleep(LOOK_S)
+
+
+def _node_of(task: Task) -> str:
+    if not task.node_id:
+        raise Refused("absent", f"{task.name} is not assigned to a node yet; see swarmtui ps")
+    return task.node_id

@@ -34,7 +34,7 @@ class TrioThread:
         self.opened, self.ended = _future(), _future()
         self._pid = os.getpid()
         self._token: Future[trio.lowlevel.TrioToken] = _future()
-        self._life = trio.CancelScope()
+        self._opening, self._life = trio.CancelScope(), trio.CancelScope()
         self._nursery: trio.Nursery | None = None
         self._releases: set[trio.Event] = set()  # of what is held
         self._thread = threading.Thread(target=self._run, args=(resource,), name="swarmtui", daemon=True)
@@ -59,8 +59,8 @@ class TrioThread:
         return Hold(self, context, on_lost, self._releases)
 
     def close(self) -> None:
-        """Cancels all jobs and releases what is held."""
-        self.soon(self._life.cancel)
+        """Cancels all jobs and releases what is held, or cancels the opening of the resource."""
+        self.soon(lambda: (self._life if self.opened.done() else self._opening).cancel())
 
     def soon(self, function: Callable[[], object]) -> bool:
         """Has the thread call it; False if that has ended."""
@@ -83,11 +83,17 @@ class TrioThread:
             if not self._token.done():
                 self._token.set_exception(trio.RunFinishedError())
             (self.ended if self.opened.done() else self.opened).set_exception(error)
+        if not self.opened.done():
+            self.opened.set_exception(_closed())
         if not self.ended.done():
             self.ended.set_result(None)
 
     async def _serve(self, resource: AbstractAsyncContextManager[Any]) -> None:
         self._token.set_result(trio.lowlevel.current_trio_token())
+        with self._opening:
+            await self._keep_open(resource)
+
+    async def _keep_open(self, resource: AbstractAsyncContextManager[Any]) -> None:
         async with resource as value, open_unwrapping_nursery() as nursery:
             self._nursery = nursery
             self.opened.set_result(value)

@@ -20,6 +20,16 @@ def addresses_of(services: Iterable[ServiceSpec]) -> Mapping[str, str]:
     }
 
 
+def published_address(spec: ServiceSpec, number: int | None, protocol: str = "tcp") -> str:
+    """Where the port that the service listens on is reached from this machine; None means its first. "" if nowhere."""
+    for port in spec.endpoint_spec.ports:
+        if port.protocol == protocol and number in (None, port.target_port or port.published_port):
+            host = f"[{port.address}]" if ":" in port.address else port.address or LOOPBACK
+            return f"{host}:{port.published_port}"
+    own = slot_ports(spec) if protocol == "tcp" else []
+    return next((f"{LOOPBACK}:{port}" for port in own if number in (None, port)), "")
+
+
 def slot_port(spec: TaskSpec, slot: int) -> int:
     """The `PORT` that a process gets from its slot, as a Procfile's do; 0 if it gets none that way."""
     text = next((entry[len("PORT=") :] for entry in spec.container_spec.env if entry.startswith("PORT=")), "")

@@ -93,8 +93,9 @@ class ClusterFile:
     service_profiles: frozenset[str] = frozenset()  # all that its services have
     tables: Mapping[str, Any] = attrs.field(default={}, eq=False, repr=False)  # what all this was read from
     notes: tuple[str, ...] = ()
-    compose_project: str = ""  # these two as in `Manifest`
+    compose_project: str = ""  # these three as in `Manifest`
     uses_compose_volumes: bool = False
+    base_directory: str = ".."
 
     @property
     def managers(self) -> tuple[NodeDefinition, ...]:

@@ -173,9 +173,11 @@ async def test_orders_to_the_host(world, cluster):
         ShutDown(),
     ]
     assert len((await cluster.host.report()).nodes) == 6
-    world.host_refuses = "n9 is no node"
-    with pytest.raises(Refused, match="n9 is no node"):
+    with pytest.raises(Refused, match="no such node, task or service: n9"):
         await cluster.host.power("n9", "kill")
+    world.host_refuses = "n1 is not paused"
+    with pytest.raises(Refused, match="n1 is not paused"):
+        await cluster.host.power("n1", "resume")
 
 
 async def test_a_host_that_came_back_elsewhere_is_found(world, cluster):

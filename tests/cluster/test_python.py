@@ -172,6 +172,12 @@ with swarmtui.connect() as cluster, cluster.kv.lock("a", timeout_s=1) as fence:
     cluster.kv.put(1, "b")  # type: ignore[arg-type]
     cluster.kw  # type: ignore[attr-defined]
 
+with swarmtui.start("compose.yaml") as cluster:
+    assert_type(cluster.services.address("web"), str)
+    cluster.host.power("leader", "kill")
+    cluster.host.power("leader", "kil")  # type: ignore[arg-type]
+    cluster.tasks.signal("web", "restart")  # type: ignore[arg-type]
+
 async def main() -> None:
     async with swarmtui.connect() as cluster:
         assert_type(await cluster.kv.put("a", "b"), int)

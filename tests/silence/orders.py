@@ -131,6 +131,7 @@ def calls(cluster: Cluster, names: Names) -> Iterator[tuple[str, _Call]]:
     samples: dict[str, Any] = {
         "node": names.worker,
         "service": names.service,
+        "services": names.service,
         "task": f"{names.service}.1",
         "key": "key",
         "value": b"value",

@@ -224,7 +224,7 @@ class ThisMachine:
         return connect_to(directory, prefers_socket=True)
 
     async def accepts(self, port: int) -> bool:
-        from swarmtui.commands.machine.silent_tasks import accepts
+        from swarmtui.client.silent_tasks import accepts
 
         return await accepts(port)
 

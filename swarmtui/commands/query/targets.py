@@ -13,12 +13,15 @@ from swarmtui.client.targets import NodeTarget as NodeTarget
 from swarmtui.client.targets import ServiceTarget as ServiceTarget
 from swarmtui.client.targets import Target as Target
 from swarmtui.client.targets import TaskTarget as TaskTarget
+from swarmtui.client.targets import current_tasks as current_tasks
+from swarmtui.client.targets import has_process as has_process
+from swarmtui.client.targets import live_task as live_task
+from swarmtui.client.targets import live_tasks as live_tasks
 from swarmtui.client.targets import node_names as node_names
+from swarmtui.client.targets import tasks_of as tasks_of
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.objects.counting import down_nodes
-from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.records import Node, Service
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
 
@@ -78,50 +81,6 @@ def find_node(word: str, nodes: Sequence[Node]) -> Node:
     if len(matches) > 1:
         raise AmbiguousTarget(f"node {word} is ambiguous ({len(matches)} matches found); use a longer ID prefix")
     return matches[0]
-
-
-def current_tasks(view: View, service: Service) -> list[Task]:
-    """The tasks of a service that are to run now, in the order of their slots."""
-    tasks = [
-        task
-        for task in view.tasks
-        if task.service_id == service.id
-        and task.desired_state <= TaskState.RUNNING
-        and not task.status.state.is_terminal
-    ]
-    return sorted(tasks, key=lambda task: (task.slot, task.node_id, task.spec_version))
-
-
-def tasks_of(view: View, target: Target) -> list[Task]:
-    """All tasks of a service, a node or a slot, including those that have ended; or the one task that an id names."""
-    if isinstance(target, ServiceTarget):
-        return [task for task in view.tasks if task.service_id == target.id]
-    if isinstance(target, NodeTarget):
-        return [task for task in view.tasks if task.node_id == target.id]
-    if not target.is_slot:
-        return [target.task]
-    return [task for task in view.tasks if task.service_id == target.task.service_id and task.name == target.task.name]
-
-
-def has_process(task: Task) -> bool:
-    """It runs, be it healthy yet or not."""
-    return TaskState.STARTING <= task.status.state <= TaskState.RUNNING
-
-
-def live_tasks(view: View, target: ServiceTarget | TaskTarget) -> list[Task]:
-    """The target's tasks that have a process: first the current ones, then those that are still stopping."""
-    down = down_nodes(view.nodes)
-    live = [
-        task
-        for task in tasks_of(view, target)
-        if has_process(task) and (task.desired_state <= TaskState.RUNNING or task.node_id not in down)
-    ]
-    return sorted(live, key=lambda task: (task.desired_state, task.slot, task.node_id, task.spec_version))
-
-
-def live_task(view: View, target: TaskTarget) -> Task:
-    """The task itself, unless it has no process while an earlier task of the slot that was named is still stopping."""
-    return target.task if has_process(target.task) else next(iter(live_tasks(view, target)), target.task)
 
 
 def _hint(word: str, names: Iterable[str]) -> str:

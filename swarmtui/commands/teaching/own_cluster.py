@@ -1,17 +1,9 @@
-"""Creates a temporary cluster for a lesson and deletes it afterwards.
-
-Its directory is locked while the lesson runs. One that nobody has locked is left of a lesson that was killed, and the next
-lesson clears it away.
-"""
+"""Creates a temporary cluster for a lesson and deletes it afterwards."""
 
 from __future__ import annotations
 
-import fcntl
-import os
-import shutil
-import tempfile
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 
 import attrs
@@ -23,9 +15,8 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Item
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
-from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.teaching.player import Player
-from swarmtui.datadir.output_directory import remove_output
+from swarmtui.commands.temporary.directory import temporary_directory
 from swarmtui.datadir.user_state import state_directory
 from swarmtui.lessons.figures import Condition
 from swarmtui.lessons.lesson import Lesson, Step
@@ -48,31 +39,11 @@ def with_check_timings(file: ClusterFile) -> ClusterFile:
 @contextmanager
 def own_cluster(context: Context, lesson: Lesson, player: Player) -> Iterator[Path]:
     """Its `.swarmtui/`, once the first manager leads, the services run and the lesson's setup is done."""
-    context, root = attrs.evolve(context, out=_Quiet()), state_directory() / "lessons"
-    with ExitStack() as stack:
-        try:
-            root.mkdir(parents=True, exist_ok=True)
-            base = Path(tempfile.mkdtemp(dir=root, prefix=""))
-        except OSError as error:
-            raise CommandFailed(f"cannot create the lesson's cluster in {root}: {error.strerror}") from None
-        stack.enter_context(_locked(base))
-        stack.callback(trio.run, _delete, context, base)
-        for left in list(root.glob(f"*/{CLUSTER_DIRECTORY}")):
-            with suppress(OSError, CommandFailed), _locked(left.parent):
-                trio.run(_delete, context, left.parent)
+    context = attrs.evolve(context, out=_Quiet())
+    with temporary_directory(context, state_directory() / "lessons") as base:
         context.machine.create(lesson.cluster, base, ())
         trio.run(_start, context, base / CLUSTER_DIRECTORY, lesson, player)
         yield base / CLUSTER_DIRECTORY
-
-
-@contextmanager
-def _locked(directory: Path) -> Iterator[None]:
-    descriptor = os.open(directory / "lesson.lock", os.O_RDWR | os.O_CREAT, 0o600)
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        yield
-    finally:
-        os.close(descriptor)
 
 
 async def _start(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
@@ -92,14 +63,3 @@ async def _start(context: Context, directory: Path, lesson: Lesson, player: Play
             Step(run=(f"raft transfer {first}",), until=(Condition("leader", "==", first), *running)), cluster
         )
         await player.play(lesson.setup, cluster)
-
-
-async def _delete(context: Context, base: Path) -> None:
-    directory = base / CLUSTER_DIRECTORY
-    if directory.exists():
-        if await context.machine.wake_host(directory):
-            await shut_down(context, directory, "the lesson's cluster")
-        else:
-            await context.machine.end_leftovers(directory)
-    remove_output(directory)
-    shutil.rmtree(base, ignore_errors=True)

@@ -48,7 +48,7 @@ async def bring_up(context: Context, options: UpOptions) -> None:
     elif context.place.has_screen and not (options.detach or options.wait or options.watch):
         await _up_with_console(context, deployment)
     else:
-        await _up_detached(context, deployment)
+        await up_detached(context, deployment)
 
 
 async def _up_in_foreground(context: Context, deployment: Deployment) -> None:
@@ -76,7 +76,7 @@ async def _up_with_console(context: Context, deployment: Deployment) -> None:
     context.follow_up = OpenConsole(directory, rest_of_up=RestOfUp(context, deployment.options.project_words, steps))
 
 
-async def _up_detached(context: Context, deployment: Deployment) -> None:
+async def up_detached(context: Context, deployment: Deployment) -> None:
     await _start(context, deployment)
     async with context.machine.connect(deployment.plan.directory) as cluster:
         connected = attrs.evolve(context, found=cluster)

@@ -32,6 +32,11 @@ from swarmtui.project.cluster_file import ClusterFile
 async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
     plan = _scaled(plan_with_chosen_files(context, options), options)
     refuse_second_project(context, options, plan)
+    return await prepare_plan(context, options, plan)
+
+
+async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> UpPlan:
+    """Checks a project that has been read, and provides its images."""
     existing = context.machine.manifest(plan.directory) if plan.is_there else None
     file = with_timing(plan.file, options.timing, existing)
     running = is_running(context, plan)

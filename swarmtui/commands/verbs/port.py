@@ -8,20 +8,15 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.listings import local_port_words
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
-from swarmtui.objects.addresses import LOOPBACK, slot_ports
+from swarmtui.objects.addresses import published_address
 from swarmtui.objects.notations import parse_count
 
 
 async def run_port(context: Context, arguments: Arguments) -> None:
     service = find_service(arguments.text("service"), (await fetch(context, "service")).services)
     number, protocol = arguments.get("port"), arguments.text("protocol")
-    for port in service.spec.endpoint_spec.ports:
-        if (port.target_port or port.published_port, port.protocol) == (number, protocol):
-            host = f"[{port.address}]" if ":" in port.address else port.address or LOOPBACK
-            context.out.show(Line(f"{host}:{port.published_port}", "Address"))
-            return
-    if protocol == "tcp" and number in slot_ports(service.spec):
-        context.out.show(Line(f"{LOOPBACK}:{number}", "Address"))
+    if address := published_address(service.spec, number, protocol):
+        context.out.show(Line(address, "Address"))
         return
     hint = f"its ports: {ports}" if (ports := local_port_words(service.spec)) else "it has no ports"
     raise CommandFailed(f"{service.name} does not publish port {number}/{protocol}; {hint}")

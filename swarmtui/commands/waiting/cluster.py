@@ -17,6 +17,7 @@ from typing import TypeVar
 import attrs
 import trio
 
+from swarmtui.client.silent_tasks import LISTEN_PATIENCE_S, silent_tasks
 from swarmtui.client.status import ClusterStatus, NodeStatus
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
@@ -24,7 +25,6 @@ from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.errors import TryLater, exit_code_of
 from swarmtui.commands.framework.output import Note, ProgressLine
 from swarmtui.commands.framework.slot_progress import SlotMark
-from swarmtui.commands.machine.silent_tasks import silent_tasks
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
 from swarmtui.commands.query.convergence import Convergence, convergence_of
@@ -56,7 +56,6 @@ from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power
 T = TypeVar("T")
 
 PORT_PATIENCE_S = 1.5  # for a port that cannot be had: who has it may be about to go, and the host tries every second
-LISTEN_PATIENCE_S = 10.0  # for a program to listen on its port
 START_S = 5.0  # a node that has run for less may not be ready for that reason alone
 IN_USE = "already in use"  # as programs end that cannot have their port
 CALM_S = 10.0  # without another end, and what crashed before `up` is taken for mended

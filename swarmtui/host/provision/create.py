@@ -294,6 +294,7 @@ def _manifest(definition: ClusterFile, layout: Layout, files: Sequence[str]) -> 
         task_ports=definition.task_ports,
         cluster_file=next(iter(files), ""),
         later_files=tuple(files[1:]),
+        base_directory=definition.base_directory,
         home=str(layout.directory),
         compose_project=definition.compose_project,
         uses_compose_volumes=definition.uses_compose_volumes,

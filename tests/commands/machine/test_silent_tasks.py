@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 import trio
 
+from swarmtui.client.silent_tasks import accepts, silent_tasks
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.machine.silent_tasks import accepts, silent_tasks
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode, TaskState

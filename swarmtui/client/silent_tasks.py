@@ -15,7 +15,9 @@ from swarmtui.objects.fixed_ports import is_own
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util import loopback
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
+LISTEN_PATIENCE_S = 10.0  # for a program to listen on its port
 CONNECT_LIMIT_S = 1.0
 HANG_UP_S = 0.05
 ASKED_MAX = 100  # tasks; so many say enough
@@ -50,7 +52,7 @@ async def silent_tasks(
         if await accepts(port):
             answering.add(task.id)
 
-    async with trio.open_nursery() as nursery:
+    async with open_unwrapping_nursery() as nursery:
         for silent, ports in asked:
             for port in ports:
                 nursery.start_soon(ask, silent.task, port)

@@ -1,0 +1,58 @@
+"""What `cluster.host.power` does to a service or a task: the same as the commands, without waiting for new tasks."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import get_args
+
+from swarmtui.client.changes import change_service
+from swarmtui.client.errors import Refused
+from swarmtui.client.replicated_state import ReplicatedState
+from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_tasks, has_process
+from swarmtui.client.tasks import signal_target
+from swarmtui.objects.matching import revived
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import Phase, phase_of, started, stopped
+from swarmtui.wire.host_calls import PowerAction
+
+
+async def switch(state: ReplicatedState, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction) -> None:
+    """Raises ClientError."""
+    match target, action:
+        case ServiceTarget(service), "stop":
+            await change_service(state, service, stopped)
+        case ServiceTarget(service), "start" if not service.stopped and current_tasks(names, service):
+            await _start_ended(state, service)
+        case ServiceTarget(service), "start" | "restart":
+            if not service.restarted and phase_of(service) in (Phase.PAUSED, Phase.ROLLBACK_PAUSED):
+                raise Refused("update", f"the update of {service.name} is paused; roll it back or resume it first")
+            await change_service(state, service, started)
+        case TaskTarget(task), "start":
+            if not has_process(task):
+                raise Refused("task", f"{target.name} is not running; start its service, {task.service_name}")
+        case TaskTarget() as one, "restart":
+            await _restart_task(state, names, one)
+        case _, ("kill" | "stop" | "pause" | "resume") as signal:
+            await signal_target(state, names, target, signal)
+        case _:
+            raise Refused("invalid", f"unknown action {action!r}: expected one of {', '.join(get_args(PowerAction))}")
+
+
+async def _restart_task(state: ReplicatedState, names: Names, target: TaskTarget) -> None:
+    service = next((one for one in names.services if one.id == target.task.service_id), None)
+    if service is not None and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK):
+        # The update would count the exit as a failure.
+        raise Refused("update", f"{service.name} is being updated; wait for that, or restart the whole service")
+    await signal_target(state, names, target, "stop")
+    if service is not None:
+        await _start_ended(state, service)
+
+
+async def _start_ended(state: ReplicatedState, service: Service) -> None:
+    """Gives a new task to each slot that the restart policy has left empty."""
+    records = (await state.records(Task.TABLE, service_id=service.id)).records
+    tasks = [one for one in records if isinstance(one, Task)]
+    filled = {task.name for task in tasks if task.desired_state <= TaskState.RUNNING}
+    if not service.is_job and any(task.name not in filled for task in tasks):
+        await change_service(state, service, partial(revived, own=tasks))

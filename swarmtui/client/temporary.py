@@ -1,0 +1,126 @@
+"""`start`: runs a project on a temporary cluster and connects to it.
+
+A separate process, `swarmtui.commands.temporary`, creates and owns the cluster, so that it is removed even if the caller is
+killed. That process gets a `StartRequest` as its argument and prints a `StartReply` as one line of JSON. When its standard
+input has a byte or is closed, it removes the cluster and exits. If the removal fails, it prints a second reply.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.client.arguments import as_names, as_text
+from swarmtui.client.cluster import Cluster, connect_to
+from swarmtui.client.connection import Connection
+from swarmtui.client.errors import ClientError, StartFailed
+from swarmtui.objects.codec import encode_json
+from swarmtui.program import command
+
+OWNER_MODULE = "swarmtui.commands.temporary"
+
+
+@attrs.frozen(kw_only=True)
+class StartRequest:
+    """The arguments of `start`."""
+
+    files: tuple[str, ...] = ()
+    services: tuple[str, ...] = ()
+    profiles: tuple[str, ...] = ()
+    managers: int | None = None
+    workers: int | None = None
+    free_ports: bool = True
+    allow_volumes: tuple[str, ...] = ()
+    timeout_s: float | None = None
+
+
+@attrs.frozen(kw_only=True)
+class StartReply:
+    """The `.swarmtui/` of the healthy cluster, or an error."""
+
+    directory: str = ""
+    error: str = ""
+
+
+def start(
+    *files: Path | str,
+    services: Sequence[str] = (),
+    profiles: Sequence[str] = (),
+    environment: Mapping[str, str] | None = None,
+    managers: int | None = None,
+    workers: int | None = None,
+    free_ports: bool = True,
+    allow_volumes: Sequence[str] = (),
+    timeout_s: float | None = None,
+) -> Connection:
+    """Run a project on a temporary cluster, wait until it is healthy, and connect to it. Leaving the `with` or `async
+    with` block removes the cluster and its volumes. Raises StartFailed.
+
+    `files`, `services`, `profiles`, `managers`, `workers` and `timeout_s` are as for `swarmtui up`. `environment` is
+    added to this process's variables. `free_ports` replaces the published ports with free ones. `allow_volumes` names
+    the `external` or explicitly named volumes that the cluster may share with others."""
+    request = StartRequest(
+        files=tuple(os.fspath(file) for file in files),
+        services=as_names("services", services),
+        profiles=as_names("profiles", profiles),
+        managers=managers,
+        workers=workers,
+        free_ports=free_ports,
+        allow_volumes=as_names("allow_volumes", allow_volumes),
+        timeout_s=timeout_s,
+    )
+    if timeout_s is not None and not timeout_s > 0:
+        raise ValueError(f"timeout_s must be positive, not {timeout_s}")
+    added = {key: as_text(f"the value of {key}", value) for key, value in (environment or {}).items()}
+    return Connection(_temporary_cluster(request, Path.cwd(), {**os.environ, **added}))
+
+
+@asynccontextmanager
+async def _temporary_cluster(request: StartRequest, cwd: Path, environment: dict[str, str]) -> AsyncIterator[Cluster]:
+    owner = await trio.lowlevel.open_process(
+        command(OWNER_MODULE, encode_json(request)),
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        cwd=cwd,
+        env=environment,
+        start_new_session=True,  # Ctrl-C and a closed terminal must not interrupt it
+    )
+    try:
+        reply = await _read_reply(owner)
+        if reply.error:
+            raise StartFailed(reply.error)
+        async with connect_to(Path(reply.directory)) as cluster:
+            yield cluster
+    finally:
+        with trio.CancelScope(shield=True):
+            error = await _release(owner)
+    if error:  # an exception of the block takes precedence
+        raise ClientError(f"the temporary cluster was not removed, and the next start will try again: {error}")
+
+
+async def _read_reply(owner: trio.Process) -> StartReply:
+    assert owner.stdout is not None
+    line = b""
+    while not line.endswith(b"\n"):
+        if not (data := await owner.stdout.receive_some()):
+            return StartReply(error=f"{OWNER_MODULE} exited with code {await owner.wait()}")
+        line += data
+    return StartReply(**json.loads(line.splitlines()[0]))
+
+
+async def _release(owner: trio.Process) -> str:
+    """Waits until the cluster is removed. Returns the error, if any."""
+    assert owner.stdin is not None
+    assert owner.stdout is not None
+    async with owner.stdin, owner.stdout:
+        with suppress(trio.BrokenResourceError):
+            await owner.stdin.send_all(b"\n")  # closing is not enough if the caller has forked
+        reply = await _read_reply(owner)
+        return reply.error if await owner.wait() else ""

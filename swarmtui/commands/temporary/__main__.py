@@ -1,0 +1,73 @@
+"""The process that owns the cluster of one `swarmtui.start`. `client.temporary` starts it and describes the protocol."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import sys
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.client.errors import ClientError
+from swarmtui.client.temporary import StartReply, StartRequest
+from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.machine.machine import ThisMachine
+from swarmtui.commands.temporary.directory import temporary_directory
+from swarmtui.commands.temporary.ports import Reservations, open_reservations
+from swarmtui.commands.temporary.project import start_project
+from swarmtui.datadir.user_state import state_directory
+from swarmtui.objects.codec import decode_json
+from swarmtui.util.exception_groups import open_unwrapping_nursery
+
+Reply = Callable[[StartReply], None]
+
+
+def main() -> None:
+    request = decode_json(sys.argv[1], StartRequest)
+    reply = partial(_reply, os.dup(sys.stdout.fileno()))
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # what a build prints is no reply
+    signal.signal(signal.SIGTERM, lambda *_: None)  # it must not interrupt the removal
+    context = Context(out=Recorder(), place=Place(None, Path.cwd(), os.environ), machine=ThisMachine())
+    root = state_directory() / "temporary"
+    try:
+        with open_reservations(root) as reservations, temporary_directory(context, root) as base:
+            trio.run(_until_released, partial(_keep_cluster, context, request, base, reservations, reply))
+    except (CommandFailed, ClientError) as error:
+        reply(StartReply(error=str(error)))
+        sys.exit(1)
+
+
+def _reply(descriptor: int, reply: StartReply) -> None:
+    with suppress(BrokenPipeError), open(descriptor, "wb", closefd=False) as pipe:  # the caller may have been killed
+        pipe.write(json.dumps(attrs.asdict(reply)).encode() + b"\n")
+
+
+async def _keep_cluster(
+    context: Context, request: StartRequest, base: Path, reservations: Reservations, reply: Reply
+) -> None:
+    reply(StartReply(directory=str(await start_project(context, request, base, reservations))))
+    await trio.sleep_forever()
+
+
+async def _until_released(work: Callable[[], Awaitable[None]]) -> None:
+    async def cancel_after(wait: Callable[[], Awaitable[object]]) -> None:
+        await wait()
+        nursery.cancel_scope.cancel()
+
+    with trio.open_signal_receiver(signal.SIGTERM) as signals:
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(cancel_after, partial(anext, signals))
+            nursery.start_soon(cancel_after, partial(trio.lowlevel.wait_readable, sys.stdin))
+            await work()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,74 @@
+"""Creates the directory of a temporary cluster, and deletes it with its processes, containers and volumes.
+
+The directory is locked while it is in use. One that is not locked was left by a program that was killed, and the next
+temporary cluster removes it.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import shutil
+import tempfile
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+
+import trio
+
+from swarmtui.client.discovery import holds_cluster
+from swarmtui.client.errors import ClientError
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
+from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.datadir.output_directory import remove_output
+from swarmtui.engine.volume_engines import volume_engines
+
+LOCK_NAME = "lesson.lock"  # 0.6.0 locks its lessons under this name, and may be running one
+
+
+@contextmanager
+def temporary_directory(context: Context, root: Path) -> Iterator[Path]:
+    """Yields a new directory below `root` to create a cluster in. Raises CommandFailed."""
+    with ExitStack() as stack:
+        try:
+            root.mkdir(mode=0o700, parents=True, exist_ok=True)
+            base = Path(tempfile.mkdtemp(dir=root, prefix="")).resolve()
+            stack.enter_context(_locked(base))
+        except OSError as error:
+            raise CommandFailed(f"cannot create a temporary cluster in {root}: {error.strerror}") from None
+        stack.callback(trio.run, _delete, context, base)
+        # A directory without a cluster may be a new one that is about to be locked.
+        for left in list(root.glob(f"*/{CLUSTER_DIRECTORY}")):
+            with suppress(OSError, CommandFailed, ClientError), _locked(left.parent):
+                trio.run(_delete, context, left.parent)
+        yield base
+
+
+@contextmanager
+def _locked(directory: Path) -> Iterator[None]:
+    descriptor = os.open(directory / LOCK_NAME, os.O_RDWR | os.O_CREAT, 0o600)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        yield
+    finally:
+        os.close(descriptor)
+
+
+async def _delete(context: Context, base: Path) -> None:
+    """If a step fails, the directory stays, so that the next temporary cluster tries again."""
+    directory = base / CLUSTER_DIRECTORY
+    if holds_cluster(directory):
+        manifest = context.machine.manifest(directory)
+        if await context.machine.wake_host(directory):
+            await shut_down(context, directory, manifest.name)
+        else:
+            await context.machine.end_leftovers(directory)
+        if volume_engines(directory):
+            from swarmtui.commands.deploy.volumes import delete_container_volumes  # loads an HTTP client
+
+            await delete_container_volumes(context, directory, manifest)
+    remove_output(directory)
+    shutil.rmtree(base, ignore_errors=True)
+    context.machine.clusters()  # forgets those whose directory is gone

@@ -1,0 +1,68 @@
+"""Changes a project so that a temporary cluster shares no name, volume or network with the project's other clusters. Pure.
+
+Bind mounts, external networks and images stay shared.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.objects.compose_containers import NAME_LABEL
+from swarmtui.objects.networks import NetworkAttachment
+from swarmtui.objects.specs import NAME_LENGTH_MAX, ContainerSpec, ServiceSpec
+from swarmtui.project.cluster_file import ClusterFile
+
+NAME_SUFFIX = "-test"  # so that --cluster NAME still selects the development cluster
+
+
+def isolated(file: ClusterFile, project: Path, allowed_volumes: Collection[str]) -> ClusterFile:
+    """`project` is the directory of the file. Raises CommandFailed for a volume that other clusters would share."""
+    _refuse_shared_volumes(file, allowed_volumes)
+    services = {
+        name: with_container(spec, _without_names(spec.task_template.container_spec))
+        for name, spec in file.services.items()
+    }
+    return attrs.evolve(
+        file,
+        name=file.name[: NAME_LENGTH_MAX - len(NAME_SUFFIX)] + NAME_SUFFIX,
+        services=services,
+        compose_project="",  # without it, the engine's objects are named after the cluster's ID
+        base_directory=str(project),
+    )
+
+
+def with_container(spec: ServiceSpec, container: ContainerSpec) -> ServiceSpec:
+    return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, container_spec=container))
+
+
+def _refuse_shared_volumes(file: ClusterFile, allowed: Collection[str]) -> None:
+    """A process's volumes are always directories of its own cluster."""
+    shared = {
+        mount.source
+        for spec in file.services.values()
+        if spec.task_template.is_container
+        for mount in spec.task_template.container_spec.mounts
+        if mount.external
+    }
+    if refused := sorted(shared.difference(allowed)):
+        raise CommandFailed(
+            f"a test could change the data in volumes that are `external` or have a `name`: {', '.join(refused)}; "
+            f"remove that key, or share them with allow_volumes={sorted(shared)!r}"
+        )
+
+
+def _without_names(container: ContainerSpec) -> ContainerSpec:
+    """Other containers still reach it by its `container_name`, which is also an alias."""
+    labels = {key: value for key, value in container.labels.items() if key != NAME_LABEL}
+    return attrs.evolve(container, labels=labels, networks=tuple(map(_on_own_network, container.networks)))
+
+
+def _on_own_network(attachment: NetworkAttachment) -> NetworkAttachment:
+    """On a network with a fixed name, a service's name would also resolve to the other clusters' containers."""
+    if attachment.network.external:
+        return attachment
+    return attrs.evolve(attachment, network=attrs.evolve(attachment.network, name=""))

@@ -1,0 +1,182 @@
+"""Gives a temporary cluster ports that no other cluster uses.
+
+A published port is replaced by a free one. Addresses in the project that lead to the old port are changed with it: otherwise a
+service under test would connect to the development cluster. A port that a program itself listens on cannot be replaced.
+
+Temporary clusters reserve their ports, because a port that is free now is only bound a moment later.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import re
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+from typing import IO
+
+import attrs
+import trio
+
+from swarmtui.agent.task.ports import is_free
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.temporary.isolation import with_container
+from swarmtui.host.provision.create import CreationFailed, free_port
+from swarmtui.objects.addresses import LOOPBACK, slot_ports
+from swarmtui.objects.fixed_ports import taken_by_program
+from swarmtui.objects.health import Kind
+from swarmtui.objects.specs import EPHEMERAL_PORTS, EndpointSpec, PortConfig, ServiceSpec
+from swarmtui.project.cluster_file import ClusterFile
+
+LOCK_NAME = "ports.lock"
+RETRY_S = 0.1
+LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]")
+ENGINE_HOSTS = ("host.docker.internal", "host.containers.internal")
+_ADDRESS = re.compile(r"(?<![\w.-])(\[::1\]|[\w.-]+):(\d+)(?!\w)")
+
+Take = Callable[[int], int]
+"""Reserves this many consecutive free ports, and returns the first."""
+
+
+@attrs.frozen
+class _Move:
+    """A port that was replaced, and the service that it belongs to."""
+
+    service: ServiceSpec
+    old: int
+    new: int
+
+
+class Reservations:
+    """Each port is a locked byte of one file. The locks end with this process, however it ends."""
+
+    def __init__(self, file: IO[bytes]) -> None:
+        self._file = file
+        self._own: set[int] = set()
+
+    def take(self, count: int) -> int:
+        """Implements `Take`. Raises CommandFailed."""
+        try:
+            return free_port(lambda first: not all(is_free(n) and self._lock(n) for n in range(first, first + count)))
+        except CreationFailed as error:
+            raise CommandFailed(str(error)) from None
+
+    async def wait_for(self, port: int, deadline: float) -> bool:
+        """Reserves this port once no other temporary cluster has it. `deadline` is on the monotonic clock."""
+        while not self._lock(port):
+            if time.monotonic() >= deadline:
+                return False
+            await trio.sleep(RETRY_S)
+        return True
+
+    def _lock(self, port: int) -> bool:
+        if port in self._own:
+            return False
+        try:
+            fcntl.lockf(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
+        except (BlockingIOError, PermissionError):
+            return False
+        self._own.add(port)
+        return True
+
+
+@contextmanager
+def open_reservations(directory: Path) -> Iterator[Reservations]:
+    """Raises CommandFailed."""
+    try:
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        file = (directory / LOCK_NAME).open("ab")
+    except OSError as error:
+        raise CommandFailed(f"cannot create a temporary cluster in {directory}: {error.strerror}") from None
+    with file:
+        yield Reservations(file)
+
+
+def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
+    """The ports that the cluster needs as they are written, each with its service."""
+    fixed: dict[int, str] = {}
+    for name, spec in file.services.items():
+        ports = spec.endpoint_spec.ports
+        numbers = [taken_by_program(port) for port in ports]
+        numbers += [port.published_port for port in ports if not _is_replaced(port, free_ports)]
+        numbers += [] if free_ports and not ports else slot_ports(spec)
+        fixed |= dict.fromkeys(filter(None, numbers), name)
+    return fixed
+
+
+def with_own_ports(file: ClusterFile, take: Take, inherited: Mapping[str, str], *, free_ports: bool) -> ClusterFile:
+    """Pure but for `take`. `inherited` are the variables that processes get from the shell and `.env`."""
+    services, moves = {}, list[_Move]()
+    for name, spec in file.services.items():
+        services[name], moved = _with_new_ports(spec, take, free_ports)
+        moves += moved
+    return attrs.evolve(
+        file,
+        services={name: _with_new_addresses(spec, moves, inherited) for name, spec in services.items()},
+        nodes=tuple(attrs.evolve(node, address=f"{LOOPBACK}:{take(1)}") for node in file.nodes),
+    )
+
+
+def _is_replaced(port: PortConfig, free_ports: bool) -> bool:
+    return bool(port.published_range) or (free_ports and taken_by_program(port) != port.published_port)
+
+
+def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[ServiceSpec, list[_Move]]:
+    if free_ports and not spec.endpoint_spec.ports and (old := slot_ports(spec)):  # a line of a Procfile
+        first, container = take(len(old)), spec.task_template.container_spec
+        variable = f"PORT={{{{add {first - 1} .Task.Slot}}}}"
+        env = tuple(variable if entry.startswith("PORT=") else entry for entry in container.env)
+        moves = [_Move(spec, port, first + slot) for slot, port in enumerate(old)]
+        return with_container(spec, attrs.evolve(container, env=env)), moves
+    ports, moves = [], []
+    for port in spec.endpoint_spec.ports:
+        if _is_replaced(port, free_ports):
+            ports.append(attrs.evolve(port, published_port=take(1), published_range=()))
+            if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS:  # else no address can name it
+                moves.append(_Move(spec, port.published_port, ports[-1].published_port))
+        else:
+            ports.append(port)
+    return attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports))), moves
+
+
+def _with_new_addresses(spec: ServiceSpec, moves: list[_Move], inherited: Mapping[str, str]) -> ServiceSpec:
+    container = spec.task_template.container_spec
+    new_ports = {(host, move.old): move.new for move in moves for host in _hosts_of(move.service, spec)}
+
+    changed = partial(_with_ports_replaced, new_ports)
+    variables = () if spec.task_template.is_container else (f"{key}={value}" for key, value in inherited.items())
+    if (check := container.healthcheck) is not None:
+        check = attrs.evolve(check, test=_probe_at_new_port(spec, check.test, moves) or tuple(map(changed, check.test)))
+    container = attrs.evolve(
+        container,
+        args=tuple(map(changed, container.args)),
+        command=tuple(map(changed, container.command)),
+        env=tuple(map(changed, (*(entry for entry in variables if changed(entry) != entry), *container.env))),
+        healthcheck=check,
+    )
+    return with_container(spec, container)
+
+
+def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], text: str) -> str:
+    return _ADDRESS.sub(lambda found: f"{found[1]}:{new_ports.get((found[1], int(found[2])), found[2])}", text)
+
+
+def _probe_at_new_port(spec: ServiceSpec, test: tuple[str, ...], moves: list[_Move]) -> tuple[str, ...]:
+    """A `tcp` or `http` health check may name one of the service's published ports. Returns () for other checks."""
+    targets = {port.target_port for port in spec.endpoint_spec.ports}
+    own = {move.old: move.new for move in moves if move.service.name == spec.name and move.old not in targets}
+    match test:
+        case (Kind.TCP, port) if port.isdecimal():
+            return Kind.TCP, str(own.get(int(port), port))
+        case (Kind.HTTP, url):
+            return Kind.HTTP, _with_ports_replaced({(host, old): own[old] for host in LOCAL_HOSTS for old in own}, url)
+    return ()
+
+
+def _hosts_of(service: ServiceSpec, caller: ServiceSpec) -> tuple[str, ...]:
+    """The host names under which the caller reaches the service's published ports."""
+    if not caller.task_template.is_container or caller.task_template.container_spec.network_mode == "host":
+        return (*LOCAL_HOSTS, service.name)
+    return ENGINE_HOSTS if service.task_template.is_container else (*ENGINE_HOSTS, service.name)

@@ -1,0 +1,118 @@
+"""Starts a project on a temporary cluster, with the steps of `up -d`."""
+
+from __future__ import annotations
+
+import errno
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.client.errors import ClientError
+from swarmtui.client.health import has_failed, last_output
+from swarmtui.client.temporary import StartRequest
+from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
+from swarmtui.commands.deploy.plan import UpPlan, name_of
+from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
+from swarmtui.commands.framework.command import Context, ProjectOptions
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Failure, Note, Recorder
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.selection.files import NO_PROJECT
+from swarmtui.commands.selection.project import select
+from swarmtui.commands.selection.scopes import Scope
+from swarmtui.commands.selection.variables import dot_env
+from swarmtui.commands.temporary.isolation import isolated
+from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
+from swarmtui.commands.up.bring_up import up_detached
+from swarmtui.commands.up.create import create_deployment
+from swarmtui.commands.up.prepare import prepare_plan
+from swarmtui.objects.records import Task
+from swarmtui.objects.states import TaskState
+from swarmtui.platforms.ports import bind_error
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.util import loopback
+
+PORT_WAIT_S = 120.0  # for another test to finish with a fixed port, unless the caller gives a timeout
+
+
+async def start_project(context: Context, request: StartRequest, base: Path, reservations: Reservations) -> Path:
+    """Returns the cluster's `.swarmtui/`, in `base`, once it is healthy. Raises CommandFailed with all that is known."""
+    options = UpOptions(names=request.services, detach=True, quiet_build=True, wait_timeout=request.timeout_s)
+    plan = await _plan(context, request, base, reservations)
+    said = Recorder()
+    context = attrs.evolve(context, out=said)
+    try:
+        deployment = create_deployment(context, options, await prepare_plan(context, options, plan))
+        with trio.CancelScope(shield=True):  # a host that has not taken its lock yet could not be found and stopped
+            await context.machine.ensure_host(plan.directory, options.timeout_s)
+        await up_detached(context, deployment)
+    except (CommandFailed, ClientError) as error:
+        raise CommandFailed(await _describe_failure(context, plan, error, said)) from None
+    return plan.directory
+
+
+async def _plan(context: Context, request: StartRequest, base: Path, reservations: Reservations) -> UpPlan:
+    """Reads the project as if it had no cluster."""
+    place = context.place
+    paths = select(context, Scope.FILES, ProjectOptions(request.files)).files
+    if not paths:
+        raise CommandFailed(f"{NO_PROJECT}; pass its path to swarmtui.start")
+    project, choice = paths[0].parent, Choice(profiles=request.profiles, services=request.services)
+    file = read_project_files(
+        paths, choice, place.start, place.environment, name_of(project), request.managers, request.workers
+    )
+    file = isolated(file, project, request.allow_volumes)
+    refuse_port_conflicts(file.services)
+    await _reserve_fixed_ports(context, request, file, reservations)
+    inherited = _inherited_variables(file, project, place.environment)
+    return UpPlan(base, with_own_ports(file, reservations.take, inherited, free_ports=request.free_ports), paths)
+
+
+async def _reserve_fixed_ports(
+    context: Context, request: StartRequest, file: ClusterFile, reservations: Reservations
+) -> None:
+    """Tests that need the same port take turns. They reserve in ascending order, so no two wait for each other."""
+    deadline = time.monotonic() + (request.timeout_s or PORT_WAIT_S)
+    advice = 'stop it, or publish "PORT:auto", listen on $PORT and leave free_ports on'
+    for port, service in sorted(fixed_ports(file, free_ports=request.free_ports).items()):
+        if not await reservations.wait_for(port, deadline):
+            holder = "another temporary cluster"
+        elif bind_error(loopback.IPV4, port) == errno.EADDRINUSE:
+            holder = context.machine.holder_of(port) or "another program"
+        else:
+            continue
+        raise CommandFailed(f"{service} needs port {port}, which is taken by {holder}; {advice}")
+
+
+def _inherited_variables(file: ClusterFile, project: Path, shell: Mapping[str, str]) -> dict[str, str]:
+    """What processes get from the shell and `.env`. The sources of secrets are withheld from them."""
+    withheld = {source.variable for source in file.sources}
+    variables = {**shell, **dot_env(project, shell)[0]}
+    return {key: value for key, value in variables.items() if key not in withheld and not key.startswith("SWARMTUI_")}
+
+
+async def _describe_failure(context: Context, plan: UpPlan, error: Exception, said: Recorder) -> str:
+    failures = [item.text for item in said.items if isinstance(item, Failure)]
+    lines = [_without_advice(text) for text in (*failures, str(error)) if text]
+    lines += [f"note: {item.text}" for item in said.items if isinstance(item, Note)]
+    if plan.is_there:
+        with suppress(CommandFailed, ClientError):
+            async with context.machine.connect(plan.directory) as cluster:
+                lines += await last_output(cluster.tasks, _suspects(await cluster.tasks.list()))
+    return "\n".join(lines)
+
+
+def _suspects(tasks: Sequence[Task]) -> set[str]:
+    """The services that have failed, or else those that are still starting, or else all."""
+    failed = {task.service_name for task in tasks if has_failed(task)}
+    starting = {task.service_name for task in tasks if task.status.state is TaskState.STARTING}
+    return failed or starting or {task.service_name for task in tasks}
+
+
+def _without_advice(text: str) -> str:
+    """`up` ends a message with a command to run on the cluster, which is gone when the caller reads it."""
+    return text.partition("; see: swarmtui ")[0].partition(". The cluster is still running")[0]

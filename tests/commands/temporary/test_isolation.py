@@ -1,0 +1,147 @@
+"""What a temporary cluster changes in a project, so that it shares nothing with the development cluster."""
+
+import itertools
+from collections.abc import Mapping
+from pathlib import Path
+
+import pytest
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.temporary.isolation import isolated
+from swarmtui.commands.temporary.ports import fixed_ports, with_own_ports
+from swarmtui.objects.addresses import published_address
+from swarmtui.objects.specs import ContainerSpec
+from swarmtui.project.cluster_file import ClusterFile, parse_project
+from swarmtui.project.loader import FileText
+
+
+def read(text: str, name: str = "compose.yaml") -> ClusterFile:
+    return parse_project([FileText(name, text)], environment={}, name="shop")
+
+
+def moved(file: ClusterFile, inherited: Mapping[str, str] = {}, *, free_ports: bool = True) -> ClusterFile:
+    """The free ports are 100, 200 and so on."""
+    ports = itertools.count(100, 100)
+    return with_own_ports(file, lambda count: next(ports), inherited, free_ports=free_ports)
+
+
+def container(file: ClusterFile, service: str) -> ContainerSpec:
+    return file.services[service].task_template.container_spec
+
+
+def addresses(file: ClusterFile) -> dict[str, str]:
+    return {name: published_address(spec, None) for name, spec in file.services.items()}
+
+
+PORTS = """
+services:
+  balanced: {command: x, ports: ["8080:auto"]}
+  forwarded: {command: x, ports: ["8081:81"]}
+  direct: {command: x, ports: ["8082:8082"]}
+  any: {command: x, ports: ["0:auto"]}
+  db: {image: x, ports: ["0.0.0.0:5432:5432"]}
+"""
+
+
+def test_published_ports_are_replaced_except_those_that_a_program_listens_on() -> None:
+    assert addresses(moved(read(PORTS))) == {
+        "balanced": "127.0.0.1:100",
+        "forwarded": "127.0.0.1:200",
+        "direct": "127.0.0.1:8082",
+        "any": "127.0.0.1:300",
+        "db": "0.0.0.0:400",
+    }
+    assert fixed_ports(read(PORTS), free_ports=True) == {81: "forwarded", 8082: "direct"}
+
+
+def test_without_free_ports_only_the_ports_that_the_file_leaves_open_are_chosen() -> None:
+    assert addresses(moved(read(PORTS), free_ports=False)) == {**addresses(read(PORTS)), "any": "127.0.0.1:100"}
+    assert sorted(fixed_ports(read(PORTS), free_ports=False)) == [81, 5432, 8080, 8081, 8082]
+
+
+def test_the_fixed_address_of_a_node_is_replaced() -> None:
+    file = read('[nodes.n1]\nrole = "manager"\naddress = "127.0.0.1:7101"', "cluster.toml")
+    assert [node.address for node in moved(file, free_ports=False).nodes] == ["127.0.0.1:100"]
+
+
+def test_the_lines_of_a_procfile_get_free_ports() -> None:
+    file = read("web: serve\napi: serve --web localhost:5000\n", "Procfile")
+    assert addresses(moved(file)) == {"web": "127.0.0.1:100", "api": "127.0.0.1:200"}
+    assert "localhost:100" in " ".join(container(moved(file), "api").args)
+    assert fixed_ports(file, free_ports=True) == {}
+    assert fixed_ports(file, free_ports=False) == {5000: "web", 5100: "api"}
+
+
+def test_a_process_follows_a_replaced_port_in_its_command_and_variables() -> None:
+    file = read("""
+services:
+  db: {image: x, ports: ["5432:5432"]}
+  web:
+    command: [serve, "--db=127.0.0.1:5432,db:5432", "example.com:5432", "mydb:5432", "localhost:54321"]
+    environment: {OWN: "postgres://me:5432@localhost:5432/shop"}
+""")
+    web = container(moved(file, {"FROM_DOT_ENV": "[::1]:5432", "OWN": "localhost:5432", "OTHER": "5432"}), "web")
+    assert web.args == ("serve", "--db=127.0.0.1:100,db:100", "example.com:5432", "mydb:5432", "localhost:54321")
+    assert dict(entry.split("=") for entry in web.env) == {
+        "FROM_DOT_ENV": "[::1]:100",
+        "OWN": "postgres://me:5432@localhost:100/shop",
+    }
+
+
+def test_a_container_follows_only_the_ports_that_it_reaches_through_this_machine() -> None:
+    file = read("""
+services:
+  db: {image: x, ports: ["5432:5432"]}
+  api: {command: x, ports: ["8000:auto"]}
+  web: {image: x, command: ["db:5432", "localhost:5432", "host.docker.internal:5432", "api:8000"]}
+""")
+    web = container(moved(file, {"URL": "api:8000"}), "web")
+    assert web.args == ("db:5432", "localhost:5432", "host.docker.internal:100", "api:200")
+    assert web.env == ()
+
+
+@pytest.mark.parametrize(
+    ("service", "test"),
+    [
+        ("command: x, ports: ['8080:auto'], healthcheck: {tcp: 8080}", ("TCP", "100")),
+        (
+            "command: x, ports: ['8080:auto'], healthcheck: {test: 'get localhost:8080'}",
+            ("CMD-SHELL", "get localhost:100"),
+        ),
+        (
+            "image: x, ports: ['8080:80'], healthcheck: {http: 'http://localhost:8080/'}",
+            ("HTTP", "http://localhost:100/"),
+        ),
+        ("image: x, ports: ['80:80'], healthcheck: {tcp: 80}", ("TCP", "80")),
+        ("image: x, ports: ['80:80'], healthcheck: {test: 'get localhost:80'}", ("CMD-SHELL", "get localhost:80")),
+    ],
+)
+def test_a_health_check_follows_a_published_port(service: str, test: tuple[str, ...]) -> None:
+    check = container(moved(read(f"services: {{web: {{{service}}}}}")), "web").healthcheck
+    assert check is not None
+    assert check.test == test
+
+
+VOLUMES = """
+services:
+  db: {image: x, volumes: ["own:/own", "named:/named", "outside:/outside", "./here:/here"]}
+  process: {command: x, volumes: ["other:/other"]}
+volumes: {own: {}, named: {name: precious}, outside: {external: true}, other: {name: elsewhere}}
+"""
+
+
+def test_external_and_named_volumes_of_containers_must_each_be_allowed() -> None:
+    with pytest.raises(CommandFailed, match=r"allow_volumes=\['outside', 'precious'\]$"):
+        isolated(read(VOLUMES), Path("/shop"), ())
+    with pytest.raises(CommandFailed, match=r"`name`: precious; .*allow_volumes=\['outside', 'precious'\]$"):
+        isolated(read(VOLUMES), Path("/shop"), ["outside"])
+    assert isolated(read(VOLUMES), Path("/shop"), ["outside", "precious"]).services == read(VOLUMES).services
+
+
+def test_only_an_external_network_keeps_its_name() -> None:
+    file = read("""
+services: {db: {image: x, networks: [back, proxy]}}
+networks: {back: {name: backend}, proxy: {external: true}}
+""")
+    networks = container(isolated(file, Path("/shop"), ()), "db").networks
+    assert {one.network.key: one.network.name for one in networks} == {"back": "", "proxy": "proxy"}
