@@ -21,7 +21,7 @@ from swarmtui.console.model.row_filter import row_filter
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
 
-TIMELINE_BYTES_MAX = 16_000_000  # the process grows by about twice as much
+TIMELINE_BYTES_MAX = 12_000_000  # the process grows by two to three times as much
 CHUNK_WEIGHT = 2_000
 CHUNK_FOLD_S = 0.03  # a chunk ends early when it is this slow to fold: a jump has a tenth of a second
 WHOLE_AFTER_S = 5.0  # who has not answered by then is part of the picture as silent
@@ -98,9 +98,9 @@ class Timeline:
             chunk, self._fold_s = Chunk(self._model, moment, self._shift), 0.0
             self._chunks.append(chunk)
         chunk.add(moment, observation)
-        began = time.perf_counter()
+        began = time.thread_time()
         self._model.fold(observation, moment - chunk.shift)
-        self._fold_s += time.perf_counter() - began
+        self._fold_s += time.thread_time() - began
         if isinstance(observation, EventSeen):
             self._index(chunk, moment, observation.event)
         elif isinstance(observation, OpeningSeen) or (

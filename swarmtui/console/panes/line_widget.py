@@ -102,7 +102,7 @@ class LineWidget(Widget):
             strip = self._make_strip(self._lines[y], cursor, style).adjust_cell_length(
                 width, self._ground(cursor, style)
             )
-            if len(self._strips) > 500:
+            if len(self._strips) > 2 * self._drawn_size.height:  # enough for lines that scroll
                 self._strips.clear()
             if not cursor:
                 self._strips[key] = strip
