@@ -1,0 +1,174 @@
+"""Which container blocks which address as containers and cuts come and go. The engine is a dictionary; time is virtual."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Iterable
+from contextlib import asynccontextmanager
+
+import pytest
+import trio
+
+from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.engine.api import EngineRefused
+from swarmtui.host.faults import InvalidFault
+from swarmtui.host.network import container_cuts
+from swarmtui.host.network.container_cuts import LOOK_S, RETRY_S, ContainerCuts
+from swarmtui.host.network.containers import Address, Container
+from swarmtui.host.network.coverage import Coverage
+from swarmtui.objects.networks import NetworkAttachment, NetworkSpec
+from swarmtui.objects.records import Service
+from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
+from swarmtui.objects.states import Runtime
+from swarmtui.objects.traffic import Delay, End, EndKind, Place, TrafficRule
+from tests.agent.fakes import make_task
+
+
+def cut(*sides: str, **more: object) -> TrafficRule:
+    return TrafficRule(tuple(tuple(End(EndKind.SERVICE, name) for name in side.split()) for side in sides), **more)
+
+
+class World:
+    """A container's ID is its service's name and a number. `blocked` is what the helpers have set, by ID."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.containers: dict[str, Container] = {}
+        self.blocked: dict[str, set[str]] = {}
+        self.broken: set[str] = set()
+        self.has_image = True
+        self.pulls = 0
+        self.told: list[str] = []
+        self.cuts = ContainerCuts("cluster", self._list, lambda task: Place.of(task, "n1"), self.told.append)
+        monkeypatch.setattr(container_cuts, "set_blocked_peers", self._set)
+        monkeypatch.setattr(container_cuts, "have_images", self._have_image)
+        for number, name in enumerate(("web", "db", "third"), start=2):
+            self.start(f"{name}1", f".{number}")
+
+    def start(self, id: str, ip: str, *, network: str = "net", is_task: bool = True) -> None:
+        task = make_task(id, service_name=id[:-1]) if is_task else None
+        self.containers[id] = Container(id, "unix:///nowhere", task, {network: ip}, (Address(network, ip),), id)
+
+    def stop(self, id: str) -> None:
+        del self.containers[id]
+        self.blocked.pop(id, None)
+
+    async def set_rules(self, *rules: TrafficRule) -> None:
+        self.cuts.set_rules(rules)
+        await self.cuts.settled()
+
+    @asynccontextmanager
+    async def running(self) -> AsyncIterator[None]:
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self.cuts.run)
+            yield
+            nursery.cancel_scope.cancel()
+
+    async def _list(self) -> list[Container]:
+        await trio.lowlevel.checkpoint()
+        return list(self.containers.values())
+
+    async def _set(self, engine: object, id: str, addresses: Iterable[str], cluster_id: str) -> None:
+        await trio.sleep(0.1)
+        if id in self.broken and addresses:
+            raise EngineRefused(500, "operation not permitted")
+        self.blocked[id] = set(addresses)
+        if not addresses:
+            del self.blocked[id]
+
+    async def _have_image(self, engine: object, spec: ContainerSpec, *_: object) -> None:
+        await trio.lowlevel.checkpoint()
+        if not self.has_image:
+            self.pulls += spec.pull_policy != "never"
+            raise TaskRejected("no such image")
+
+
+@pytest.fixture
+def world(monkeypatch: pytest.MonkeyPatch, autojump_clock) -> World:
+    return World(monkeypatch)
+
+
+async def test_a_stopped_containers_address_stays_blocked_until_another_gets_it(world: World) -> None:
+    async with world.running():
+        await world.set_rules(cut("web", "db"))
+        assert world.blocked == {"web1": {".3"}, "db1": {".2"}}
+        world.stop("db1")
+        await trio.sleep(2 * LOOK_S)
+        assert world.blocked == {"web1": {".3"}}
+        world.start("other1", ".3", is_task=False)
+        world.start("db2", ".5")
+        await trio.sleep(2 * LOOK_S)
+        assert world.blocked == {"web1": {".5"}, "db2": {".2"}}
+        assert world.told == ["the cut now applies to db.1; packets may have passed while it started"]
+        await world.set_rules()
+        assert world.blocked == {}
+
+
+async def test_a_one_way_cut_blocks_only_the_sender_and_only_on_its_networks(world: World) -> None:
+    world.start("db2", ".9", network="other")
+    async with world.running():
+        await world.set_rules(cut("web", "db", one_way=True), cut("web", "third", delay=Delay(5)))
+        assert world.blocked == {"web1": {".3"}}
+
+
+async def test_a_cut_that_fails_on_one_side_is_refused_and_taken_back(world: World) -> None:
+    world.broken = {"db1"}
+    async with world.running():
+        with pytest.raises(InvalidFault, match="operation not permitted"):
+            await world.cuts.prepare(cut("web", "db"))
+        assert (world.blocked, world.cuts.failure) == ({}, "")
+
+
+async def test_a_heal_while_the_helpers_run_is_not_lost(world: World) -> None:
+    async with world.running():
+        world.cuts.set_rules([cut("web", "db")])
+        await trio.sleep(0.05)
+        await world.set_rules()
+        await trio.sleep(LOOK_S)
+        assert world.blocked == {}
+
+
+async def test_a_missing_helper_is_pulled_once_and_used_when_it_appears(world: World) -> None:
+    world.has_image = False
+    async with world.running():
+        await world.set_rules(cut("web", "db"))
+        await trio.sleep(3 * RETRY_S)
+        assert "docker pull busybox" in world.cuts.failure
+        assert (world.pulls, world.told) == (1, [f"warning: {world.cuts.failure}"])
+        world.has_image = True
+        await trio.sleep(2 * RETRY_S)
+        assert (world.blocked.keys(), world.cuts.failure) == ({"web1", "db1"}, "")
+
+
+def coverage() -> Coverage:
+    specs = {
+        "web": ContainerSpec(),
+        "db": ContainerSpec(),
+        "apart": ContainerSpec(networks=(NetworkAttachment(NetworkSpec("back")),)),
+        "sidecar": ContainerSpec(network_mode="service:web"),
+        "native": ContainerSpec(network_mode="host"),
+    }
+    services = {
+        name: Service(id=name, spec=ServiceSpec(name, task_template=TaskSpec(spec, runtime=Runtime.CONTAINER)))
+        for name, spec in specs.items()
+    }
+    return Coverage(services, {""})
+
+
+@pytest.mark.parametrize(
+    ("rule", "refusal"),
+    [
+        (cut("web", "db", delay=Delay(5)), "cannot be delayed: db and web"),
+        (cut("web", "apart"), "apart and web share no network"),
+        (cut("sidecar", "db"), "sidecar shares the network of web"),
+        (cut("native", "db"), "native has network_mode host"),
+    ],
+)
+def test_a_fault_that_no_helper_could_apply_is_refused(rule: TrafficRule, refusal: str) -> None:
+    assert refusal in coverage().refusal(rule)
+
+
+def test_a_partition_warns_only_of_a_sidecar_on_another_side_than_its_service() -> None:
+    places = [Place("n1", name, "1") for name in ("web", "db", "sidecar")]
+    for side, count in (("web", 1), ("web sidecar", 0)):
+        rule = cut(side, "", has_rest=True)
+        assert coverage().refusal(rule) == ""
+        assert len(list(coverage().gaps(rule, places, ()))) == count
