@@ -135,6 +135,8 @@ def resolve(word: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) -> Tar
         if (role := _role(word, view)) is None:
             raise NoSuchTarget(_no_such_role(word, view))
         return role
+    if not matches and Kind.NODE in kinds:
+        refuse_shared_host_name(word, view.nodes)
     if not matches and word:
         matches = [target for target in candidates if target.id.startswith(word)]
     if not matches:
@@ -146,6 +148,14 @@ def resolve(word: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) -> Tar
         raise SeveralTargets(f"{word} is ambiguous ({len(matches)} matches found): {listed}; use {which}")
     (target,) = matches
     return attrs.evolve(target, is_slot=word == target.name) if isinstance(target, TaskTarget) else target
+
+
+def refuse_shared_host_name(word: str, nodes: Sequence[Node]) -> None:
+    """In a Docker swarm, a machine that left and joined again is two nodes, and neither has the plain name."""
+    twins = [node for node in nodes if node.description.hostname == word]
+    if word and len(twins) > 1:
+        names = " or ".join(sorted(f"{node.name} ({node.status.state})" for node in twins))
+        raise SeveralTargets(f"{word} is ambiguous: {len(twins)} nodes have this host name; use {names}")
 
 
 def resolve_end(word: str, view: Names) -> End:

@@ -158,11 +158,10 @@ class ConsoleApp(ClusterApp):
         self.travel.output = self.model.output
 
     def _listen_to_named(self, words: list[str]) -> None:
-        from swarmtui.console.actions.risk import target_named
+        from swarmtui.console.actions.risk import outputs_named
 
         try:
-            targets = [target_named(word, self.model, self.live_picture()) for word in words]
-            self.listen_to(*targets or [EVERYTHING])
+            self.listen_to(*outputs_named(words, self.model, self.live_picture()) or [EVERYTHING])
         except CommandFailed as error:
             self.notify(str(error), severity="error")
 

@@ -15,7 +15,7 @@ _VALUE = r"""(?P<value>"[^"]+"|'[^']+'|[^\s"'&;]+)"""
 _IS_NAME = re.compile(rf"{_NAME}$", re.IGNORECASE)
 _IS_OPTION = re.compile(r"pass(?:w|=)|token|secret|key|credential|://[^/]*@", re.IGNORECASE)
 _NOTATIONS = (
-    re.compile(r"//[^\s/:@]*:(?P<value>[^\s/]+)@"),  # the password of a URL
+    re.compile(r"//[^\s/:@]*:(?P<value>[^\s/]+|(?!\d+/)[^\s@]+)@"),  # the password of a URL
     re.compile(r"https?://(?P<value>[^\s/:@]+)@"),  # a token in place of the user
     re.compile(rf"{_NAME}={_VALUE}", re.IGNORECASE),
     re.compile(rf"(?<![\w-])-[\w.-]*{_NAME} +(?!-){_VALUE}", re.IGNORECASE),
@@ -27,6 +27,7 @@ _NOTATIONS = (
 )
 # A path, a shell variable or a switch says where the credential is, or whether there is one.
 _REFERENCE = re.compile(r"/[a-z0-9_./-]*|\$\(.*|\$\{?[A-Z_][A-Z0-9_]*\}?|(?i:true|false|yes|no)|<hidden.*")
+_SEPARATOR = re.compile(r"[=:@]| -|^-")  # every notation has one, and most texts have none
 _NEXT_OPTION = re.compile(r",(?=[\w.-]+=)")
 
 
@@ -37,7 +38,7 @@ def is_credential_option(key: str, value: Any) -> bool:
 
 def in_text(text: str) -> Iterator[re.Match[str]]:
     """The group `value` of each match is a credential, possibly in quotes."""
-    for notation in _NOTATIONS:
+    for notation in _NOTATIONS if _SEPARATOR.search(text) else ():
         yield from (found for found in notation.finditer(text) if not _REFERENCE.fullmatch(found["value"].strip("\"'")))
 
 

@@ -92,6 +92,11 @@ def _redacted_template(encoded: bytes, known: frozenset[str]) -> bytes:
     return msgspec.json.encode({name: _field(name, item, template, known) for name, item in template.items()})
 
 
+@lru_cache(TEMPLATES_CACHED_MAX)
+def _redacted_message(text: str, specs: bytes) -> str:
+    return redacted_error(text, msgspec.json.decode(specs))
+
+
 def _field(name: str, value: Any, owner: dict[str, Any], known: Collection[str]) -> Any:
     match value:
         case list() if name == "Env":
@@ -103,8 +108,9 @@ def _field(name: str, value: Any, owner: dict[str, Any], known: Collection[str])
         case dict() if name == "Labels":
             return {key: _label(key, item, known) for key, item in value.items()}
         case dict() if name in ("Status", "UpdateStatus"):
-            messages = {key: text for key in MESSAGES if isinstance(text := value.get(key), str) and " " in text}
-            return redacted(value) | {key: redacted_error(text, owner) for key, text in messages.items()}
+            specs = msgspec.json.encode([owner.get("Spec"), owner.get("PreviousSpec")])
+            messages = {key: text for key in MESSAGES if isinstance(text := value.get(key), str)}
+            return redacted(value) | {key: _redacted_message(text, specs) for key, text in messages.items()}
         case str() if name == "Source":
             return _without(value, ())
     return redacted(value, known)

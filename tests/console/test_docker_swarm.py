@@ -108,6 +108,17 @@ def test_the_output_pane_says_if_the_log_driver_keeps_nothing(console, fake_swar
     console(scene)
 
 
+def test_the_output_pane_follows_a_stack(console, fake_swarm):
+    async def scene(screen):
+        await screen.type("logs shop")
+        await screen.shows("GET /cart 200", "checkpoint done")
+
+    fake_swarm.add_service("shop_db", stack="shop")
+    fake_swarm.log(fake_swarm.tasks_of("shop_web")[0], "GET /cart 200")
+    fake_swarm.log(fake_swarm.tasks_of("shop_db")[0], "checkpoint done")
+    console(scene)
+
+
 def test_a_task_that_moves_is_not_blamed_on_an_older_failure(console, fake_swarm):
     async def scene(screen):
         with fake_swarm.changed:

@@ -28,6 +28,7 @@ TEMPLATES = {
     "shell": container(Args=["sh", "-c", f"PGPASSWORD='two {SECRET}' psql"]),
     "option in a shell": container(Args=["sh", "-c", f"exec agent --api-key {SECRET} --quiet"]),
     "url": container(Args=[f"postgres://app:a@{SECRET}@db/shop"]),
+    "url with a slash": container(Args=[f"amqp://app:{SECRET}@queue", f"amqp://app:a/b{SECRET}x@queue"]),
     "token as user": container(Args=["git", "clone", f"https://{SECRET}@example.com/app"]),
     "query": container(Args=[f"https://example.com/hook?id=1&access_token={SECRET}"]),
     "json": container(Args=[f'{{"user": "app", "password": "{SECRET}"}}']),

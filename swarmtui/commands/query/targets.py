@@ -75,6 +75,9 @@ def find_service(word: str, services: Sequence[Service]) -> Service:
 def find_node(word: str, nodes: Sequence[Node]) -> Node:
     """A node by id, name or the beginning of an id."""
     exact = [node for node in nodes if word in (node.id, node.name)]
+    if not exact:
+        with as_command_errors():
+            targets.refuse_shared_host_name(word, nodes)
     matches = exact or [node for node in nodes if word and node.id.startswith(word)]
     if not matches:
         raise UnknownTarget(f"no such node: {word or repr(word)}{_hint(word, [node.name for node in nodes])}")

@@ -59,15 +59,11 @@ def judge(order: Order, model: Model, picture: Picture) -> Judged | None:
     return Judged(command, effect_of(command, view_of(model, picture), parsed.arguments))
 
 
-def target_named(word: str, model: Model, picture: Picture) -> Target:
-    """What this word means, by the rule of every command. Raises CommandFailed."""
-    found = resolve(word, view_of(model, picture))
-    return Target(str(found.kind), found.name, found.id)
-
-
 def outputs_named(words: Sequence[str], model: Model, picture: Picture) -> list[Target]:
     """What these words mean after `logs`, where a stack stands for its services. Raises CommandFailed."""
-    return [target_named(word, model, picture) for word in with_stacks_expanded(words, view_of(model, picture))]
+    view = view_of(model, picture)
+    found = (resolve(word, view) for word in with_stacks_expanded(words, view))
+    return [Target(str(one.kind), one.name, one.id) for one in found]
 
 
 def view_of(model: Model, picture: Picture) -> View:

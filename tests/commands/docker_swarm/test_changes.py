@@ -124,6 +124,23 @@ def test_a_failed_update_names_the_error_of_its_task(shell, fake_swarm, state):
     assert "173" in shell("--write service update --quiet --force solo", expect=1).err.partition(";")[0]
 
 
+def test_a_host_name_of_two_nodes_is_answered_with_both(shell, fake_swarm):
+    old = fake_swarm.find("nodes", "n4")["ID"][:6]
+    fake_swarm.kill_node("n4")
+    new = fake_swarm.add_node("n4")["ID"][:6]
+    for line in (
+        "--write drain n4",
+        "--write node update --label-add a=b n4",
+        "node ps n4",
+        "node inspect n4",
+        "logs n4",
+    ):
+        said = shell(line, expect=1).err
+        assert all(name in said for name in (f"n4-{old} (down)", f"n4-{new} (ready)")), line
+    assert not writes(fake_swarm)
+    shell(f"--write drain n4-{new}")
+
+
 def test_a_manager_that_fails_while_the_question_is_open_stops_a_demotion(shell, fake_swarm):
     shell.on_terminal(lambda: fake_swarm.kill_node("n2") or True)
     assert "cannot demote n3" in shell("--write node demote n3", expect=1).err
