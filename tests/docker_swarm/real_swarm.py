@@ -143,8 +143,18 @@ class RealSwarm:
 
     def get(self, path: str) -> Any:
         """Returns what the Engine API answers, without the defaults that the docker command asks for."""
+        return self._request("GET", path, b"")
+
+    def post(self, path: str, body: Any) -> Any:
+        return self._request("POST", path, json.dumps(body).encode())
+
+    def _request(self, method: str, path: str, body: bytes) -> Any:
         with httpcore.ConnectionPool(uds=str(self.nodes[0].socket)) as pool:
-            return json.loads(pool.request("GET", f"http://docker{path}").content)
+            response = pool.request(
+                method, f"http://docker{path}", headers={"Content-Type": "application/json"}, content=body
+            )
+        assert response.status < 300, response.content
+        return json.loads(response.content)
 
     def running_tasks(self, service: str) -> set[str]:
         columns = "{{.ID}} {{.DesiredState}} {{.CurrentState}}"

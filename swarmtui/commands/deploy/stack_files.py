@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 from pathlib import Path
@@ -34,6 +35,7 @@ from swarmtui.objects.stacks import STACK_LABEL, in_stack, prefix_of
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile
 from swarmtui.project.compose.secrets import in_namespace
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, swarm_file
+from swarmtui.project.export.translation import Shell
 
 
 async def deploy(context: Context, arguments: Arguments) -> None:
@@ -134,6 +136,7 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
             directory=str(directory),
             profiles=texts.profiles,
             to_deploy=to_deploy,
+            shell=Shell(context.place.environment, _as_typed(directory, arguments, context.place.environment)),
         )
     except InvalidClusterFile as error:
         raise texts.refusal(error) from None
@@ -142,6 +145,13 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     notes = (*_unasked_overrides(paths, asked), *texts.notes, *made.notes)
     values = (Path(source.file) for source in made.sources if source.file)
     return Translated(attrs.evolve(made, notes=notes), tuple(dict.fromkeys([*paths, *texts.read, *values])), variables)
+
+
+def _as_typed(directory: Path, arguments: Arguments, environment: Mapping[str, str]) -> str:
+    """Returns the project's directory with the symbolic links that led to it, which Docker keeps in a bind mount."""
+    first = next(iter(arguments.texts("compose_file")), "")
+    typed = os.path.normpath(os.path.join(environment.get("PWD", ""), os.path.dirname(first)))
+    return typed if os.path.isabs(typed) and Path(os.path.realpath(typed)) == directory else str(directory)
 
 
 def _unasked_overrides(paths: Sequence[Path], asked: Sequence[str]) -> Iterator[str]:

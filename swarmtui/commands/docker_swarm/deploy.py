@@ -13,12 +13,13 @@ import attrs
 
 from swarmtui.commands.deploy.stack_files import Translated, translate_project
 from swarmtui.commands.docker_swarm.confirmation import announcement, confirm, is_asked
+from swarmtui.commands.docker_swarm.deploy_access import check_restrictions, check_subpaths
 from swarmtui.commands.docker_swarm.deploy_diff import compare, read_deployed
 from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, plan_services
 from swarmtui.commands.docker_swarm.deploy_preview import Preview, preview_deploy
 from swarmtui.commands.docker_swarm.deploy_report import Report
-from swarmtui.commands.docker_swarm.deploy_secrets import NewValue, plan_values
+from swarmtui.commands.docker_swarm.deploy_secrets import Values, plan_values, set_labels
 from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.framework.command import Arguments, Context
@@ -30,6 +31,7 @@ from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.stacks import check_stack_name
 from swarmtui.project.export.cluster_toml import escaped, unescaped
+from swarmtui.project.export.earlier_readings import keep_earlier_readings
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml
 
 DEFAULT_TIMEOUT_S = 600.0
@@ -46,7 +48,7 @@ class _Deploy:
     """A deploy that has passed its checks. `file` is what the docker command reads."""
 
     plan: Plan
-    values: Sequence[NewValue]
+    values: Values
     file: bytes = attrs.field(repr=False)
     preview: Preview
     report: Report
@@ -68,6 +70,8 @@ async def deploy(context: Context, arguments: Arguments) -> None:
 
     watch = StackWatch(context.swarm, stack, context.out, quiet=arguments.flag("quiet"))
     await watch.remember_exits()
+    context.interrupted = "no service was changed"
+    await set_labels(context.swarm, ready.values.relabelled)
     context.interrupted = f"stack {stack} may be partly deployed; deploy it again to finish"
     try:
         await _hand_over(context, arguments, ready)
@@ -103,9 +107,12 @@ async def _prepare(context: Context, arguments: Arguments, project: Translated, 
     try:
         if not plan.errors:
             file = as_yaml(escaped(plan.tables)).encode()
-            preview = await preview_deploy(swarm, plan, values, registries, _docker_words(arguments, plan), file)
+            preview = await preview_deploy(swarm, plan, values.new, registries, _docker_words(arguments, plan), file)
             plan.warnings += _docker_warnings(preview)
-            return _Deploy(plan, values, file, preview, await _report(context, project, plan, preview, services))
+            report = await _report(context, project, plan, preview, services)
+            check_subpaths(plan, preview.specs, report.services)
+            if not plan.errors:
+                return _Deploy(plan, values, file, preview, report)
     finally:
         for warning in (warning for warning in plan.warnings if warning not in shown):
             context.out.show(Note(warning))
@@ -116,20 +123,24 @@ async def _prepare(context: Context, arguments: Arguments, project: Translated, 
 
 async def _make_plan(
     context: Context, arguments: Arguments, file: SwarmFile, services: Mapping[str, Any], registries: Registries
-) -> tuple[Plan, list[NewValue]]:
+) -> tuple[Plan, Values]:
     swarm, prune = context.swarm, arguments.flag("prune")
     try:
         stack = arguments.text("stack") or check_stack_name(file.project)
     except ValueError as error:
         raise WrongUsage(f"{error}; specify one: stack deploy STACK") from None
     existing = {
-        kind: {one["Spec"]["Name"]: one for one in await swarm.get(f"/{kind}")} for kind in ("secrets", "configs")
+        kind: {one["Spec"]["Name"]: one for one in await swarm.get_unredacted(f"/{kind}")}
+        for kind in ("secrets", "configs")
     }
     existing["services"] = {name: redacted(one) for name, one in services.items()}
     existing["networks"] = {one["Name"]: one for one in await swarm.get("/networks") if one["Scope"] == "swarm"}
 
     plan = Plan(stack, unescaped(file.tables), existing, warnings=list(file.notes))
+    deployed = {name.removeprefix(plan.name_of("")): services[name]["Spec"] for name in plan.in_stack("services")}
+    plan.conversions = [*file.conversions, *keep_earlier_readings(plan.tables, file.earlier_readings, deployed)]
     plan_services(plan, file, prune=prune)
+    check_restrictions(plan, file)
     values = plan_values(plan, file.sources, swarm.cluster_id, prune=prune)
     logins = [await registries.login(service.get("image", "")) for service in plan.tables["services"].values()]
     plan.sends_logins = any(login.header for login in logins)
@@ -155,8 +166,8 @@ async def _report(
         engine = f"Docker Engine {context.swarm.engine_version}"
         plan.warnings.append(f"{diff.name}: {engine} is too old for {', '.join(diff.dropped)}, and ignores it")
     changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
-    conversions = defaultdict(list)
-    for one in project.file.conversions:
+    conversions = defaultdict[str, list[str]](list)
+    for one in plan.conversions:
         (conversions[plan.name_of(one.service)] if one.service else changes).append(one.text)
     files = list(map(partial(_file_name, context.place.start), project.paths))
     return Report(plan.stack, files, changes, diffs, conversions)
@@ -179,7 +190,7 @@ def _docker_warnings(preview: Preview) -> list[str]:
 
 async def _hand_over(context: Context, arguments: Arguments, ready: _Deploy) -> None:
     plan, quiet = ready.plan, arguments.flag("quiet")
-    for value in ready.values:
+    for value in ready.values.new:
         words = (value.kind, "create", *value.options, "--", value.name, "-")
         await run_docker(context, words, stdin=value.data, quiet=True)
         if not quiet:

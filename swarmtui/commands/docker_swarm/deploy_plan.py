@@ -13,7 +13,8 @@ from typing import Any
 import attrs
 
 from swarmtui.objects.stacks import prefix_of, stack_of
-from swarmtui.project.compose.volumes import is_path
+from swarmtui.project.export.conversions import Conversion
+from swarmtui.project.export.mounts import is_bind, mount_source, volume_of
 from swarmtui.project.export.stack_file import SwarmFile, is_refused_name
 
 NAME_LENGTH_MAX = 63
@@ -29,7 +30,8 @@ class Plan:
 
     stack: str
     tables: dict[str, Any] = attrs.field(repr=False)
-    existing: Mapping[str, Mapping[str, Any]]
+    existing: Mapping[str, Mapping[str, Any]] = attrs.field(repr=False)
+    conversions: list[Conversion] = attrs.field(factory=list)
     changes: list[str] = attrs.field(factory=list)
     warnings: list[str] = attrs.field(factory=list)
     errors: list[str] = attrs.field(factory=list)
@@ -91,10 +93,9 @@ def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[st
     container = deployed["Spec"]["TaskTemplate"]["ContainerSpec"] if deployed else {}
     mounted = {mount.get("Source") for mount in container.get("Mounts", ())}
     for mount in service.get("volumes", ()):
-        source = mount.get("source", "") if isinstance(mount, dict) else mount.split(":")[0] if ":" in mount else ""
-        if is_path(source):
-            yield f"bind mount {source} is not copied; it must exist on every node that runs the service"
-        elif source:
+        if is_bind(mount):
+            yield f"bind mount {mount_source(mount)} is not copied; it must exist on every node that runs the service"
+        elif source := volume_of(mount):
             volume = plan.tables["volumes"][source]
             name = external_name(source, volume) or volume.get("name") or plan.name_of(source)
             if name not in mounted:

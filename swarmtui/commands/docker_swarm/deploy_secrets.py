@@ -2,12 +2,17 @@
 
 Docker cannot change a value, so a changed one gets a new name (`shop_token`, then `shop_token.v2`) and the services are updated
 to use it. Docker never returns a secret either, so a label holds a digest to compare with. Values reach Docker through a pipe.
+
+A secret that another program created has no digest. Docker accepts an update of its labels only together with the same value,
+so that is how the first deploy compares it.
 """
 
 from __future__ import annotations
 
+import base64
 import itertools
 import json
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -17,12 +22,16 @@ from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 from swarmtui.commands.deploy.apply_secrets import noting, value_from
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, external_name, labels_of
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.objects.secret_references import BYTES_MAX, KINDS
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.errors import Refused
+from swarmtui.objects.secret_references import BYTES_MAX, CONFIG, KINDS
 from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.project.compose.secrets import ValueSource
 
 DIGEST_LABEL = "swarmtui.digest"
 NAME_LENGTH_MAX = 64
+OTHER_VALUE = "unknown"  # the digest of a secret that has turned out to differ from the file's
+ONLY_LABELS = "only updates to Labels are allowed"
 
 
 @attrs.frozen
@@ -33,29 +42,142 @@ class NewValue:
     data: bytes = attrs.field(repr=False)
 
 
-def plan_values(plan: Plan, sources: Sequence[ValueSource], cluster_id: str, *, prune: bool) -> list[NewValue]:
-    """Makes the plan's file refer to each value as an external one, and returns those that the swarm lacks."""
-    missing = []
+@attrs.frozen
+class NewLabels:
+    """For a value that the swarm has. With `data`, Docker refuses the labels unless the value is equal."""
+
+    kind: str
+    stored: Mapping[str, Any] = attrs.field(repr=False)
+    labels: Mapping[str, str] = attrs.field(repr=False)
+    data: bytes | None = attrs.field(default=None, repr=False)
+
+
+@attrs.frozen
+class Values:
+    new: Sequence[NewValue]
+    relabelled: Sequence[NewLabels]
+
+
+@attrs.frozen
+class _Wanted:
+    """`base` is the name of its first version. `labels` do not include the digest."""
+
+    kind: str
+    base: str
+    data: bytes = attrs.field(repr=False)
+    labels: Mapping[str, str]
+    template_driver: str
+    cluster_id: str
+    _digests: dict[tuple[str, ...], str] = attrs.field(factory=dict, init=False)
+
+    def options(self, labels: Mapping[str, str]) -> tuple[str, ...]:
+        driver = [f"--template-driver={self.template_driver}"] if self.template_driver else []
+        return (*(f"--label={key}={text}" for key, text in labels.items() if key != DIGEST_LABEL), *driver)
+
+    def digest(self, labels: Mapping[str, str]) -> str:
+        salt = (self.cluster_id, self.base, *sorted(self.options(labels)))
+        if salt not in self._digests:
+            self._digests[salt] = _digest(self.data, salt)
+        return self._digests[salt]
+
+    def may_equal(self, stored: Mapping[str, Any]) -> bool:
+        spec, labels = stored["Spec"], labels_of(stored)
+        if spec.get("Driver") or (spec.get("Templating") or {}).get("Name", "") != self.template_driver:
+            return False
+        if self.kind == CONFIG:
+            return bool(spec.get("Data") == base64.b64encode(self.data).decode())
+        return DIGEST_LABEL not in labels or labels[DIGEST_LABEL] == self.digest(labels)
+
+
+def plan_values(plan: Plan, sources: Sequence[ValueSource], cluster_id: str, *, prune: bool) -> Values:
+    """Makes the plan's file refer to each value as an external one. Returns what the swarm lacks."""
+    missing, relabelled = [], []
     for source in sources:
-        declared, existing = plan.tables[f"{source.kind}s"], plan.existing[f"{source.kind}s"]
+        declared = plan.tables[f"{source.kind}s"]
         base = source.name if source.is_named else plan.name_of(source.key)
         with noting(plan.errors):
-            data, driver = _read(source), declared[source.key].get("template_driver")
-            options = [f"--label={key}={text}" for key, text in {**source.labels, STACK_LABEL: plan.stack}.items()]
-            options += [f"--template-driver={driver}"] if driver else []
-            digest = _digest(data, salt=[cluster_id, base, *sorted(options)])
-            name = next((name for name, one in existing.items() if labels_of(one).get(DIGEST_LABEL) == digest), "")
-            if not name:
-                name = _free_name(base, existing)
-                missing.append(NewValue(source.kind, name, (*options, f"--label={DIGEST_LABEL}={digest}"), data))
-                effect = " with a new value; tasks that use it are replaced" if name != base else ""
-                plan.changes.append(f"create {source.kind} {name}{effect}")
-            elif name not in _names_used(plan, source.kind, "Spec"):
-                plan.changes.append(f"reuse {source.kind} {name}")
-            declared[source.key] = {"external": True, "name": name}
+            labels, driver = {**source.labels, STACK_LABEL: plan.stack}, declared[source.key].get("template_driver", "")
+            wanted = _Wanted(source.kind, base, _read(source), labels, driver, cluster_id)
+            if stored := next(filter(wanted.may_equal, _versions(plan, wanted)), None):
+                name = stored["Spec"]["Name"]
+                relabelled += _reuse(plan, wanted, stored)
+            else:
+                missing.append(_create(plan, wanted))
+                name = missing[-1].name
+            _refer_to(plan, source, name)
     if prune:
         _prune(plan)
-    return missing
+    return Values(missing, relabelled)
+
+
+def _versions(plan: Plan, wanted: _Wanted) -> list[Mapping[str, Any]]:
+    """Returns the stored values that may be reused, first those that the stack's services use."""
+    used, own = _names_used(plan.in_stack("services"), wanted.kind, "Spec"), plan.in_stack(f"{wanted.kind}s")
+    versions = {
+        name: one
+        for name, one in plan.existing[f"{wanted.kind}s"].items()
+        if re.fullmatch(rf"{re.escape(wanted.base)}(\.v\d+)?", name) and (name in own or name in used)
+    }
+    if wanted.kind != CONFIG and len(versions) > 1:  # an old secret without a digest is hardly the file's
+        versions = {name: one for name, one in versions.items() if name in used or DIGEST_LABEL in labels_of(one)}
+    return [versions[name] for name in sorted(versions, key=lambda name: name not in used)]
+
+
+def _create(plan: Plan, wanted: _Wanted) -> NewValue:
+    name = _free_name(wanted.base, plan.existing[f"{wanted.kind}s"])
+    effect = " with a new value; tasks that use it are replaced" if name != wanted.base else ""
+    plan.changes.append(f"create {wanted.kind} {name}{effect}")
+    options = (*wanted.options(wanted.labels), f"--label={DIGEST_LABEL}={wanted.digest(wanted.labels)}")
+    return NewValue(wanted.kind, name, options, wanted.data)
+
+
+def _reuse(plan: Plan, wanted: _Wanted, stored: Mapping[str, Any]) -> list[NewLabels]:
+    kind, name, old = wanted.kind, stored["Spec"]["Name"], labels_of(stored)
+    is_compared = kind == CONFIG or DIGEST_LABEL in old
+    labels = dict(wanted.labels if name in plan.in_stack(f"{kind}s") else old)  # another stack may share it
+    if kind != CONFIG or DIGEST_LABEL in old:
+        labels[DIGEST_LABEL] = wanted.digest(labels)
+    if not is_compared:
+        plan.changes.append(
+            f"keep secret {name}, which cannot be compared in advance; if its value differs, the deploy stops first"
+        )
+    elif labels != old:
+        plan.changes.append(f"update the labels of {kind} {name}")
+    if name not in _names_used(plan.existing["services"], kind, "Spec"):
+        plan.changes.append(f"reuse {kind} {name}")
+    return [NewLabels(kind, stored, labels, None if is_compared else wanted.data)] if labels != old else []
+
+
+def _refer_to(plan: Plan, source: ValueSource, name: str) -> None:
+    declared = plan.tables[f"{source.kind}s"]
+    declared[source.key] = {"external": True, "name": name}
+    for service in plan.tables["services"].values() if source.kind == CONFIG else ():
+        if service.get("credential_spec") == {"config": source.key}:  # Docker looks this one up by its stored name
+            service["credential_spec"], declared[name] = {"config": name}, declared[source.key]
+
+
+async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
+    """Raises CommandFailed if a secret differs. It is then marked, so that the next deploy plans a new version."""
+    different = []
+    for change in changes:
+        spec = change.stored["Spec"]
+        path, version = (
+            f"/{change.kind}s/{change.stored['ID']}/update",
+            {"version": str(change.stored["Version"]["Index"])},
+        )
+        data = {} if change.data is None else {"Data": base64.b64encode(change.data).decode()}
+        try:
+            await swarm.post(path, version, spec | {"Labels": change.labels} | data)
+        except Refused as error:
+            if ONLY_LABELS not in str(error):
+                raise
+            await swarm.post(path, version, spec | {"Labels": {**labels_of(change.stored), DIGEST_LABEL: OTHER_VALUE}})
+            different.append(spec["Name"])
+    if different:
+        raise CommandFailed(
+            f"the swarm has another value for secret {', '.join(different)}; no service was changed; "
+            "deploy again to store the new value and replace the tasks that use it"
+        )
 
 
 def _read(source: ValueSource) -> bytes:
@@ -81,10 +203,10 @@ def _free_name(base: str, existing: Mapping[str, Any]) -> str:
     return name
 
 
-def _names_used(plan: Plan, kind: str, *specs: str) -> set[str]:
+def _names_used(services: Mapping[str, Any], kind: str, *specs: str) -> set[str]:
     return {
         reference[f"{kind.title()}Name"]
-        for service, spec in itertools.product(plan.existing["services"].values(), specs)
+        for service, spec in itertools.product(services.values(), specs)
         for reference in service.get(spec, {})
         .get("TaskTemplate", {})
         .get("ContainerSpec", {})
@@ -95,7 +217,7 @@ def _names_used(plan: Plan, kind: str, *specs: str) -> set[str]:
 def _prune(plan: Plan) -> None:
     """Removes the values of earlier deploys that no service uses or could roll back to."""
     for kind in KINDS:
-        needed = _names_used(plan, kind, "Spec", "PreviousSpec")
+        needed = _names_used(plan.existing["services"], kind, "Spec", "PreviousSpec")
         needed |= {external_name(key, one) for key, one in plan.tables.get(f"{kind}s", {}).items()}
         for name, one in plan.in_stack(f"{kind}s").items():
             if DIGEST_LABEL in labels_of(one) and name not in needed:

@@ -9,34 +9,33 @@ import io
 import re
 import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import cache
 from typing import Any
 
 import attrs
 
 from swarmtui.objects.states import Runtime
 from swarmtui.parsing.located import Source, Written
-from swarmtui.parsing.merging import OWN_KEY
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, is_false, refusal_at, shown
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, is_false, refusal_at
 from swarmtui.project.cluster_file import all_of
 from swarmtui.project.compose.build import default_image
 from swarmtui.project.compose.secrets import ValueSource, read_source
 from swarmtui.project.compose.service import Surroundings
-from swarmtui.project.compose.volumes import is_path
 from swarmtui.project.export.cluster_toml import escaped
-from swarmtui.project.export.conversions import Conversion
-from swarmtui.project.export.stack_schema import (
-    DECLARED,
-    LATER_VERSIONS,
-    SERVICE,
-    SHORT_FORMS,
-    VERSION,
-    Shape,
-)
-from swarmtui.project.export.stack_service import Translation, swarm_service
-from swarmtui.project.loader import FileText, ProjectReader, is_cluster_file
-from swarmtui.project.normalize.containers import items_of
+from swarmtui.project.export.comparison import variable_conversions, with_dockers_merge
+from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.docker_readings import Unquoted
+from swarmtui.project.export.earlier_readings import EarlierReading, Path
+from swarmtui.project.export.mounts import volume_of
+from swarmtui.project.export.stack_schema import DECLARED, LATER_VERSIONS, SERVICE, TEXT_TABLES, VERSION
+from swarmtui.project.export.stack_service import swarm_service
+from swarmtui.project.export.supported_keys import supported
+from swarmtui.project.export.translation import ComparingReader, Shell, Translation
+from swarmtui.project.export.wider_access import bridge_refusals
+from swarmtui.project.loader import FileText, is_cluster_file
 from swarmtui.project.normalize.services import is_active
 
+_NUMBER_ADVICE = "Docker rewrites an unquoted number or date; put it in quotes to keep it as written"
 _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*", re.IGNORECASE)
 
 
@@ -44,7 +43,8 @@ _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*"
 class SwarmFile:
     """`notes` name all that was left out or means something else there, each a sentence. In `tables`, `$` is escaped.
 
-    `left_out` are the services that are not in `tables`, and `built` those whose image the project builds."""
+    `left_out` are the services that are not in `tables`, and `built` those whose image the project builds.
+    `ignored_restrictions` are a service and one of its keys: see `wider_access`."""
 
     tables: Mapping[str, Any]
     notes: tuple[str, ...]
@@ -52,7 +52,9 @@ class SwarmFile:
     left_out: frozenset[str]
     built: frozenset[str]
     sources: tuple[ValueSource, ...]
-    conversions: tuple[Conversion, ...] = ()
+    conversions: tuple[Conversion, ...]
+    earlier_readings: tuple[EarlierReading, ...]
+    ignored_restrictions: tuple[tuple[str, str], ...]
 
 
 def swarm_file(
@@ -63,29 +65,39 @@ def swarm_file(
     directory: str,
     profiles: Collection[str] = (),
     to_deploy: bool = False,
+    shell: Shell | None = None,
 ) -> SwarmFile:
     """`name` is the project's where the files give none. Raises InvalidClusterFile.
 
     With `to_deploy`, the caller stores the secrets and configs in `sources`, checks the images, and reports on both."""
-    problems = Problems()
-    reader = ProjectReader(surroundings.environment, surroundings.read_file, problems)
+    problems, shell = Problems(), shell or Shell(surroundings.environment, directory)
+    surroundings = attrs.evolve(surroundings, read_file=surroundings.read_file and cache(surroundings.read_file))
+    reader = ComparingReader(
+        surroundings.environment, surroundings.read_file, problems, Unquoted, shell=shell.variables
+    )
     root, made = Written({}, Source("")), None
     with problems.collecting():
         root = reader.read(files)
         variables = [one.value for secret in _part(root, "secrets").values() if (one := secret.get("environment"))]
-        how = Translation(
-            reader, problems, surroundings, directory, set(_awaited(root)), set(map(str, variables)), to_deploy
-        )
+        awaited, secret_variables = set(_awaited(root)), set(map(str, variables))
+        how = Translation(reader, problems, surroundings, directory, shell, awaited, secret_variables, to_deploy)
         own_name = root.place_of("cluster.name").value
         project, services = own_name if isinstance(own_name, str) else name, _part(root, "services")
         tables = _tables(root, project, profiles, how)
+        if to_deploy and not problems.found:
+            how.conversions.extend(variable_conversions(reader.unlike_docker, root, tables))
+            how.conversions.extend(_unused(root, tables))
+            tables = with_dockers_merge(tables, root, how)
         made = SwarmFile(
-            escaped(tables),
+            escaped(_as_texts(tables, (), how)),
             (*reader.notes, *surroundings.notes, *how.notes),
             project,
             left_out=frozenset(services.keys() - tables["services"].keys()),
             built=frozenset(key for key, service in services.items() if service.get("build")),
             sources=tuple(how.sources),
+            conversions=tuple(dict.fromkeys(how.conversions)),
+            earlier_readings=tuple(how.earlier),
+            ignored_restrictions=tuple(how.ignored_restrictions),
         )
     if made is None or problems.found:
         raise all_of(problems.once_each(), root, len(reader.names) > 1)
@@ -113,21 +125,45 @@ def _tables(root: Written, project: str, profiles: Collection[str], how: Transla
         else:
             _note_refused_name(name, how)
             with how.problems.collecting():
-                services[name] = _cut(swarm_service(name, container, how), SERVICE, f"services.{name}", how)
+                services[name] = supported(swarm_service(name, container, how), SERVICE, f"services.{name}", how)
     if not services and not how.problems.found:
         raise InvalidClusterFile("", "none of its services is a container, and Docker needs an image for each")
     if any(_part(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes")):
         how.notes.append("cluster and node settings are left out: see docker swarm init")
-    keys = {key for one in services.values() for key in (*one, *one.get("healthcheck", ()))}
-    version = next((later for key, later in LATER_VERSIONS.items() if key in keys), VERSION)
-    tables = {"version": version, "services": services}
+    tables = {"version": _version(services), "services": services}
     for kind, shape in DECLARED.items():
         declared = {
-            name: _cut(_declared(kind, name, root, how), shape, f"{kind}.{name}", how)
+            name: supported(_declared(kind, name, root, how), shape, f"{kind}.{name}", how)
             for name in dict.fromkeys(_used(kind, services, _part(root, kind)))
         }
         tables |= {kind: declared} if declared else {}
     return tables
+
+
+def _version(services: Mapping[str, Any]) -> str:
+    keys = set[str]()
+    for one in services.values():
+        keys.update(one, one.get("healthcheck", ()), *one.get("networks", {}).values())
+    return next((later for key, later in LATER_VERSIONS.items() if key in keys), VERSION)
+
+
+def _as_texts(value: Any, path: Path, how: Translation) -> Any:
+    """Replaces each `Unquoted` by the text that it stands for."""
+    if isinstance(value, dict):
+        return {key: _as_texts(item, (*path, key), how) for key, item in value.items()}
+    if isinstance(value, list):
+        return [_as_texts(item, (*path, index), how) for index, item in enumerate(value)]
+    if isinstance(value, Unquoted) and len(path) > 3 and path[-2] in TEXT_TABLES:
+        return how.choose(path, value.reprinted(), str(value), _NUMBER_ADVICE)
+    return str(value) if isinstance(value, Unquoted) else value
+
+
+def _unused(root: Written, tables: Mapping[str, Any]) -> Iterator[Conversion]:
+    """Docker stores every secret and config, also those of a build or of an inactive profile."""
+    for kind in ("secrets", "configs"):
+        for name, one in _part(root, kind).items():
+            if name not in tables.get(kind, ()) and not _is_external(one):
+                yield Conversion("", f"{kind}.{name}", Reason.UNUSED, "stored copy", "left out")
 
 
 def is_refused_name(name: str) -> bool:
@@ -153,18 +189,20 @@ def _used(kind: str, services: Mapping[str, Any], declared: Collection[str]) -> 
     """The names of the networks, volumes, secrets or configs that these services need."""
     if kind == "networks" and "default" in declared:
         yield "default"
-    for item in (item for service in services.values() for item in service.get(kind, ())):
-        if isinstance(item, dict):
-            name = item.get("source", "")
-        else:
-            name = item.partition(":")[0] if kind == "volumes" else item
-        if name and not is_path(name):
-            yield name
+    for service in services.values():
+        for item in service.get(kind, ()):
+            name = volume_of(item) if kind == "volumes" else item.get("source") if isinstance(item, dict) else item
+            if name:
+                yield name
+        credentials = service.get("credential_spec")
+        if kind == "configs" and isinstance(credentials, dict) and credentials.get("config"):
+            yield credentials["config"]
 
 
 def _declared(kind: str, name: str, root: Written, how: Translation) -> Written:
     one = _part(root, kind).get(name) or root.with_value({})
     if kind == "networks" and (driver := one.get("driver")) and driver.value == "bridge":
+        how.problems.found += bridge_refusals(one, f"{kind}.{name}")
         how.notes.append(f"networks.{name}: changed from bridge to overlay, because a bridge network cannot span nodes")
         return one.without("driver_opts").with_keys(driver="overlay")
     if kind in ("networks", "volumes") or _is_external(one) or one.get("driver"):
@@ -189,45 +227,6 @@ def _declared(kind: str, name: str, root: Written, how: Translation) -> Written:
 def _is_external(one: Written) -> bool:
     external = one.get("external")
     return external is not None and not is_false(external.value)
-
-
-def _cut(one: Written, shape: Shape, key: str, how: Translation) -> Any:
-    """What fits the shape; the rest is named in one note."""
-    left_out: list[str] = []
-    value = _fitted(one, shape, key, left_out)
-    if left_out:
-        keys = ", ".join(dict.fromkeys(path.removeprefix(f"{key}.") for path in left_out))
-        how.notes.append(f"{key.removeprefix('services.')}: left out keys that Docker Swarm does not support: {keys}")
-    return value
-
-
-def _fitted(one: Written, shape: Shape, key: str, left_out: list[str]) -> Any:
-    """Raises InvalidClusterFile for a value of the wrong kind."""
-    if isinstance(shape, list):
-        takes_text = key.endswith(SHORT_FORMS)
-        return [
-            item.value if takes_text and isinstance(item.value, str) else _fitted(item, shape[0], key, left_out)
-            for item in items_of(one)
-        ]
-    if not isinstance(shape, dict):
-        try:
-            return shape(one.plain())
-        except (ValueError, TypeError) as error:
-            raise refusal_at(one, key, str(error)) from None
-    if one.value is not None and not isinstance(one.value, dict):
-        raise refusal_at(one, key, f"must be a table, not {shown(one.plain())}")
-    fitted = {}
-    for name, item in one.table().items():
-        if "*" in shape:
-            fitted[name] = _fitted(item, shape["*"], f"{key}.{name}", left_out)
-        elif name == OWN_KEY:
-            left_out += [f"{key}.{name}.{own}" for own in item.table()]
-        elif name not in shape:
-            left_out += [] if name.startswith("x-") else [f"{key}.{name}"]
-        elif item.value is not None:
-            value = _fitted(item, shape[name], f"{key}.{name}", left_out)
-            fitted |= {name: value} if value not in ({}, []) else {}
-    return fitted
 
 
 def as_yaml(tables: Mapping[str, Any]) -> str:

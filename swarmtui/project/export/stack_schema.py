@@ -15,15 +15,26 @@ from swarmtui.parsing.command_text import read_words
 from swarmtui.parsing.tables import as_choice, as_integer, shown
 from swarmtui.parsing.tables import as_scalar_text as text
 from swarmtui.project.compose.modes import check_mode
+from swarmtui.project.export.docker_readings import Unquoted
 
 Shape = dict[str, Any] | list[Any] | Callable[[Any], Any]
 
 VERSION = "3.9"  # docker 20.10
-LATER_VERSIONS = {"oom_score_adj": "3.13", "start_interval": "3.12"}  # by the key that needs it; the newest first
+LATER_VERSIONS = {"oom_score_adj": "3.13", "driver_opts": "3.13", "start_interval": "3.12"}
+"""By the key of a service, its health check or one of its networks that needs the version. The newest is first."""
+
+TEXT_TABLES = ("environment", "labels", "sysctls", "options", "driver_opts")
+"""Tables in which Docker turns a number into text."""
+
+MEANT_WHEN_EMPTY = (
+    *("healthcheck", "logging", "bind", "tmpfs", "driver_opts", "dns", "dns_search"),
+    *("update_config", "rollback_config", "restart_policy", "limits", "reservations"),
+)
+"""Keys that give another spec when they are empty than when they are missing."""
 
 
 def integer(value: Any) -> int:
-    return as_integer(value, -(2**63), 2**63 - 1)
+    return as_integer(value.reprinted() if isinstance(value, Unquoted) else value, -(2**63), 2**63 - 1)
 
 
 def flag(value: Any) -> bool:
@@ -49,8 +60,22 @@ def words(value: Any) -> list[str]:
 def texts(value: Any) -> Any:
     """One text, a list of them, or a table of them, as it was written."""
     if isinstance(value, dict):
-        return {key: text(item) for key, item in value.items()}
+        return {key: item or "" for key, item in _variables(value).items()}
     return [text(item) for item in value] if isinstance(value, list) else text(value)
+
+
+def _variables(table: Any) -> Any:
+    return {key: None if item is None else _entry(item) for key, item in table.items()}
+
+
+def _entry(value: Any) -> str:
+    """Docker also rewrites a plain integer, if it does not fit into 64 bits."""
+    is_number = isinstance(value, Unquoted) or type(value) is int
+    return Unquoted(value) if is_number else text(value)
+
+
+def _mode(value: Any) -> int:
+    return as_integer(integer(value), 0, 0o7777) if isinstance(value, int | Unquoted) else parse_mode(value)
 
 
 def choice(choices: Any) -> Callable[[Any], str]:
@@ -101,18 +126,19 @@ _DEPLOY = {
         },
     },
 }
-_REFERENCE = {"source": text, "target": text, "uid": text, "gid": text, "mode": parse_mode}
+_REFERENCE = {"source": text, "target": text, "uid": text, "gid": text, "mode": _mode}
 _MOUNT = {
     **dict.fromkeys(("type", "source", "target", "consistency"), text),
     "read_only": flag,
     "bind": {"propagation": text},
-    "volume": {"nocopy": flag},
-    "tmpfs": {"size": parse_size_bytes},
+    "volume": {"nocopy": flag, "subpath": text},
+    "tmpfs": {"size": lambda value: integer(value) if isinstance(value, Unquoted) else parse_size_bytes(value)},
 }
 SERVICE: dict[str, Any] = {
     **dict.fromkeys(("image", "hostname", "isolation", "stop_signal", "user", "working_dir"), text),
     **dict.fromkeys(("init", "read_only", "stdin_open", "tty"), flag),
-    **dict.fromkeys(("environment", "labels", "sysctls", "credential_spec"), texts),
+    **dict.fromkeys(("labels", "sysctls", "credential_spec"), texts),
+    "environment": _variables,
     **{key: [text] for key in ("cap_add", "cap_drop", "dns", "dns_search")},
     "command": words,
     "entrypoint": words,
@@ -126,7 +152,7 @@ SERVICE: dict[str, Any] = {
         **dict.fromkeys(("interval", "timeout", "start_period", "start_interval"), duration),
     },
     "logging": {"driver": text, "options": texts},
-    "networks": {"*": {"aliases": [text]}},
+    "networks": {"*": {"aliases": [text], "driver_opts": texts}},
     "ports": [{"target": integer, "published": integer, "protocol": text, "mode": text}],
     "ulimits": {"*": _ulimit},
     "volumes": [_MOUNT],

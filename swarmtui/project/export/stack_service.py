@@ -3,25 +3,24 @@
 from __future__ import annotations
 
 import ipaddress
-import os
-import re
-from collections.abc import Collection
 from contextlib import suppress
 from typing import Any
 
-import attrs
-
-from swarmtui.objects.templates import as_template
+from swarmtui.parsing.command_text import split_words
 from swarmtui.parsing.located import Written, written
 from swarmtui.parsing.merging import OWN_KEY, SERVICE, as_table, merged
-from swarmtui.parsing.tables import Problems, Table, as_scalar_text, refusal_at
+from swarmtui.parsing.tables import Table, as_scalar_text
 from swarmtui.project.compose.deploy import read_condition, read_restart
 from swarmtui.project.compose.keys import MEANINGLESS, NOT_HERE, SERVICE_KEYS
 from swarmtui.project.compose.ports import with_published_port
-from swarmtui.project.compose.secrets import ValueSource
-from swarmtui.project.compose.service import Surroundings, read_env_files
-from swarmtui.project.compose.volumes import is_path
-from swarmtui.project.loader import ProjectReader
+from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.docker_readings import split_command
+from swarmtui.project.export.earlier_readings import published_number
+from swarmtui.project.export.mounts import is_bind, mount_source, mount_target, with_source
+from swarmtui.project.export.stack_environment import with_environment
+from swarmtui.project.export.translation import Translation
+from swarmtui.project.export.wider_access import ignored_restrictions, service_refusals
+from swarmtui.project.loader import is_yaml
 from swarmtui.project.normalize.containers import items_of
 from swarmtui.project.normalize.services import with_variables
 
@@ -31,44 +30,23 @@ _RESOURCES = {
     "cpus": ("limits", "cpus"),
     "pids_limit": ("limits", "pids"),
 }
-_OWN_TEMPLATE = re.compile(r"\{\{-?\s*(\.Task\.Port|\.Volume|add)\b")
+_KEYS = (*SERVICE_KEYS, "cgroupns_mode")  # only Docker's stack files have that one
 _OWN_CHECKS = ("http", "tcp", "output")
-
-
-@attrs.frozen
-class Translation:
-    """What the services of one project are translated with. `directory` is the project's; `awaited` names the services that others
-    wait for to complete, `secret_variables` those that hold a secret. `notes` gathers what the reader must know."""
-
-    reader: ProjectReader
-    problems: Problems
-    surroundings: Surroundings
-    directory: str
-    awaited: Collection[str]
-    secret_variables: Collection[str]
-    to_deploy: bool
-    sources: list[ValueSource] = attrs.field(factory=list)
-    notes: list[str] = attrs.field(factory=list)
-    published: set[str] = attrs.field(factory=set)  # by the services translated so far
-
-    def path(self, text: str, place: Written) -> str:
-        """Whole, so that the printed file may be saved anywhere. Raises InvalidClusterFile."""
-        if "\0" in text:
-            raise refusal_at(place, "", "a path must not contain a NUL character")
-        return os.path.normpath(os.path.join(self.directory, place.source.directory, os.path.expanduser(text)))
+_COMMAND_ADVICE = "Docker drops comments and backslashes from a command; write it as a list to keep them"
 
 
 def swarm_service(name: str, service: Written, how: Translation) -> Written:
     """Keys that are merely unknown to the swarm are still in it. Raises InvalidClusterFile."""
     key, said = f"services.{name}", list[str]()
     service = with_variables(service, key, how.reader, has_port=False)
-    table = Table(service.plain(), key, SERVICE_KEYS, how.problems, NOT_HERE, MEANINGLESS)
-    service = _with_environment(service, table, how, said)
+    table = Table(service.plain(), key, _KEYS, how.problems, NOT_HERE, MEANINGLESS)
+    how.problems.found += service_refusals(service, key)
+    how.ignored_restrictions.extend((name, restriction) for restriction in ignored_restrictions(service))
+    service = _with_commands(name, with_environment(name, service, table, how), how)
+    if table.raw("restart", None) == "no" and not (service.get("deploy") or service).get("restart_policy"):
+        how.conversions.append(Conversion(name, "restart", Reason.RESTART, "any", "none"))
     service = _with_deploy(service, table, name in how.awaited, said)
-    mounts = list({_target(item): _mount(item, how) for item in items_of(service.get("volumes"))}.values())
-    mounts += [_tmpfs(item) for item in items_of(service.get("tmpfs"))]
-    ports = [port for item in items_of(service.get("ports")) if (port := _port(item, how.published, said)) is not None]
-    service = service.without("tmpfs").with_keys(volumes=service.with_value(mounts), ports=service.with_value(ports))
+    service = _with_ports(name, _with_mounts(name, service, how), how)
     if networks := service.get("networks"):
         service = service.with_keys(networks=as_table(networks, "networks"))
     if (health := service.get("healthcheck")) and any(check in health.table() for check in _OWN_CHECKS):
@@ -86,24 +64,17 @@ def swarm_service(name: str, service: Written, how: Translation) -> Written:
     return service.without("build", "depends_on")
 
 
-def _with_environment(service: Written, table: Table, how: Translation, said: list[str]) -> Written:
-    """With what its env files say, which Docker would read by other rules."""
-    variables: dict[str, Any] = dict(read_env_files(table, how.surroundings))
-    for name in sorted(variables.keys() & how.secret_variables):
-        said.append(f"{name} from env_file is left out: it contains a secret")
-        del variables[name]
-    own = as_table(service.get("environment") or service.with_value({}), "environment")
-    if own.value is not None and not isinstance(own.value, dict):
-        table.refuse("environment", "must be a table, or a list of KEY=value")
-    for name, item in own.table().items():
-        variables[name] = item.source.environment.get(name) if item.value is None else item.plain()
-    for name, value in list(variables.items()):
-        if isinstance(value, str) and _OWN_TEMPLATE.search(value):
-            said.append(f"environment {name} is left out: Docker does not support its template")
-            del variables[name]
-        elif isinstance(value, str):
-            variables[name] = as_template(value)
-    return service.without("env_file").with_keys(environment=variables)
+def _with_commands(name: str, service: Written, how: Translation) -> Written:
+    for key in ("command", "entrypoint"):
+        command = service.get(key)
+        if command and isinstance(command.value, str) and is_yaml(command.source.name):
+            with suppress(ValueError):  # reported when the result is checked against Docker's schema
+                dockers = as_written = split_command(command.value)
+                with suppress(ValueError):  # a comment may hold a single quote
+                    as_written = list(split_words(command.value))
+                words = how.choose(("services", name, key), dockers, as_written, _COMMAND_ADVICE)
+                service = service.with_keys(**{key: words})
+    return service
 
 
 def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[str]) -> Written:
@@ -133,50 +104,62 @@ def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[st
     return service.without("scale", "restart", *_RESOURCES).with_keys(deploy=deploy)
 
 
-def _target(mount: Written) -> str:
-    """Compose keeps the last mount for a target; Docker Swarm would reject the service."""
-    target = mount.plain().get("target") if mount.table() else str(mount.value).split(":")[:2][-1]
-    return str(target).rstrip("/")
+def _with_mounts(name: str, service: Written, how: Translation) -> Written:
+    # Compose keeps the last mount for a target; Docker Swarm would reject the service.
+    by_target = {mount_target(item.plain()).rstrip("/"): item for item in items_of(service.get("volumes"))}
+    mounts = [_mount(name, item, how) for item in by_target.values()]
+    for item in items_of(service.get("tmpfs")):
+        mounts.append(_tmpfs(item))
+        how.conversions.append(Conversion(name, "tmpfs", Reason.TMPFS, "none", mount_target(mounts[-1].plain())))
+    return service.without("tmpfs").with_keys(volumes=service.with_value(mounts))
 
 
-def _mount(item: Written, how: Translation) -> Written:
-    if isinstance(item.value, str):
-        source, colon, rest = item.value.partition(":")
-        return item.with_value(f"{how.path(source, item)}:{rest}") if colon and is_path(source) else item
-    kind, place = item.get("type"), item.get("source")
-    if kind is not None and kind.value == "bind" and place is not None:
-        return item.with_keys(source=how.path(str(place.value), place))
-    return item.with_keys(type="volume") if kind is None and item.table() else item
+def _mount(name: str, item: Written, how: Translation) -> Written:
+    text, place = mount_source(item.plain()), item.get("source") or item
+    if not (text and is_bind(item.plain())):
+        return item.with_keys(type="volume") if item.table() and not item.get("type") else item
+    source, target = how.bind_source(text, place), mount_target(item.plain())
+    how.remember(("services", name, "volumes", target), source, how.path(text, place))
+    return item.with_keys(source=source) if item.table() else item.with_value(with_source(item.value, source))
 
 
 def _tmpfs(item: Written) -> Written:
-    """The swarm passes over the key `tmpfs` in silence, and obeys a mount of that type."""
-    target, _, options = str(item.value).partition(":")
-    said = dict(option.partition("=")[::2] for option in options.split(",") if option)
-    return item.with_value({}).with_keys(type="tmpfs", target=target, tmpfs=said or None)
+    """Docker ignores the key `tmpfs`, but obeys a mount of that type."""
+    target, _, text = str(item.value).partition(":")
+    options = dict(option.partition("=")[::2] for option in text.split(",") if option)
+    read_only = True if options.pop("ro", None) is not None else None
+    return item.with_value({}).with_keys(type="tmpfs", target=target, read_only=read_only, tmpfs=options or None)
 
 
-def _port(item: Written, taken: set[str], said: list[str]) -> Written | None:
-    """The swarm publishes on every address of every node: what was meant for this machine alone must not end up there."""
+def _with_ports(name: str, service: Written, how: Translation) -> Written:
+    """The swarm publishes on every address of every node, so a port that was meant for one address is left out."""
+    ports: list[Written] = []
+    for item in items_of(service.get("ports")):
+        address, port, numbered = _port(item)
+        if address and not _is_every_address(address):
+            shown = published_number(numbered)
+            why = f"it is bound to {address}, but Docker would publish it on every address"
+            how.notes.append(f"{name}: port {shown} is left out: {why}")
+            how.conversions.append(Conversion(name, "ports", Reason.BOUND_PORT, shown, "left out"))
+        else:
+            how.remember(("services", name, "ports", len(ports)), port.plain(), numbered)
+            ports.append(port)
+    return service.with_keys(ports=service.with_value(ports))
+
+
+def _port(item: Written) -> tuple[str, Written, Any]:
+    """Returns its address, the port without that, and the port with the container's number where it has no published one."""
     if isinstance(item.value, dict):
-        address, target = str(item.plain().get("host_ip", "")), item.get("target")
-        port = item.without("host_ip").with_keys(published=item.get("published") or target)
-        shown = str(port.plain().get("published"))
-        if not item.get("published") and shown in taken:
-            port = port.without("published")
-    elif isinstance(item.value, str | int):
-        *before, published, inner = with_published_port(as_scalar_text(item.value)).rsplit(":", 2)
-        address, shown = "".join(before).strip("[]"), published or inner
-        port = item.with_value(f"{shown.partition('/')[0]}:{inner}")
-        if shown == "0" or (shown in taken and with_published_port(str(item.value)) != item.value):
-            port = item.with_value(inner)  # Docker chooses a free port
-    else:
-        return item
-    if not address or _is_every_address(address):
-        taken.add(shown)
-        return port
-    said.append(f"port {shown} is left out: it is bound to {address}, but Docker would publish it on every address")
-    return None
+        port = item.without("host_ip")
+        numbered = port.with_keys(published=item.get("published") or item.get("target"))
+        return str(item.plain().get("host_ip", "")), port, numbered.plain()
+    if not isinstance(item.value, str | int):
+        return "", item, item.plain()
+    text = as_scalar_text(item.value)
+    completed = with_published_port(text)
+    *address, published, inner = completed.rsplit(":", 2)
+    both = inner if published == "0" else f"{published.partition('/')[0]}:{inner}"
+    return "".join(address).strip("[]"), item.with_value(both if completed == text else inner), both
 
 
 def _is_every_address(address: str) -> bool:

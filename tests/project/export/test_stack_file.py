@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.export.conversions import Reason
+from swarmtui.project.export.earlier_readings import keep_earlier_readings
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, swarm_file
 from swarmtui.project.loader import FileText
 
@@ -32,7 +36,7 @@ def of_web(keys: str, more: str = "") -> SwarmFile:
         ("logging: {driver: local}, x-mine: 1", {"logging": {"driver": "local"}}, ""),
         (
             "ports: [80, '0.0.0.0:53:53/udp', '127.0.0.1:5432:5432']",
-            {"ports": ["80:80", "53:53/udp"]},
+            {"ports": ["80", "53:53/udp"]},
             "port 5432 is left",
         ),
         ("ports: ['80:81', 80, '0:82']", {"ports": ["80:81", "80", "82"]}, ""),
@@ -64,6 +68,64 @@ def test_a_key_is_translated_or_named(keys, there, note):
 )
 def test_the_version_is_the_oldest_that_has_every_key(keys, version):
     assert of_web(keys).tables["version"] == version
+
+
+@pytest.mark.parametrize(
+    "value", ["a{{b", "{{.Name}}", "{{ user }}", "{{}}", "{{end}}", "{{if .Task.Slot}}", "{{.Task.Slot}} {{.Task.Nam}}", '{{"a}}']
+)
+def test_braces_that_docker_would_reject_are_passed_as_text(value):
+    made = of_web(f"environment: {{A: '{value}'}}")
+    assert made.tables["services"]["web"]["environment"] == {"A": value.replace("{{", '{{"{{"}}')}
+    assert "passed as text" in made.notes[0]
+
+
+@pytest.mark.parametrize(
+    ("keys", "more", "path"),
+    [
+        ("runtime: runsc", "", "web.runtime"),
+        ("volumes: [{type: bind, source: /, target: /a, bind: {recursive: disabled}}]", "", "bind.recursive"),
+        ("volumes: [{type: image, source: box, target: /a, image: {subpath: a}}]", "", "image.subpath"),
+        ("volumes: [{type: bind, source: /, target: /a, readonly: true}]", "", "volumes.readonly"),
+        (
+            "networks: [a]",
+            "networks: {a: {driver: bridge, driver_opts: {com.docker.network.bridge.enable_icc: 'false'}}}",
+            "enable_icc",
+        ),
+    ],
+)
+def test_a_restriction_that_docker_rejects_is_refused(keys, more, path):
+    with pytest.raises(InvalidClusterFile, match=rf"^line \d: .*{path}: .*would widen access"):
+        of_web(keys, more)
+
+
+def to_deploy(keys: str) -> SwarmFile:
+    files = [FileText("compose.yaml", f"services:\n  web: {{image: box, {keys}}}")]
+    return swarm_file(files, AROUND, name="shop", directory="/project", to_deploy=True)
+
+
+@pytest.mark.parametrize(
+    ("published", "ports"), [([80], ["80:80"]), ([8080], ["80"]), ([0], ["80"]), ([80, 0], ["80"]), ([], ["80"])]
+)
+def test_a_bare_port_keeps_its_own_number_only_if_the_service_has_just_that(published, ports):
+    made = to_deploy("ports: [80]")
+    stored = [{"Protocol": "tcp", "TargetPort": 80} | ({"PublishedPort": one} if one else {}) for one in published]
+    spec = {"TaskTemplate": {"ContainerSpec": {}}, "EndpointSpec": {"Ports": stored}}
+    keep_earlier_readings(made.tables, made.earlier_readings, {"web": spec})
+    assert made.tables["services"]["web"]["ports"] == ports
+
+
+def test_a_deploy_warns_of_what_docker_rewrites_without_showing_it():
+    made = to_deploy("environment: {PIN: 0123}, command: 'serve #hunter2'")
+    assert made.tables["services"]["web"] == {"image": "box", "command": ["serve"], "environment": {"PIN": "83"}}
+    assert [note.partition(":")[0] for note in made.notes] == ["web.command", "web.environment.PIN"]
+    assert not any(value in repr((made.notes, made.earlier_readings)) for value in ("123", "83", "hunter2"))
+
+
+def test_the_manual_lists_exactly_the_exceptions():
+    manual = (Path(__file__).parents[3] / "docs/guides/stacks.md").read_text()
+    section = manual.partition("## Differences from docker stack deploy")[2].partition("\n## ")[0]
+    _heading, *rows = [line.split(" | ") for line in section.splitlines() if line.startswith("| ")]
+    assert [row[-1].removesuffix(" |").replace("`", "") for row in rows] == list(Reason)
 
 
 def test_no_secret_is_printed():

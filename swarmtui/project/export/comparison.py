@@ -1,0 +1,75 @@
+"""Finds the values that differ from Docker's because the files were loaded by Compose's rules."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+import attrs
+
+from swarmtui.parsing.located import Written
+from swarmtui.parsing.tables import InvalidClusterFile, Problems
+from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.docker_merge import changed_keys, in_dockers_order, merge_services
+from swarmtui.project.export.stack_schema import DECLARED, SERVICE
+from swarmtui.project.export.stack_service import swarm_service
+from swarmtui.project.export.supported_keys import supported
+from swarmtui.project.export.translation import Translation
+from swarmtui.project.loader import ProjectReader, is_yaml
+
+_SENT_KEYS = (*SERVICE, "env_file", "restart", "tmpfs")
+
+
+def variable_conversions(
+    unlike_docker: Sequence[tuple[str, Written]], root: Written, tables: Mapping[str, Any]
+) -> Iterator[Conversion]:
+    """Leaves out the values that are not sent, or that a later file has replaced."""
+    for key, value in unlike_docker:
+        kind, name, rest = [*key.split(".", 2), "", ""][:3]
+        final = root.place_of(key)
+        is_replaced = isinstance(final.value, str) and final.source is not value.source
+        if is_replaced or kind not in ("services", *DECLARED) or name not in tables.get(kind, ()):
+            continue
+        if kind != "services":
+            yield Conversion("", key, Reason.VARIABLES)
+        elif rest.partition(".")[0] in _SENT_KEYS:
+            yield Conversion(name, rest, Reason.VARIABLES)
+
+
+def with_dockers_merge(tables: dict[str, Any], root: Written, how: Translation) -> dict[str, Any]:
+    """Returns `tables` with lists in the order of Docker's merge, and adds a conversion for each other difference."""
+    documents = how.reader.documents
+    if len(documents) < 2 or not all(map(_is_for_docker, documents)):
+        return tables
+    problems = Problems()  # one file's part of a service need not be valid
+    scratch = attrs.evolve(how, problems=problems, reader=ProjectReader(how.reader.environment, None, problems))
+    services = dict(tables["services"])
+    for name, ours in tables["services"].items():
+        if len(parts := _definitions(documents, "services", name)) > 1:
+            with suppress(InvalidClusterFile):
+                dockers = merge_services(
+                    [supported(swarm_service(name, one, scratch), SERVICE, "", scratch) for one in parts]
+                )
+                how.conversions.extend(Conversion(name, key, Reason.MERGE) for key in changed_keys(dockers, ours))
+                services[name] = in_dockers_order(dockers, ours)
+    for kind in DECLARED:
+        for name in tables.get(kind, ()):
+            if len(parts := _definitions(documents, kind, name)) > 1:  # Docker takes the last one as it is
+                dockers, ours = (one.plain() or {} for one in (parts[-1], root.table()[kind].table()[name]))
+                keys = changed_keys(dockers, ours)
+                how.conversions.extend(Conversion("", f"{kind}.{name}.{key}", Reason.MERGE) for key in keys)
+    return tables | {"services": services}
+
+
+def _is_for_docker(document: Written) -> bool:
+    services = (document.get("services") or document.with_value({})).table().values()
+    return (
+        is_yaml(document.source.name)
+        and not document.get("include")
+        and not any(one.get("extends") for one in services)
+    )
+
+
+def _definitions(documents: Sequence[Written], kind: str, name: str) -> list[Written]:
+    return [one for document in documents if (section := document.get(kind)) and (one := section.get(name))]

@@ -1,0 +1,90 @@
+"""Reads values as `docker stack deploy` does, where that differs from the rest of swarmtui."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+from datetime import datetime
+from decimal import Decimal
+
+from swarmtui.parsing.tables import DIGITS_MAX
+
+_INTEGERS = {2: r"0b[01]+", 8: r"0o?[0-7]+", 16: r"0x[0-9a-fA-F]+", 10: r"0|[1-9][0-9]*"}
+_TIME = re.compile(r"(\d{4}-\d\d-\d\d)(?:[Tt](?=.*[Z+-])| (?!.*[Z+-])|$)([\d:]{8})?(\.\d{1,9})?(Z|[+-]\d\d:\d\d)?")
+_PLAIN_EXPONENTS = range(-4, 6)
+
+_VARIABLE = r"[A-Za-z_]\w*(?::?[-?][^}]*)?"
+_DOLLAR = re.compile(rf"\$(?:\$|({_VARIABLE})|\{{({_VARIABLE})\}})", re.ASCII)
+_WORD_PART = r"""\\(.)|'([^']*)'|"((?:\\.|[^"\\])*)"|([^ \t\r\n\\'"]+)"""
+_TOKEN = re.compile(rf"[ \t\r\n]+|#[^\n]*|((?:{_WORD_PART})++)|(.)", re.DOTALL)
+
+
+class Unquoted(str):
+    """A number or date of a YAML file as it was written, such as `1.10`. Docker parses it, and prints it again for a text."""
+
+    def integer(self) -> int | None:
+        digits = self.replace("_", "")
+        for base, pattern in _INTEGERS.items():
+            if len(digits) <= 2 * DIGITS_MAX and re.fullmatch(rf"[-+]?(?:{pattern})", digits):
+                return number if -(2**63) <= (number := int(digits, base)) < 2**64 else None
+        return None
+
+    def reprinted(self) -> str:
+        if (number := self.integer()) is not None:
+            return str(number)
+        with suppress(ValueError):
+            if time := _TIME.fullmatch(self):
+                return _time_text(*time.groups(""))
+            if math.isfinite(fraction := float(self.replace("_", ""))):
+                return _float_text(fraction)
+        return str(self)
+
+
+def _float_text(number: float) -> str:
+    """Go's default format: the shortest digits, with an exponent for large and small numbers."""
+    digits = Decimal(repr(number)).normalize()
+    exponent = digits.adjusted()
+    return f"{digits:f}" if exponent in _PLAIN_EXPONENTS else f"{digits.scaleb(-exponent):f}e{exponent:+03}"
+
+
+def _time_text(day: str, clock: str, fraction: str, zone: str) -> str:
+    """Go's default format. Raises ValueError for a day that does not exist."""
+    time = datetime.fromisoformat(f"{day} {clock or '00:00:00'}")
+    offset = "+0000 UTC" if zone in ("", "Z") else f"{zone} {zone}".replace(":", "")
+    return f"{time}{fraction.rstrip('0').rstrip('.')} {offset}"
+
+
+def split_command(text: str) -> list[str]:
+    """Unlike in a shell, a backslash escapes any character between double quotes, and does not join lines.
+
+    Raises ValueError."""
+    words = []
+    for token in _TOKEN.finditer(text):
+        if token[6]:
+            raise ValueError("a quote is not closed")
+        if token[1]:
+            words.append(re.sub(_WORD_PART, _without_quotes, token[1], flags=re.DOTALL))
+    return words
+
+
+def _without_quotes(part: re.Match[str]) -> str:
+    escaped, single_quoted, double_quoted, plain = part.groups("")
+    return escaped + single_quoted + re.sub(r"\\(.)", r"\1", double_quoted, flags=re.DOTALL) + plain
+
+
+def fill_variables(text: str, shell: Mapping[str, str]) -> str:
+    """Unlike in Compose, variables do not nest, and `$NAME-text` has the default `text`. What Docker rejects stays as it is."""
+
+    def value(found: re.Match[str]) -> str:
+        body = found[1] or found[2]
+        if body is None:
+            return "$"
+        operator = next((one for one in (":-", "-", ":?", "?") if one in body), "?")
+        name, _, default = body.partition(operator)
+        if operator == ":-":
+            return shell.get(name) or default
+        return shell.get(name, default if operator == "-" else "")
+
+    return _DOLLAR.sub(value, text)

@@ -1,0 +1,116 @@
+"""Keeps the values that a running service got from swarmtui 0.6, which read some files differently from Docker.
+
+`PASSWORD: 010` was `010` and is now Docker's `8`, and the port `5432` was published under that number. Nothing in a spec says who
+deployed it, so the earlier reading is used wherever the service already has it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import attrs
+
+from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.mounts import mount_target, with_source
+
+Path = tuple[str | int, ...]
+Spec = Mapping[str, Any]
+
+
+@attrs.frozen
+class EarlierReading:
+    """The value that 0.6 had at `path` of the stack file. None stands for a variable that it left out.
+
+    The path of a bind mount ends with its target, and the value is its source."""
+
+    path: Path
+    value: Any = attrs.field(repr=False)
+
+
+def keep_earlier_readings(
+    tables: dict[str, Any], readings: tuple[EarlierReading, ...], deployed: Mapping[str, Spec]
+) -> list[Conversion]:
+    """Changes `tables`, which have no escapes. `deployed` has the unredacted specs by the service's key in the file."""
+    for key in deployed.keys() & tables["services"].keys():
+        _keep_order_of_mounts(tables["services"][key], deployed[key])
+    kept = []
+    for reading in readings:
+        kind, name, *rest = reading.path
+        service = str(name) if kind == "services" else ""
+        specs = [spec for key, spec in deployed.items() if service in ("", key)]
+        if not any(_has(spec, reading) for spec in specs):
+            continue
+        _put(tables, reading)
+        key = ".".join(map(str, rest if service else reading.path))
+        if rest[0] == "ports":
+            kept.append(Conversion(service, "ports", Reason.KEPT, "free port", published_number(reading.value)))
+        else:
+            kept.append(Conversion(service, key, Reason.KEPT))
+    return kept
+
+
+def _put(tables: dict[str, Any], reading: EarlierReading) -> None:
+    *parents, last = reading.path
+    table: Any = tables
+    for key in parents:
+        table = table[key]
+    match reading.path:
+        case "services", _, "volumes", target:
+            index, mount = next((index, one) for index, one in enumerate(table) if mount_target(one) == target)
+            table[index] = with_source(mount, reading.value)
+        case "services", _, "ports", _ if isinstance(reading.value, dict):
+            table[last]["published"] = table[last]["target"]
+        case _ if reading.value is None:
+            del table[last]
+        case _:
+            table[last] = reading.value
+
+
+def _keep_order_of_mounts(service: dict[str, Any], deployed: Spec) -> None:
+    """The order means nothing, but another one replaces the tasks. 0.6 did not sort the mounts of merged files."""
+    targets = [mount["Target"] for mount in deployed["TaskTemplate"]["ContainerSpec"].get("Mounts", ())]
+    mounts = {mount_target(mount): mount for mount in service.get("volumes", ())}
+    if mounts and sorted(mounts) == sorted(targets):
+        service["volumes"] = [mounts[target] for target in targets]
+
+
+def _has(spec: Spec, reading: EarlierReading) -> bool:
+    task, value = spec["TaskTemplate"], reading.value
+    container = task["ContainerSpec"]
+    match reading.path:
+        case "services", _, "environment", name if value is None:
+            return all(entry.partition("=")[0] != name for entry in container.get("Env", ()))
+        case "services", _, "environment", name:
+            return f"{name}={value}" in container.get("Env", ())
+        case "services", _, "command" | "entrypoint" as key:
+            return bool(container.get("Args" if key == "command" else "Command", []) == value)
+        case "services", _, "ports", _:
+            return _has_port(spec, value)
+        case "services", _, "volumes", target:
+            return any((one.get("Source"), one["Target"]) == (value, target) for one in container.get("Mounts", ()))
+    return _has_pair(spec, str(reading.path[-1]), value)
+
+
+def published_number(port: Any) -> str:
+    return str(port.get("published") if isinstance(port, dict) else port.partition(":")[0])
+
+
+def _has_port(spec: Spec, port: Any) -> bool:
+    """Whether the container's number is published as itself, and Docker does not choose another one for it."""
+    protocol = (port.get("protocol") if isinstance(port, dict) else port.partition("/")[2]) or "tcp"
+    first = published_number(port).partition("-")[0]
+    ports = spec.get("EndpointSpec", {}).get("Ports", ())
+    published = {
+        str(one.get("PublishedPort", ""))
+        for one in ports
+        if (str(one.get("TargetPort")), one.get("Protocol")) == (first, protocol.lower())
+    }
+    return first in published and "" not in published
+
+
+def _has_pair(value: Any, name: str, text: str) -> bool:
+    """Looks for a label or an option at any depth."""
+    if isinstance(value, dict):
+        return value.get(name) == text or _has_pair(list(value.values()), name, text)
+    return isinstance(value, list) and any(_has_pair(item, name, text) for item in value)

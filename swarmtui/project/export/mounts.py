@@ -1,0 +1,49 @@
+"""Reads a mount of a stack file, which is a table or a text such as `data:/data:ro`."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+_PART = re.compile(r"(?:[A-Za-z]:\\)?[^:]*")  # a Windows drive has a colon of its own
+_PATH = re.compile(r"[./~]|\\\\|[A-Za-z]:\\")
+
+
+def mount_source(mount: Any) -> str:
+    """Empty for an anonymous volume."""
+    if isinstance(mount, dict):
+        return str(mount.get("source", ""))
+    first = _first_part(str(mount))
+    return "" if first == str(mount) else first
+
+
+def mount_target(mount: Any) -> str:
+    if isinstance(mount, dict):
+        return str(mount.get("target", ""))
+    source = mount_source(mount)
+    return _first_part(str(mount).removeprefix(f"{source}:"))
+
+
+def with_source(mount: Any, source: str) -> Any:
+    return mount | {"source": source} if isinstance(mount, dict) else source + mount.removeprefix(mount_source(mount))
+
+
+def is_bind(mount: Any) -> bool:
+    return mount.get("type") == "bind" if isinstance(mount, dict) else is_host_path(mount_source(mount))
+
+
+def volume_of(mount: Any) -> str:
+    """Returns its key in the top-level `volumes`, or an empty string."""
+    source = mount_source(mount)
+    is_volume = mount.get("type") in ("volume", "cluster") if isinstance(mount, dict) else True
+    return source if is_volume and not is_host_path(source) and not source.startswith("group:") else ""
+
+
+def is_host_path(source: str) -> bool:
+    """The nodes may run Windows."""
+    return bool(_PATH.match(source))
+
+
+def _first_part(text: str) -> str:
+    found = _PART.match(text)
+    return found[0] if found else ""

@@ -1,0 +1,68 @@
+"""Translates a service's `environment` and `env_file` for Docker Swarm."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from typing import Any
+
+from swarmtui.objects.templates import as_plain_text, as_template
+from swarmtui.parsing.env_file import read_raw_env_file
+from swarmtui.parsing.located import Written
+from swarmtui.parsing.merging import as_table
+from swarmtui.parsing.tables import Table
+from swarmtui.project.compose.service import read_env_files
+from swarmtui.project.export.conversions import Conversion, Reason
+from swarmtui.project.export.docker_templates import has_field, is_docker_template
+from swarmtui.project.export.translation import Translation
+
+_OWN_TEMPLATE = re.compile(r"\{\{-?\s*(\.Task\.Port|\.Volume|add)\b")
+
+
+def with_environment(name: str, service: Written, table: Table, how: Translation) -> Written:
+    """Adds the variables of its env files, which Docker would read by other rules."""
+    own = as_table(service.get("environment") or service.with_value({}), "environment")
+    if own.value is not None and not isinstance(own.value, dict):
+        table.refuse("environment", "must be a table, or a list of KEY=value")
+    variables: dict[str, Any] = _from_files(name, table, own, how)
+    for key, item in own.table().items():
+        variables[key] = item.source.environment.get(key) if item.value is None else item.plain()
+        if item.value is None and variables[key] != how.shell.variables.get(key):
+            how.conversions.append(Conversion(name, f"environment.{key}", Reason.VARIABLES))
+    for key, value in list(variables.items()):
+        path = ("services", name, "environment", key)
+        if value is None and how.to_deploy:  # Docker removes the image's variable of that name
+            how.remember(path, key, None)
+        elif value is None:
+            del variables[key]
+        elif isinstance(value, str) and _OWN_TEMPLATE.search(value):
+            how.notes.append(f"{name}: environment {key} is left out: Docker does not support its template")
+            del variables[key]
+        elif isinstance(value, str) and not is_docker_template(value):
+            how.notes.append(f"{name}: environment {key} is no template of Docker, so its braces are passed as text")
+            variables[key] = as_plain_text(value)
+        elif isinstance(value, str) and not has_field(value):  # it may be a password
+            how.remember(path, value, as_template(value))
+    return service.without("env_file").with_keys(environment=variables)
+
+
+def _from_files(name: str, table: Table, own: Written, how: Translation) -> dict[str, str]:
+    variables, dockers = read_env_files(table, how.surroundings), _read_as_docker(table, how)
+    for key, value in list(variables.items()):
+        if key in how.secret_variables:
+            how.notes.append(f"{name}: {key} from env_file is left out: it contains a secret")
+            del variables[key]
+        elif key not in own.table() and key not in how.surroundings.for_all and dockers.get(key) != value:
+            how.conversions.append(Conversion(name, f"environment.{key}", Reason.ENV_FILE))
+    return variables
+
+
+def _read_as_docker(table: Table, how: Translation) -> dict[str, str]:
+    paths, read_file = table.raw("env_file", []), how.surroundings.read_file
+    variables: dict[str, str] = {}
+    for item in paths if isinstance(paths, list) else [paths]:
+        path = item.get("path") if isinstance(item, dict) else item
+        if isinstance(path, str) and read_file is not None:
+            with suppress(OSError, ValueError):  # `read_env_files` has reported it
+                variables |= read_raw_env_file(read_file(path), how.shell.variables).variables
+    return variables

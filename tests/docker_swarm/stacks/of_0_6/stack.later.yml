@@ -1,0 +1,2 @@
+services:
+  passwords: {volumes: [{type: bind, source: /srv/a/, target: /a}]}

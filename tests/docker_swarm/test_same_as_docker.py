@@ -1,0 +1,317 @@
+"""Deploys the files in `stacks/` with `docker stack deploy` and with swarmtui, and compares what the swarm stores."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from ruamel.yaml import YAML
+
+from swarmtui.commands.docker_swarm.deploy_secrets import DIGEST_LABEL
+from swarmtui.commands.machine.machine import ThisMachine
+from swarmtui.docker_swarm.client import version_numbers
+from swarmtui.objects.stacks import STACK_LABEL
+from swarmtui.project.export.conversions import Reason
+from swarmtui.project.export.wider_access import UNSUPPORTED
+from tests.commands.docker_swarm.conftest import Shell
+from tests.container_engine import IMAGE, why_none
+from tests.docker_swarm.real_swarm import wait_until
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+
+STACKS = Path(__file__).with_name("stacks")
+KINDS = ("service", "network", "secret", "config")
+CONTAINER = "TaskTemplate.ContainerSpec"
+NETWORK_FIELDS = ("Name", "Driver", "Options", "Labels", "Internal", "Attachable", "IPAM")
+
+EXCEPTIONS = {
+    Reason.ENV_FILE: {
+        f"env_file: environment.{name}": f"service app_env_file {CONTAINER}.Env.{name}"
+        for name in ("COMMENT", "QUOTED", "DOLLAR")
+    },
+    Reason.VARIABLES: {
+        "variables: user": f"service app_variables {CONTAINER}.User",
+        **{
+            f"variables: environment.{name}": f"service app_variables {CONTAINER}.Env.{name}"
+            for name in ("PASSWORD", "FROM_DOT_ENV", "NESTED")
+        },
+    },
+    Reason.MERGE: {
+        "merge: read_only": f"service app_merge {CONTAINER}.ReadOnly",
+        "merge: ports": "service app_merge EndpointSpec.Ports",
+        "merge: environment.PASSWORD": f"service app_merge {CONTAINER}.Env.PASSWORD",
+        ": volumes.data.labels": f"service app_merge {CONTAINER}.Mounts",
+    },
+    Reason.RESTART: {"restart: restart": "service app_restart TaskTemplate.RestartPolicy"},
+    Reason.TMPFS: {"tmpfs: tmpfs": f"service app_tmpfs {CONTAINER}.Mounts"},
+    Reason.BOUND_PORT: {"bound_port: ports": "service app_bound_port EndpointSpec.Ports"},
+    Reason.UNUSED: {": configs.unused": "config app_unused"},
+}
+"""For `stacks/exceptions`: each value that a deploy must name, as `SERVICE: KEY`, and the stored field that differs for it."""
+
+
+class Stack:
+    """A copy of one directory of `stacks/`, reached through a symbolic link, as the stack `app`."""
+
+    def __init__(self, swarm, directory, monkeypatch):
+        self.swarm, self.directory, self._monkeypatch = swarm, directory, monkeypatch
+        self.shell = Shell(swarm.context, monkeypatch, machine=ThisMachine())
+        self.files = ["--compose-file=stack.yml"]
+
+    def use(self, name=None):
+        (self.directory / "release").mkdir()
+        if name:
+            shutil.copytree(STACKS / name, self.directory / "release", dirs_exist_ok=True)
+        link = self.directory / "current"
+        link.symlink_to("release")
+        self._monkeypatch.chdir(link)
+        for variable, value in {"PWD": str(link), "FROM_SHELL": "a $shell", "ALSO_FROM_SHELL": "1"}.items():
+            self._monkeypatch.setenv(variable, value)
+        if Path("dot.env").exists():
+            os.rename("dot.env", ".env")
+        if Path("stack.later.yml").exists():
+            self.files.append("--compose-file=stack.later.yml")
+
+    def deploy_with_docker(self):
+        self.swarm.docker("stack", "deploy", "--resolve-image=never", *self.files, "app")
+        return self.stored()
+
+    def deploy(self, *words, expect=0):
+        line = ["--write stack deploy -d --resolve-image=never", *self.files, *words, "app"]
+        return "".join(self.shell(" ".join(line), expect))
+
+    def objects(self, kind):
+        listing = self.swarm.get(f"/{kind}s")
+        return [one for one in listing if (one.get("Spec", one)["Labels"] or {}).get(STACK_LABEL) == "app"]
+
+    def stored(self):
+        """Returns each spec by `KIND NAME`, with names in place of IDs and without the digest of a value."""
+        specs, names = {}, {}
+        for kind in KINDS:
+            for one in self.objects(kind):
+                spec = one.get("Spec") or _network_spec(one)
+                specs[f"{kind} {spec['Name']}"], names[one.get("ID") or one["Id"]] = spec, spec["Name"]
+                spec["Labels"].pop(DIGEST_LABEL, None)
+        return json.loads(re.sub(r"\b[a-z0-9]{25}\b", lambda id: names.get(id[0], id[0]), json.dumps(specs)))
+
+    def remove(self):
+        self.swarm.nodes[0].run("stack", "rm", "app")
+        wait_until("the networks to be removed", lambda: not self.objects("network"))
+
+
+def _network_spec(network):
+    """Docker does not return a network's spec, so the numbers that it allocates are removed."""
+    spec = {field: network[field] for field in NETWORK_FIELDS}
+    spec["Options"] = {key: value for key, value in (spec["Options"] or {}).items() if "vxlanid" not in key}
+    spec["IPAM"]["Config"] = [pool for pool in spec["IPAM"]["Config"] or () if not pool["Subnet"].startswith("10.0.")]
+    return spec
+
+
+@pytest.fixture
+def stack(one_node_swarm, tmp_path, monkeypatch):
+    stack = Stack(one_node_swarm, tmp_path, monkeypatch)
+    yield stack
+    stack.remove()
+
+
+@pytest.fixture
+def external(one_node_swarm):
+    one_node_swarm.docker("network", "create", "--driver=overlay", "shared")
+    for kind in ("secret", "config"):
+        for name in ("shared", "older"):
+            one_node_swarm.docker(kind, "create", name, "-", stdin=b"value")
+    yield
+    one_node_swarm.clear()
+    one_node_swarm.docker("network", "rm", "shared")
+
+
+def differences(docker, ours, path=""):
+    """Returns both values by the path of each field that differs."""
+    if path.endswith(".Env"):
+        docker, ours = ({entry.partition("=")[0]: entry for entry in env or ()} for env in (docker, ours))
+    if not (isinstance(docker, dict) and isinstance(ours, dict)):
+        return {path: (docker, ours)} if docker != ours else {}
+    separator = "" if not path else "." if path.count(" ") > 1 else " "
+    found = {}
+    for key in docker.keys() | ours.keys():
+        found |= differences(docker.get(key), ours.get(key), f"{path}{separator}{key}")
+    return found
+
+
+def assert_same(docker, ours):
+    found = differences(docker, ours)
+    assert not found, "\n".join(
+        f"{path}: Docker {one}, swarmtui {other}" for path, (one, other) in sorted(found.items())
+    )
+
+
+@pytest.mark.parametrize("name", ["every_key", "spellings", "merged"])
+def test_the_specs_are_dockers_after_a_takeover_and_after_a_first_deploy(stack, external, name):
+    stack.use(name)
+    dockers = stack.deploy_with_docker()
+    if is_running := "service app_running" in dockers:
+        wait_until("the task", lambda: stack.swarm.running_tasks("app_running"))
+        tasks = stack.swarm.running_tasks("app_running")
+    said = stack.deploy()
+    assert_same(dockers, stack.stored())
+    assert not any(reason in said for reason in Reason)
+    if is_running:
+        assert stack.swarm.running_tasks("app_running") == tasks
+
+    stack.remove()
+    stack.deploy()
+    assert_same(dockers, stack.stored())
+
+
+def test_each_exception_changes_only_the_values_that_the_diff_names(stack):
+    assert {*Reason} - {*EXCEPTIONS} == {Reason.KEPT, Reason.DIGEST, Reason.WIDER_ACCESS}  # each has a test below
+    stack.use("exceptions")
+    dockers = stack.deploy_with_docker()
+    stack.remove()
+    report = json.loads(stack.shell(f"stack deploy --dry-run --format=json {' '.join(stack.files)} app").out)
+    assert "hunter2" not in stack.deploy()
+
+    fields = {field for by_key in EXCEPTIONS.values() for field in by_key.values()}
+    assert differences(dockers, stack.stored()).keys() == fields
+    lines = [("", line) for line in report["Changes"] if "ocker" in line]
+    lines += [(one["Name"].removeprefix("app_"), line) for one in report["Services"] for line in one["Conversions"]]
+    named = [(line.rpartition(": ")[2], f"{service}: {line.split()[0]}") for service, line in lines]
+    assert sorted(named) == sorted((reason, key) for reason, by_key in EXCEPTIONS.items() for key in by_key)
+
+
+def test_keys_that_the_tests_engine_cannot_store_are_read_as_docker_reads_them(stack):
+    def read_by_docker(file):
+        config = YAML(typ="safe").load(stack.swarm.docker("stack", "config", "--compose-file=-", stdin=file))
+        config["volumes"]["disk"].pop("x-cluster-spec", None)  # Docker parses it and sends nothing of it
+        return config
+
+    path = STACKS / "newer_keys.yml"
+    command = [sys.executable, "-m", "swarmtui", "stack", "config", "-c", path]
+    exported = subprocess.run(command, capture_output=True, check=True).stdout
+    assert_same(read_by_docker(path.read_bytes()), read_by_docker(exported))
+
+
+def newest_schema():
+    """The docker command contains its schemas as JSON."""
+    program = Path(shutil.which("docker")).read_bytes()
+    found = max(re.finditer(rb'"id": "config_schema_v3\.(\d+)\.json"', program), key=lambda one: int(one[1]))
+    start = program.rindex(b"{", 0, found.start())
+    return json.JSONDecoder().raw_decode(program[start : start + 2**17].decode(errors="replace"))[0]
+
+
+def schema_keys(node, schema, path=()):
+    """Yields the path of each key. `*` stands for any name, and a list for its items."""
+    if "$ref" in node:
+        node = schema["definitions"][node["$ref"].rpartition("/")[2]]
+    for inner in (*node.get("oneOf", ()), *filter(None, [node.get("items")])):
+        yield from schema_keys(inner, schema, path)
+    for name, inner in node.get("properties", {}).items():
+        yield (*path, name)
+        yield from schema_keys(inner, schema, (*path, name))
+    for inner in node.get("patternProperties", {}).values():
+        yield from schema_keys(inner, schema, (*path, "*"))
+
+
+def has_key(value, path):
+    if isinstance(value, list) and path:
+        return any(has_key(item, path) for item in value)
+    if not path or not isinstance(value, dict):
+        return not path
+    return any(has_key(item, path[1:]) for name, item in value.items() if path[0] in ("*", name))
+
+
+def test_the_files_have_every_key_of_dockers_schema():
+    schema, files = newest_schema(), [YAML(typ="base").load(path) for path in STACKS.rglob("*.yml")]
+    keys = set(schema_keys(schema, schema))
+    assert ("services", "*", "deploy", "placement", "preferences", "spread") in keys
+    assert sorted(".".join(key) for key in keys if not has_key(files, key)) == []
+
+
+def test_a_stack_of_0_6_keeps_its_passwords_ports_and_tasks(stack):
+    """`stored.json` has what 0.6.0 stored for these files, with $PROJECT for their directory."""
+    stack.use("of_0_6")
+    recorded = json.loads(Path("stored.json").read_text().replace("$PROJECT", os.path.realpath(".")))
+    stack.swarm.docker("network", "create", "--driver=overlay", f"--label={STACK_LABEL}=app", "app_default")
+    for spec in recorded:
+        stack.swarm.post("/services/create", spec)
+    before = stack.stored()
+    said = stack.deploy()
+    assert_same(before, stack.stored())
+    assert "is replaced" not in said.replace("no task is replaced", "")
+    assert f"ports is 15432 instead of Docker's free port: {Reason.KEPT}" in said
+    assert f"environment.OCTAL differs from docker stack deploy: {Reason.KEPT}" in said
+    assert "01234567" not in said
+
+
+@pytest.fixture
+def with_secret(stack):
+    """Docker has deployed a service with a secret and a config."""
+
+    def write(labels):
+        declared = {"one": {"file": "value", "labels": labels}}
+        service = {"image": IMAGE, "deploy": {"replicas": 0}, "secrets": ["one"], "configs": ["one"]}
+        Path("stack.yml").write_text(
+            json.dumps({"services": {"web": service}, "secrets": declared, "configs": declared})
+        )
+
+    stack.use()
+    Path("value").write_text("first")
+    write({})
+    stack.deploy_with_docker()
+    return write
+
+
+def values_used(stack):
+    container = stack.stored()["service app_web"]["TaskTemplate"]["ContainerSpec"]
+    return container["Secrets"][0]["SecretName"], container["Configs"][0]["ConfigName"]
+
+
+def test_a_value_that_docker_stored_gets_a_new_version_only_when_it_changes(stack, with_secret):
+    assert "keep secret app_one, which cannot be compared in advance" in stack.deploy()
+    with_secret({"owner": "shop"})
+    said = stack.deploy()
+    assert "update the labels of secret app_one" in said
+    assert "cannot be compared" not in said
+    assert values_used(stack) == ("app_one", "app_one")
+    assert {stack.stored()[f"{kind} app_one"]["Labels"]["owner"] for kind in ("secret", "config")} == {"shop"}
+    Path("value").write_text("second")
+    stack.deploy()
+    assert values_used(stack) == ("app_one.v2", "app_one.v2")
+
+
+def test_a_takeover_stops_if_a_secret_differs_and_the_next_deploy_stores_it(stack, with_secret):
+    before = stack.stored()
+    Path("value").write_text("second")
+    assert "the swarm has another value for secret app_one" in stack.deploy(expect=1)
+    assert_same(before, stack.stored())
+    assert "create secret app_one.v2 with a new value" in stack.deploy()
+    assert values_used(stack) == ("app_one.v2", "app_one.v2")
+
+
+def test_a_restriction_that_would_be_lost_is_refused_unless_the_service_runs_without_it(stack):
+    def write(**keys):
+        service = {"image": IMAGE, "deploy": {"replicas": 0}} | keys
+        Path("stack.yml").write_text(json.dumps({"services": {"web": service}, "volumes": {"shared": {}}}))
+
+    stack.use()
+    write(security_opt=["no-new-privileges:true"], network_mode="none")
+    said = stack.deploy(expect=1)
+    assert all(f"web: {key} {UNSUPPORTED}" in said for key in ("security_opt", "network_mode"))
+    assert stack.stored() == {}
+    dockers = stack.deploy_with_docker()
+    stack.deploy()
+    assert_same(dockers, stack.stored())
+
+    write(volumes=[{"type": "volume", "source": "shared", "target": "/data", "volume": {"subpath": "tenant"}}])
+    if version_numbers(stack.swarm.get("/version")["ApiVersion"]) < (1, 45):
+        assert "the subpath of volume shared needs Docker Engine 26" in stack.deploy(expect=1)
+        assert_same(dockers, stack.stored())
+    else:
+        stack.deploy()
+        assert '"Subpath": "tenant"' in json.dumps(stack.stored())
