@@ -71,7 +71,17 @@ def test_the_version_is_the_oldest_that_has_every_key(keys, version):
 
 
 @pytest.mark.parametrize(
-    "value", ["a{{b", "{{.Name}}", "{{ user }}", "{{}}", "{{end}}", "{{if .Task.Slot}}", "{{.Task.Slot}} {{.Task.Nam}}", '{{"a}}']
+    "value",
+    [
+        "a{{b",
+        "{{.Name}}",
+        "{{ user }}",
+        "{{}}",
+        "{{end}}",
+        "{{if .Task.Slot}}",
+        "{{.Task.Slot}} {{.Task.Nam}}",
+        '{{"a}}',
+    ],
 )
 def test_braces_that_docker_would_reject_are_passed_as_text(value):
     made = of_web(f"environment: {{A: '{value}'}}")
