@@ -81,6 +81,34 @@ def test_a_wall_parts_the_sides_and_the_place_where_the_logs_part_stays_in_sight
     ui(scene)
 
 
+def test_a_node_that_catches_up_does_not_turn_the_log_back(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await after(app, cluster, pilot)
+        cluster.order("kill", "n5")
+        await after(app, cluster, pilot, 20)
+        newest = cluster.leader.last
+        cluster.ask_log = lambda *_: None  # n5 has the entries before it has told the console of them
+        cluster.order("start", "n5")
+        cluster.step(0.1)
+        await settle(app, pilot)
+        assert f"newest: {newest} " in shown(app)
+
+    ui(scene)
+
+
+def test_panes_that_a_wider_window_reveals_are_current(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await pilot.resize_terminal(80, 24)
+        cluster.scale("web", 9)
+        cluster.say_records()
+        await after(app, cluster, pilot)
+        await pilot.resize_terminal(160, 48)
+        await pilot.pause()
+        assert re.search(r"web +5/9", shown(app))
+
+    ui(scene, size=(160, 48))
+
+
 def test_earlier_faults_stay_in_the_timeline_of_a_large_screen(ui) -> None:
     async def scene(app, cluster, pilot):
         for order in (("kill", "n1"), ("heal",), ("pause", "n5")):

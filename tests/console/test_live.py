@@ -27,7 +27,7 @@ from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.start import open_console
-from tests.cluster.conftest import RealCluster, ended
+from tests.cluster.conftest import RealCluster, ended, wait_for
 
 pytestmark = pytest.mark.cluster
 
@@ -238,6 +238,25 @@ def test_leaving_says_that_the_cluster_keeps_running(live: RealCluster) -> None:
     assert LEFT in terminal.output
     assert terminal.ends() == 0
     assert live.status()["leader"]
+
+
+def test_ctrl_z_gives_the_terminal_back_until_the_console_is_continued(live: RealCluster) -> None:
+    terminal = Terminal(live)
+    terminal.until(b"HEALTHY")
+    os.write(terminal.main, b"\x1a")
+    terminal.until(LEFT)
+    terminal.output = b""
+
+    def is_drawn_again() -> bool:
+        terminal.process.send_signal(signal.SIGCONT)  # again and again, because it may not have stopped yet
+        if select.select([terminal.main], [], [], 0.5)[0]:
+            terminal.output += os.read(terminal.main, 65536)
+        return b"HEALTHY" in terminal.output
+
+    wait_for("the console to be drawn again", is_drawn_again)
+    os.write(terminal.main, b"q")
+    terminal.until(b"live keeps running")
+    assert terminal.ends() == 0
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])

@@ -86,7 +86,7 @@ LOOKS: Mapping[NodeCondition, Look] = {
     NodeCondition.REACHABLE: Look("○", "reachable", "follower"),
     NodeCondition.UNREACHABLE: Look("✗", "UNREACHABLE", "down"),
     NodeCondition.UNKNOWN: Look("?", "unknown", "unsure"),
-    NodeCondition.ASKING: Look("?", "asking", "quiet"),
+    NodeCondition.ASKING: Look("?", "connecting", "quiet"),
     NodeCondition.SILENT: Look("?", "silent", "unsure"),
     NodeCondition.PAUSED: Look("‖", "PAUSED", "paused"),
     NodeCondition.KILLED: Look("✗", "KILLED", "down"),

@@ -41,12 +41,13 @@ class LogFigure:
     newest: Line
 
 
-def log_figure(view: View, width: int, height: int) -> LogFigure:
+def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> LogFigure:
+    """`shown_before` is the newest index of the last figure: a node that comes back must not turn the figure back."""
     picture, book = view.picture, view.log
     managers = picture.managers
-    end = (
-        book.readable([node.name for node in managers if node.condition.answers]) if view.held_at is None else book.last
-    )
+    end = book.last
+    if view.held_at is None:
+        end = min(end, max(shown_before, book.readable([node.name for node in managers if node.condition.answers])))
     words_width = width * 3 // 10 if width >= WORDS_FROM_WIDTH else 0
     boxes_width = width - words_width
     labels = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)

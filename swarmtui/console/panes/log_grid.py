@@ -90,7 +90,7 @@ class LogGrid(StreamPane):
             height,
         )
         if self._figure is None or self._figure[0] != inputs:
-            self._figure = inputs, log_figure(view, width - 4, height - 2)
+            self._figure = inputs, log_figure(view, width - 4, height - 2, max(self._boxed, default=0))
         figure = self._figure[1]
         self._boxed, self.window = figure.indexes, 0
         rows = [((" ", ""), *line) for line in figure.lines]
