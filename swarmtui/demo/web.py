@@ -1,5 +1,4 @@
-"""Answers HTTP requests with `web.2 on n3, term 7`, the term being that of its node's latest assignments.
-It avoids http.server, which takes three times as long to start, because five replicas start at once."""
+"""Answers HTTP requests with `web.2 on n3, term 7`. It avoids http.server, which takes three times as long to start."""
 
 import contextlib
 import json
@@ -8,9 +7,8 @@ import select
 import signal
 import socket
 
-NODE = os.environ["SWARMTUI_NODE"]
-SLOT = int(os.environ["SWARMTUI_SLOT"]) or NODE  # a task of a global service is named after its node
-NAME = f"{os.environ['SWARMTUI_SERVICE']}.{SLOT} on {NODE}"
+SLOT = os.environ["SWARMTUI_SLOT"].lstrip("0") or os.environ["SWARMTUI_NODE"]  # a global service's slots are nodes
+NAME = "{SWARMTUI_SERVICE}.{slot} on {SWARMTUI_NODE}".format(slot=SLOT, **os.environ)
 WAITING_MAX = 100  # idle connections: browsers open some in advance
 
 

@@ -29,6 +29,8 @@ MOVE_S = 0.6
 class FakeCluster(FakeNodes):
     """A Backend of the console. `ran` lists the commands that were run."""
 
+    command = ""  # that the next faults belong to
+
     # --------------------------------------------------------------------------------------------------- backend
 
     def start(self, sink: Sink) -> None:
@@ -154,7 +156,9 @@ class FakeCluster(FakeNodes):
                 return
 
     def _fault(self, kind: str, text: str, nodes: Sequence[str]) -> None:
-        self.faults.append(FaultReport(len(self.faults) + 1, kind, text, self.now, None, tuple(nodes)))
+        self.faults.append(
+            FaultReport(len(self.faults) + 1, kind, text, self.now, None, tuple(nodes), order=self.command)
+        )
         self.event("you", "fault", text)
 
     def break_node(self, verb: str, name: str) -> None:

@@ -18,6 +18,7 @@ from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.grammar import parse
+from swarmtui.objects.image_label import image_label
 from swarmtui.objects.specs import ContainerSpec, Runtime, TaskSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.versions import version_of
@@ -178,6 +179,10 @@ def test_a_version_is_named_by_its_settings_and_its_tag():
     spec = TaskSpec(ContainerSpec(image="localhost:5000/web:1.27"), runtime=Runtime.CONTAINER)
     assert version_of(spec).startswith("1.27 ")
     assert version_of(attrs.evolve(spec, force_update=3)) == version_of(spec)
+    process = TaskSpec(ContainerSpec(args=("python", "web.py")))
+    shown_by_ps = image_label(process)
+    labelled = TaskSpec(attrs.evolve(process.container_spec, image=shown_by_ps))
+    assert shown_by_ps == f"python:{version_of(labelled)}"
     assert version_of(TaskSpec(ContainerSpec(args=("a",)))) != version_of(TaskSpec(ContainerSpec(args=("b",))))
 
 

@@ -55,7 +55,7 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
         lines = await after(app, cluster, pilot)
         assert "n1 leads term 7 · writes work · 5 of 5 managers up" in lines[0]
         assert lines[3].count("follower") == 4
-        assert lines[5].count("agent web") == 5
+        assert lines[5].count("agent, web") == 5
         assert sum("[7] [7] [7]" in line for line in lines) == 5
         assert "press K to kill the leader" in shown(app)
         assert [ink for _, ink in app.cluster.key_bar._lines[0]].count("key") == 8
@@ -66,7 +66,7 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
         assert "◐ DEGRADED" in lines[0]
         assert "won 4 votes" in shown(app)
         assert lines[7].count("voted") == 3
-        assert lines[-1].split()[:5] == ["H", "heal", "R", "start", "n1"]
+        assert lines[-1].split()[:5] == ["H", "heal", "all", "R", "start"]
 
     ui(scene)
 
@@ -141,7 +141,7 @@ def test_one_manager_shows_no_raft_until_asked_and_a_crash_once() -> None:
 def test_more_than_seven_managers_get_a_table() -> None:
     async def scene(app, cluster, pilot):
         await after(app, cluster, pilot)
-        assert re.search(r"▸◆ n1 +LEADER +7 +ready +active +agent web", shown(app))
+        assert re.search(r"▸◆ n1 +LEADER +7 +ready +active +agent, web", shown(app))
 
     on_cluster(scene, 9, 0, (120, 36))
 
@@ -206,9 +206,9 @@ def test_tasks_that_may_run_or_are_lost_are_named_so(observed) -> None:
         cluster.order("kill", name)
     picture = observed.picture()
     words = {node.name: " ".join(text for text, _ in task_words(node, picture)) for node in picture.nodes}
-    assert words["n2"].startswith("unknown: agent web")
-    assert words["n1"].startswith("lost: agent web")
-    assert words["n5"].startswith("agent web")
+    assert words["n2"].startswith("may run agent, web")
+    assert words["n1"].startswith("lost agent, web")
+    assert words["n5"].startswith("agent, web")
 
 
 def test_tables_are_sorted_by_keys(ui) -> None:

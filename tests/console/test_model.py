@@ -89,7 +89,7 @@ def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
     assert picture.banner.parts == (
         "n1 killed → n3 leads term 8 after 83 ms",
         "writes stopped for 96 ms",
-        "1 of 2 tasks replaced in 0.6 s, agent waits for n1",
+        "1 of 2 tasks replaced in 0.6 s, agent returns with n1",
     )
     assert picture.banner.settled
     assert [fault.text for fault in picture.faults] == ["n1 killed"]
@@ -108,7 +108,7 @@ def test_a_follower_that_dies_stops_no_writes(observed) -> None:
     assert observed.picture().banner.parts == (
         "n4 killed → n1 still leads term 7",
         "writes continued",
-        "1 of 2 tasks replaced in 0.6 s, agent waits for n4",
+        "1 of 2 tasks replaced in 0.6 s, agent returns with n4",
     )
 
 
@@ -119,7 +119,7 @@ def test_losing_the_quorum_says_what_is_needed_and_that_tasks_go_on(observed) ->
     picture = observed.picture()
     assert picture.quorum.health is Health.NO_QUORUM
     assert picture.quorum.sentence == "2 of 5 up, 3 needed: no writes"
-    assert "tasks keep running" in picture.banner.parts
+    assert "tasks on live nodes keep running" in picture.banner.parts
     assert picture.banner.ink == "bad"
 
 
@@ -214,7 +214,7 @@ def test_tasks_on_a_paused_node_are_not_heard_of_rather_than_stopping(observed) 
         ("agent.n4", True, 0.0),
         ("web.4", True, 0.0),
     ]
-    assert picture.service("web").text == "1 unknown"
+    assert picture.service("web").text == "1 more may still run"
     assert [task.name for task in picture.node("n4").tasks] == ["agent.n4", "web.4"]  # shown where they still are
     observed.cluster.order("heal")
     assert observed.picture().service("web").text == "1 stopping"

@@ -6,6 +6,7 @@ import itertools
 import re
 
 from swarmtui.console.panes.story import Story
+from swarmtui.console.panes.write_pane import seconds_of
 from swarmtui.console.view import View
 
 
@@ -61,6 +62,22 @@ def test_the_banner_names_a_term_without_a_winner(observed):
         cluster.event(name, "election", "", term=8, role="candidate")
     cluster.order("kill", "n1")
     assert observed.picture().banner.why[0] == "term 8 had no winner: n2 and n3 split the votes"
+
+
+def test_the_graph_shows_an_outage_up_to_now_after_a_leader_came_and_went(observed):
+    cluster = observed.cluster
+    cluster.command = "kill n1 n2 n3"
+    for name in ("n1", "n2", "n3"):
+        cluster.order("kill", name)
+    for _ in range(6):
+        cluster.step(1.0)
+    seconds = seconds_of(observed.picture())
+    assert all(second.is_outage for second in seconds[-5:])
+    cluster.order("heal")
+    cluster.elect(cluster.managers)
+    for _ in range(3):
+        cluster.step(1.0, writes=1)
+    assert not seconds_of(observed.picture())[-1].is_outage
 
 
 def test_what_happened_leaves_out_whole_steps_and_cuts_none(observed):

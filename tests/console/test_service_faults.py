@@ -9,6 +9,7 @@ import pytest
 
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
+from swarmtui.console.panes.node_cards import task_words
 from swarmtui.host.faults import FaultTable
 from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.wire.host_calls import Bypass
@@ -77,7 +78,8 @@ def test_cards_services_and_tasks_show_the_fault(ui) -> None:
         inject(cluster, SLOW)
         await pilot.press("3", "end")
         await after(app, cluster, pilot)
-        assert "agent +100ms:" in shown(app)
+        picture = app.live_picture()
+        assert [word for word, _ in task_words(picture.node("n2"), picture)] == ["agent", "+100ms", "web"]
         assert re.search(r"web .* 1 of 5 \+100ms", shown(app))
         assert re.search(r"web\.2 .* \+100ms", shown(app))
         assert "~ link web.2 flaky delay=100ms" in shown(app)

@@ -67,6 +67,15 @@ def test_web_says_who_answers_and_in_which_term(web: tuple[subprocess.Popen[str]
     assert get(port) == "web.2 on n3, term 8\n"
 
 
+def test_a_global_web_task_is_named_after_its_node() -> None:
+    process = start("web", PORT=str(free_port()), SWARMTUI_SERVICE="web", SWARMTUI_SLOT="0", SWARMTUI_NODE="n5")
+    try:
+        assert process.stdout is not None
+        assert process.stdout.readline().startswith("web.n5 on n5")
+    finally:
+        end(process)
+
+
 def test_web_is_not_held_up_by_connections_that_never_ask(web: tuple[subprocess.Popen[str], int, Path]) -> None:
     _, port, _ = web
     idle = [socket.create_connection(("127.0.0.1", port)) for _ in range(5)]

@@ -32,11 +32,14 @@ def header_row(start: Sequence[Span], clauses: Sequence[Clause], corner: Sequenc
 def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advised: KeyHint | None = None) -> Line:
     """Returns the first of the `hints` that fit, and all of `last` at the right edge: at most `KEYS_MAX` together."""
     hints = list(hints[: KEYS_MAX - len(last)])
-    while hints and _length([*hints, *last]) + len(hints) + len(last) > width:
+    while hints and _length([*hints, *last]) + len(hints) + len(last) + (advised in hints) > width:
         hints.pop()
     pen, gap = Pen(width), 2 if width >= ROOMY_WIDTH else 1
     for shown, word in hints:
-        pen.write(f" {shown} ", "key").write(word, "good" if (shown, word) == advised else "").skip(gap)
+        if (shown, word) == advised:
+            pen.write(f" {shown} ", "key-fill").write(f"{word} ", "good-fill").skip(gap)
+        else:
+            pen.write(f" {shown} ", "key").write(word).skip(gap)
     pen.to(width - _length(last) - gap * len(last))
     for shown, word in last:
         pen.write(f" {shown} ", "key").write(word, "quiet").skip(gap)
@@ -45,7 +48,7 @@ def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advis
 
 def clicked_key(line_to_click: Line) -> str:
     """Returns the key that was clicked in a `key_row`, given its spans up to the click, or ""."""
-    return next((text.strip() for text, ink in line_to_click[-2:] if ink == "key"), "")
+    return next((text.strip() for text, ink in line_to_click[-2:] if ink in ("key", "key-fill")), "")
 
 
 def _length(hints: Sequence[KeyHint]) -> int:

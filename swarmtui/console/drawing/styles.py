@@ -14,7 +14,7 @@ from textual.color import Color
 from swarmtui.console.drawing.ink import CHANGED, LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_book import SERVICE_INKS
 
-CELL_STRENGTH, TINT_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.6  # of a term's colour
+CELL_STRENGTH, TINT_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.8  # of a term's colour
 
 
 @attrs.frozen
@@ -50,6 +50,7 @@ INKS: Mapping[str, Ink] = {
     "title-focus": Ink("background", "primary", bold=True),
     "key": Ink("primary", bold=True),
     CHANGED: Ink("warning", bold=True),
+    "key-fill": Ink("alert-ink", "success", bold=True),
     "name": Ink("foreground", "chip", bold=True),
     "leader": Ink("role-leader", bold=True),
     "leader-fill": Ink("alert-ink", "role-leader", bold=True),

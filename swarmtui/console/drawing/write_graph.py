@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import groupby
 
 import attrs
 
@@ -43,15 +44,22 @@ def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
 def leader_row(seconds: Sequence[Second], width: int) -> Line:
     """Who led when."""
     columns = _stretched(seconds, width)
-    cells = [("━", term_ink(one.term)) if one.leader and not one.is_outage else (" ", "") for one in columns]
-    for start, one in enumerate(columns):
-        if one.leader and not one.is_outage and (not start or cells[start - 1][1] != cells[start][1]):
-            length = next((at for at in range(start, width) if cells[at] != cells[start]), width) - start
-            label = next(
-                (text for text in (f"{one.leader} leads term {one.term} ", f"{one.leader} ") if len(text) <= length), ""
-            )
-            cells[start : start + len(label)] = [(letter, term_ink(one.term)) for letter in label]
+    cells: list[Span] = []
+    for (leader, term), run in groupby(columns, _leadership):
+        length = len(list(run))
+        verb = "leads" if len(cells) + length == width else "led"
+        label = next((text for text in (f"{leader} {verb} term {term} ", f"{leader} ") if len(text) <= length), "")
+        cells += [(letter, term_ink(term)) for letter in label.ljust(length, "━")] if leader else [(" ", "")] * length
     return merged(cells)
+
+
+def _leadership(second: Second) -> tuple[str, int]:
+    return ("", 0) if second.is_outage or second.writes is None else (second.leader, second.term)
+
+
+def seconds_shown(seconds: int, width: int) -> int:
+    """How many of the last `seconds` a graph of this width has room for."""
+    return width // -(-width // seconds) if width > 0 else 0
 
 
 def _stretched(seconds: Sequence[Second], width: int) -> list[Second]:

@@ -98,7 +98,7 @@ OUTPUT_KEYS: tuple[Key, ...] = (
 )
 LOOK_KEYS: tuple[Key, ...] = (
     Key("view.output", "l", "l", "output", "output", "show the output of the task, service or node"),
-    Key("view.why", "e", "e", "explain", "why", "explain the last fault, or the selected node, task or entry"),
+    Key("view.why", "e", "e", "explain", "explain", "explain the last fault, or the selected node, task or entry"),
     Key("view.hold", "space", "space", "hold", "hold", "freeze the view; the cluster keeps running"),
     Key("view.filter", "slash", "/", "filter", "filter", "filter this pane by words or patterns; !word excludes"),
     Key("app.command", "colon", ":", "command", "command", "run any swarmtui command; tab completes"),

@@ -98,7 +98,7 @@ class Incident:
             parts.append(writes)
         if quorum.health is Health.NO_QUORUM:
             missing = quorum.needed - quorum.up
-            parts += [f"{missing} manager{'s' * (missing > 1)} must come back", "tasks keep running"]
+            parts += [f"{missing} manager{'s' * (missing > 1)} must come back", "tasks on live nodes keep running"]
         if self.loses_tasks and (self.slots or self.bound):
             parts.append(self._tasks(quorum))
         if quorum.health in (Health.NO_QUORUM, Health.UNKNOWN):
@@ -128,7 +128,9 @@ class Incident:
 
     def _writes(self, now: float, quorum: Quorum) -> str | None:
         if quorum.health.stops_writes:
-            return f"no writes for {measured(now - self.began)}"
+            return (
+                f"no writes for {measured(now - (self.began if self.writes_after_s is None else self.last_fault_at))}"
+            )
         if self.writes_after_s is not None:
             return f"writes stopped for {measured(self.writes_after_s)}"
         if self.leader_after:
@@ -142,23 +144,17 @@ class Incident:
         took = f" in {measured(max(self.moved.values()))}" if moved else ""
         if moved == total:
             return f"{total} {noun} replaced{took}"
-        why = ""
+        replaced = f"{moved} of {total} {noun} replaced{took}"
         if moved < len(self.slots):
-            why = "" if quorum.held else " for a leader"
-        elif self.bound:
-            why = " for " + " ".join(dict.fromkeys(name.rpartition(".")[2] for name in self.bound))
-        if not moved and why:
-            return f"{total} {noun} {'waits' if total == 1 else 'wait'}{why}"
-        if not why:
-            return f"{moved} of {total} {noun} replaced{took}"
-        left = total - moved
+            if quorum.held:
+                return replaced
+            left = total - moved
+            waiting = f"{'waits' if left == 1 else 'wait'} for a leader"
+            return f"{replaced}, {left} {waiting}" if moved else f"{total} {noun} {waiting}"
         services = {name.rpartition(".")[0] for name in self.bound}
-        who = (
-            f"{min(services)} waits"
-            if left == len(self.bound) and len(services) == 1
-            else f"{left} wait{'s' * (left == 1)}"
-        )
-        return f"{moved} of {total} {noun} replaced{took}, {who}{why}"
+        nodes = " ".join(dict.fromkeys(name.rpartition(".")[2] for name in self.bound))
+        bound = f"{min(services)} returns" if len(services) == 1 else f"{len(self.bound)} tasks return"
+        return f"{replaced}, {bound} with {nodes}" if moved else f"{bound} with {nodes}"
 
     def _waits(self, quorum: Quorum) -> bool:
         if self.closed:

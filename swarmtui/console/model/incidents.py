@@ -11,6 +11,7 @@ from collections.abc import Sequence
 
 import attrs
 
+from swarmtui.commands.framework.quorum import Health
 from swarmtui.console.model import incident
 from swarmtui.console.model.drain import Drain
 from swarmtui.console.model.incident import Incident
@@ -165,8 +166,15 @@ class Incidents:
         if situation.quorum.held:
             self._outage = None
             self.outages = {began: ended or now for began, ended in self.outages.items()}
-        elif self._outage is not None and situation.quorum.health.stops_writes:
-            self.outages[self._outage.began] = None
+        elif situation.quorum.health.stops_writes and None not in self.outages.values():
+            if self._outage is not None:
+                has_written = self._outage_at(now) is None  # a leader came and went between two faults
+                self.outages[now if has_written else self._outage.began] = None
+            elif situation.quorum.health is Health.NO_QUORUM:
+                self.outages[now] = None
+        for kept in (self._told, self.outages):
+            if len(kept) > REMEMBERED_MAX:
+                del kept[min(kept)]
         if current is None or current.closed:
             return
         banner = self._measured(current, situation)
@@ -191,9 +199,6 @@ class Incidents:
             and (current.began in self.outages or current.leader_before in current.nodes)
         ):
             self.outages[current.began] = current.began + current.writes_after_s
-        for kept in (self._told, self.outages):
-            if len(kept) > REMEMBERED_MAX:
-                del kept[min(kept)]
 
     def earlier(self, shown: Banner | None) -> tuple[Banner, ...]:
         """What was told before this banner, the oldest first."""

@@ -300,7 +300,7 @@ def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tup
         return _why_short(tasks, wanted_tasks)
     if leaving := [task for task in tasks if task.is_leaving]:
         unknown = sum(task.is_unknown for task in leaving)
-        parts = [(len(leaving) - unknown, "stopping"), (unknown, "unknown")]
+        parts = [(len(leaving) - unknown, "stopping"), (unknown, "more may still run")]
         return ServiceState.STOPPING, ", ".join(f"{count} {word}" for count, word in parts if count)
     if not running and replicas.completed:
         return ServiceState.COMPLETE, "complete"

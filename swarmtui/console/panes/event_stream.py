@@ -69,7 +69,7 @@ class EventStream(StreamPane):
         pen = Pen(width).write(*self.pointer(position))
         pen.write(clock_text(event.time, milliseconds=True, utc=self._utc), "quiet").skip()
         if self.view is not None and self.view.picture.can.shows_raft:
-            pen.field(event.node or "–", 5, "strong").skip()
+            pen.field("–" if event.node in ("", event.kind) else event.node, 5, "strong").skip()
         pen.field(event.kind, 8, KIND_INKS.get(event.kind, "")).skip()
         if (repeats := self._repeats.get(id(event), 1)) > 1:
             pen.write(f"×{repeats} ", "strong")

@@ -70,7 +70,7 @@ class KeyBar(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         last = [entry for key in ALWAYS if all(entry := self._entry(key, key.bar, view))]
         entries = [entry for entry in dict.fromkeys(self._entries(view)) if all(entry)]
-        return [key_row(entries, last, width, self._entry(HEAL, "heal", view))]
+        return [key_row(entries, last, width, self._entry(HEAL, HEAL.bar, view))]
 
     def on_click(self, event: events.Click) -> None:
         """A click on a key or on its word presses the key."""
@@ -85,7 +85,7 @@ class KeyBar(LineWidget):
         if self.is_searching:
             yield from (self._entry(key, key.bar, view) for key in OF_SEARCH)
         if view.picture.faults:
-            yield self._entry(HEAL, "heal", view)
+            yield self._entry(HEAL, HEAL.bar, view)
         yield from ((own.shown, own.label) for own in self.own_keys if own.built_in is None)
         if self.is_output or target is None:
             if self.has_choice:

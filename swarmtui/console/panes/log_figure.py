@@ -22,7 +22,7 @@ from swarmtui.console.view import View
 from swarmtui.explain.event_fields import without_condition
 
 NAME_WIDTH_MAX = 10
-NOTE_WIDTH = 14
+NOTE_WIDTH = 16
 WORDS_FROM_WIDTH = 110
 WORDS_DEPTH = 60  # entries
 NEWEST_MIN = 3  # columns
@@ -48,7 +48,7 @@ def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> Lo
     end = book.last
     if view.held_at is None:
         end = min(end, max(shown_before, book.readable([node.name for node in managers if node.condition.answers])))
-    words_width = width * 3 // 10 if width >= WORDS_FROM_WIDTH else 0
+    words_width = width * 3 // 8 if width >= WORDS_FROM_WIDTH else 0
     boxes_width = width - words_width
     labels = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
     cell = box_width(max((node.term for node in managers), default=0))
@@ -152,7 +152,7 @@ def _row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: int) -> Box
     elif node.cut_off:
         note = "cut off", "bad"
     elif node.last > node.commit and picture.quorum.health.stops_writes:
-        note = f"{node.last - node.commit:,} waiting", "warn"
+        note = f"{node.last - node.commit:,} uncommitted", "warn"
     elif end - node.last >= BEHIND_MIN:
         note = f"{end - node.last:,} behind", "warn"
     elif node.condition is NodeCondition.LEADER:
@@ -176,7 +176,7 @@ def _in_words(book: LogBook, picture: Picture, end: int, width: int, count: int)
     for run in runs:
         (index, term, text), is_longer = run[0], run[-1][0] == end - WORDS_DEPTH + 1
         more = f" (+{'many' if is_longer else len(run) - 1} similar)" if len(run) > 1 else ""
-        pen = Pen(width).write(f"{index} ", term_ink(term))
+        pen = Pen(width).write(f"{index:>{len(str(end))}} ", term_ink(term))
         lines.append(
             pen.write(shorten(one_line(without_condition(text)), max(1, pen.room - len(more))))
             .write(more, "quiet")

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from swarmtui.commands.framework.quorum import Health
 from swarmtui.console.drawing.ink import Span, one_line, service_ink
-from swarmtui.console.drawing.node_card import Card, Standing
+from swarmtui.console.drawing.node_card import ROOMY_TEXT_WIDTH, Card, Standing, text_width
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import TaskRow
@@ -25,7 +25,7 @@ STANDINGS = {
 AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
 
 
-def card_of(node: NodeRow, picture: Picture, *, is_selected: bool) -> Card:
+def card_of(node: NodeRow, picture: Picture, width: int, *, is_selected: bool) -> Card:
     condition, look = node.condition, LOOKS[node.condition]
     if condition.answers:
         standing = STANDINGS.get(condition, Standing.FOLLOWER)
@@ -44,7 +44,7 @@ def card_of(node: NodeRow, picture: Picture, *, is_selected: bool) -> Card:
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
         votes=tuple(name in node.votes for name in picture.voters) if node.votes else (),
         note=_note(node, picture),
-        tasks=card_words(node, picture),
+        tasks=(*availability_words(node), *task_words(node, picture, says_runs=text_width(width) >= ROOMY_TEXT_WIDTH)),
         follows="" if source is None else one_line(source.name),
         link_label=f"voted for {one_line(source.name)}"
         if is_recent and source is not None and node.name in source.votes
@@ -68,14 +68,15 @@ def _linked_to(node: NodeRow, picture: Picture) -> NodeRow | None:
 
 def _note(node: NodeRow, picture: Picture) -> Span | None:
     if not node.condition.answers:
-        return ("" if node.since is None else f"for {elapsed(picture.now - node.since)}"), "quiet"
+        form = "{} ago" if node.condition.is_dead else "for {}"
+        return ("" if node.since is None else form.format(elapsed(picture.now - node.since))), "quiet"
     if node.condition is NodeCondition.DOUBTED:
         return "no quorum", "warn"
     if node.cut_off and (len(picture.sides) == 1 or not node.is_manager):
         return "cut off", "bad"
     if node.condition is NodeCondition.LEADER and len(node.votes) < picture.quorum.needed:
         return f"hears {len(node.reached)}/{len(picture.voters)}", "quiet"
-    return ("has no log", "quiet") if node.condition is NodeCondition.WORKER else None
+    return ("does not vote", "quiet") if node.condition is NodeCondition.WORKER else None
 
 
 def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
@@ -89,33 +90,30 @@ def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
     return next((text for text in texts if len(text) <= width and voters), texts[-1])
 
 
-def card_words(node: NodeRow, picture: Picture) -> tuple[Span, ...]:
-    return *availability_words(node), *task_words(node, picture)
-
-
 def availability_words(node: NodeRow) -> list[Span]:
     return [(AVAILABILITIES[node.availability], "paused")] if node.availability in AVAILABILITIES else []
 
 
-def task_words(node: NodeRow, picture: Picture) -> list[Span]:
-    """A word per service, with its number of tasks. Tasks that are lost, unknown, cut off or slowed follow a heading."""
+def task_words(node: NodeRow, picture: Picture, *, says_runs: bool = False) -> list[Span]:
+    """Lists the node's services: `runs db, web`, `lost web`, `may run web`, `cut web`."""
     counts = Counter((*_task_look(task, picture), task.service) for task in node.tasks)
     words: list[Span] = []
     for heading in sorted({heading for heading, _, _ in counts}):
-        words += [heading] if heading[0] else []
-        words += [
+        group = [
             (f"{one_line(service)}{f'×{count}' if count > 1 else ''}", ink)
             for (own, ink, service), count in counts.items()
             if own == heading
         ]
+        words += [heading] if heading[0] else [("runs", "quiet")] * says_runs
+        words += [*((f"{word},", ink) for word, ink in group[:-1]), group[-1]]
     return words
 
 
 def _task_look(task: TaskRow, picture: Picture) -> tuple[Span, str]:
     """The task's heading and ink."""
     if task.lost:
-        return ("lost:", "quiet"), "struck"
+        return ("lost", "error"), "quiet"
     if task.is_unknown:
-        return ("unknown:", "quiet"), "quiet"
+        return ("may run", "quiet"), "quiet"
     mark, ink = picture.traffic_marks.get(task.id), service_ink(task.ink) if task.is_running else "quiet"
-    return ("", "") if mark is None or mark.is_between_nodes else (f"{mark.word}:", "warn"), ink
+    return ("", "") if mark is None or mark.is_between_nodes else (mark.word, "warn"), ink

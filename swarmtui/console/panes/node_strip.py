@@ -84,7 +84,10 @@ class NodeStrip(FramedPane, can_focus=True):
         workers = [node for node in picture.nodes if node.name not in names]
         self._names = (*names, *(node.name for node in workers))
         card_width, columns = card_places(list(map(len, sides)), width)
-        cards = [[card_of(node, picture, is_selected=node.name == self._selected) for node in side] for side in sides]
+        cards = [
+            [card_of(node, picture, card_width, is_selected=node.name == self._selected) for node in side]
+            for side in sides
+        ]
         spare = max(0, height - CARD_ROWS - 1 - bool(workers))
         wrapped = (
             word_rows(card.tasks, text_width(card_width), TASK_ROWS) for side in cards for card in side if card.tasks
@@ -179,5 +182,5 @@ def _entry(node: NodeRow, picture: Picture, room: int, *, is_selected: bool) -> 
         spans.append((" ╳ cut off", "bad"))
     spans += [(f" {word}", ink) for word, ink in availability_words(node)]
     if node.tasks and (left := room - length_of(spans) - 2) >= CARD_WIDTH_MIN:
-        spans += [(" ", ""), *word_rows(task_words(node, picture), left, 1)[0], (" ", "")]
+        spans += [(" ", ""), *word_rows(task_words(node, picture, says_runs=True), left, 1)[0], (" ", "")]
     return spans

@@ -98,7 +98,7 @@ class ServiceList(ListPane):
             Column("restarts", 8, 2),
             Column("age", 6, 5),
             Column("version", longest, 4, is_number=False),
-            Column("address", 15, 3, is_number=False) if width >= 100 else Column("port", 6, 3),
+            Column("address", 15, 3, is_number=False) if width >= 100 else Column("port", 7, 3),
             *([Column("mode", 14, 6, is_number=False)] if width >= 140 else []),
         ]
         if not picture.can.is_local:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line
-from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row
+from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row, seconds_shown
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.write_rate import GRAPH_SECONDS
 from swarmtui.console.panes.framed_pane import FramedPane
@@ -38,7 +38,8 @@ class WritePane(FramedPane):
             return [pen.write(f" {rate}/s ").spans(outage).line()]
         rows = [*bar_rows(seconds, width - 4, height - 3), leader_row(seconds, width - 4)]
         detail = [(f" {rate} per second ", ""), *outage]
-        return self.in_frame([((" ", ""), *row) for row in rows], (width, height), "Writes", detail=detail)
+        title = f"Writes in the last {seconds_shown(len(seconds), width - 4)} s"
+        return self.in_frame([((" ", ""), *row) for row in rows], (width, height), title, detail=detail)
 
 
 def seconds_of(picture: Picture) -> list[Second]:
