@@ -89,7 +89,7 @@ def _wide_raft(needs: Needs, area: Region) -> Regions:
     if needs.lists_entries:
         log = max(log, area.height - needs.nodes[-1] - 2 * STORY_ROWS - 2)
     regions, area = stacked(area, [(NODES, needs.nodes[-1]), (RAFT, log)])
-    story = min(area.height // 2, STORY_ROWS + (5 if is_spacious else 2))
+    story = min(area.height // 2, max(STORY_ROWS + (5 if is_spacious else 2), (needs.services or 0) + TABLE_EDGES))
     writes = 0 if needs.active in (TASKS, OUTPUT, EVENTS) else 7 if is_spacious else 5
     if area.height - story - writes < STORY_ROWS:
         writes = int(bool(writes) and area.height - story > STORY_ROWS)

@@ -102,17 +102,17 @@ def story_of_status(cluster: RealCluster) -> Story:
 def story_on_screen(app: ConsoleApp) -> Story | None:
     app.paint()
     screen = screen_text(app)
-    head = re.search(r" agree +\S (.+?)  +(\d) of 3 up", screen)
-    leader = re.search(r"(n\d) leads +term (\d+)  for", screen)
-    halted = re.findall(r"(?m)^\W*(n\d)\W+(KILLED|PAUSED|STOPPED)", screen)
-    rows = re.findall(r"(?m)^\W+\w ([a-z]+) +(\d+/\d+) (.*)", screen)
+    head = re.search(r" agree +\S (.+?)  +.*?(\d) of 3 managers", screen)
+    leader = re.search(r"(n\d) leads term (\d+) · ", screen)
+    halted = re.findall(r"(?m)^│ \S (n\d) .{,70}?  (killed|paused|stopped)  ", screen)
+    rows = re.findall(r"│[│┃].(\S) ([a-z]+) +(\d+/\d+) (.*)", screen)
     return head and Story(
         head[1],
         leader and (leader[1], int(leader[2])),
         int(head[2]),
-        {name: word.lower().replace("killed", "down") for name, word in halted},
-        {name: count for name, count, _ in rows if leader},
-        {name: reason_in(rest) for name, _, rest in rows if "✗" in rest},
+        {name: word.replace("killed", "down") for name, word in halted},
+        {name: count for _, name, count, _ in rows if leader},
+        {name: reason_in(rest) for sign, name, _, rest in rows if sign == "✗"},
     )
 
 

@@ -223,9 +223,9 @@ def test_the_past_and_a_recording_show_a_failover_without_values(console, fake_s
 def test_a_real_swarm_is_scaled_from_a_terminal(one_node_swarm, tmp_path):
     one_node_swarm.create_service("web", command="echo ready to serve; exec sleep 1000")
     with on_terminal(RealCluster(tmp_path), "--docker n1 --write", 120, 35) as terminal:
-        terminal.type("", "n1 leads", "1/1", "web.1@n1", "ready to serve")
+        terminal.type("", "n1 leads", "1/1", "web  ready to serve")
         terminal.type("N2\r", "Change the swarm at n1?")
-        terminal.type("y", "2/2", "web.2@n1")
+        terminal.type("y", "2/2", "web.2  ready to serve")
     assert len(one_node_swarm.running_tasks("web")) == 2
 
 

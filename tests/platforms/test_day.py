@@ -66,7 +66,7 @@ def test_day(clusters: list[RealCluster]) -> None:
     (demo.directory / "cluster.toml").write_text((ROOT / "cluster.toml").read_text())
     demo.run("up", "-d", "--wait-timeout", "3m", timeout_s=240)  # seven fresh interpreters are slow on a busy machine
     with on_terminal(demo, "up", 160, 45) as terminal:
-        wait_for("the console", lambda: "5 of 5 up" in terminal.read(), 120)
+        wait_for("the console", lambda: "5 of 5 managers up" in terminal.read(), 120)
         terminal.type("", "5/5")
         assert page().startswith(b"web.")
 
@@ -79,7 +79,7 @@ def test_day(clusters: list[RealCluster]) -> None:
         demo.wait_running("web", 5, on={task.node for task in agents} - {leader})
         assert page().startswith(b"web.")
         demo.run("heal")
-        terminal.type("", "5 of 5 up")
+        terminal.type("", "5 of 5 managers up")
     wait_for("a whole cluster", lambda: is_whole(demo))
 
     assert cluster_at_port(8080) == demo.data

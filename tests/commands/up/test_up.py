@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import re
 import signal
 from pathlib import Path
 
@@ -611,6 +612,9 @@ async def test_a_bare_cluster_here_is_resumed(order, empty, tmp_path, autojump_c
     (tmp_path / ".swarmtui" / "cluster.json").write_text("{}")
     out = await order("up -d")
     assert texts(out) == [f"{empty.cluster.manifest.name} is up: 1 of 1 nodes ready, 0 tasks running"]
+    (status,) = (await order("status")).items
+    assert not re.search(r"(?i)leader|term|commit|needed", status.text), "one manager has no Raft to tell of"
+    assert (status.value["leader"], status.value["quorum"]["needed"]) == ("n1", 1)
     (tmp_path / ".swarmtui").chmod(0o777)  # others may write there: it is not believed
     with pytest.raises(UntrustedCluster, match="is writable by other users"):
         await order("up -d")
