@@ -17,7 +17,8 @@ class Outcome(enum.StrEnum):
 
 @attrs.define
 class Request:
-    """A write or a read. `index` and `term` identify a write's entry; a read must see the write at index `floor`."""
+    """A write or a read. `index` and `term` identify a write's entry; a read must see the write at index `floor`.
+    `harm` says in a word what the judge found wrong with its outcome."""
 
     node: str
     is_write: bool
@@ -26,11 +27,15 @@ class Request:
     index: int = 0
     term: int = 0
     floor: int = 0
+    harm: str = ""
 
-    def __str__(self) -> str:
-        action = f"write x={self.value} to" if self.is_write else "read from"
-        result = f"x={self.value}" if self.outcome is Outcome.ANSWERED else self.outcome
-        return f"{action} {self.node}: {result}"
+    @property
+    def action(self) -> str:
+        return f"write x={self.value} to {self.node}" if self.is_write else f"read from {self.node}"
+
+    @property
+    def result(self) -> str:
+        return f"x={self.value}" if self.outcome is Outcome.ANSWERED else self.outcome.value
 
 
 class Client:
@@ -38,13 +43,27 @@ class Client:
 
     def __init__(self) -> None:
         self.requests: list[Request] = []
+        self.last_acknowledged: Request | None = None
+        self._writes = 0
+        self._appended: dict[tuple[str, int], list[Request]] = {}  # by node and index
 
     def add(self, request: Request) -> int:
         self.requests.append(request)
+        self._writes += request.is_write
         return len(self.requests) - 1
 
     def next_value(self) -> str:
-        return str(1 + sum(request.is_write for request in self.requests))
+        return str(1 + self._writes)
+
+    def note_entry(self, ticket: int, index: int, term: int) -> None:
+        """Record which entry a leader has appended for a write."""
+        write = self.requests[ticket]
+        write.index, write.term = index, term
+        self._appended.setdefault((write.node, index), []).append(write)
+
+    def take_writes_at(self, node: str, index: int) -> list[Request]:
+        """Return the pending writes that are decided when this node applies this index."""
+        return [write for write in self._appended.pop((node, index), ()) if write.outcome is Outcome.PENDING]
 
     def with_outcome(self, outcome: Outcome) -> list[Request]:
         return [request for request in self.requests if request.outcome is outcome]

@@ -6,9 +6,8 @@ from swarmtui.lab.client import Client, Outcome, Request
 from swarmtui.lab.judge import Judge
 from swarmtui.lab.narration import Event, Kind, Receipt, describe
 from swarmtui.lab.node import Node
-from swarmtui.lab.rules import RULES
+from swarmtui.lab.rules import RULES, LabCore
 from swarmtui.raft.configuration import Configuration, Member
-from swarmtui.raft.core import RaftCore
 from swarmtui.raft.effects import (
     Accepted,
     Apply,
@@ -23,7 +22,7 @@ from swarmtui.raft.effects import (
 )
 from swarmtui.raft.entries import Entry
 from swarmtui.raft.errors import InvariantViolation
-from swarmtui.raft.inputs import Input, Received
+from swarmtui.raft.inputs import Applied, Input, Received
 from swarmtui.raft.messages import AnyMessage
 
 
@@ -33,7 +32,7 @@ class Cluster:
     def __init__(self, size: int, without: str = "") -> None:
         ids = [f"n{number}" for number in range(1, size + 1)]
         members = Configuration(tuple(Member(id, id, id) for id in ids))
-        self.nodes = {id: Node(id, members, RULES[without].core_without if without else RaftCore) for id in ids}
+        self.nodes = {id: Node(id, members, RULES[without].core_without if without else LabCore) for id in ids}
         self.client = Client()
         self.judge = Judge(self.nodes, self.client)
         self.in_flight: dict[int, AnyMessage] = {}
@@ -45,6 +44,10 @@ class Cluster:
 
     def note(self, kind: Kind, node: str, text: str) -> None:
         self.events.append(Event(kind, node, text))
+
+    def outline(self) -> str:
+        """Return a short text that differs between two runs once a node or the number of messages in flight does."""
+        return " ".join([str(len(self.in_flight)), *(node.outline() for node in self.nodes.values())])
 
     def obstacle(self, source: str, target: str) -> str:
         """Return why a message cannot arrive now, or ""."""
@@ -70,7 +73,7 @@ class Cluster:
         node = self.nodes[message.target]
         receipt = Receipt(node.running, message)
         effects = self.advance(node, Received(message))
-        return receipt.explain(effects) if node.core else f"{node.id} {self.events[-1].text}."
+        return receipt.explain(effects, node.disk.last) if node.core else f"{node.id} {self.events[-1].text}."
 
     def crash(self, node: Node, text: str) -> None:
         node.crash()
@@ -107,34 +110,42 @@ class Cluster:
             case Apply(entries):
                 self._apply(node, entries)
             case RoleChanged(role=Role.LEADER):
-                self.note(Kind.ELECTED, node.id, f"becomes leader of term {effect.term}")
+                node.elected_by = effect.votes
+                self.note(Kind.ELECTED, node.id, f"leads term {effect.term}")
                 with self.judge.checking(node) as observer:
                     observer.leads(node, effect.term)
             case Accepted(ticket):
-                request = self.client.requests[ticket]
-                request.index, request.term = effect.first_index, effect.term
+                self.client.note_entry(ticket, effect.first_index, effect.term)
             case Refused(ticket) | ReadRefused(ticket):
                 self._answer(self.client.requests[ticket], Outcome.REFUSED)
             case ReadReady(ticket):
                 request = self.client.requests[ticket]
                 request.value = node.value
                 self._answer(request, Outcome.ANSWERED)
-                with self.judge.checking(node) as observer:
+                with self.judge.checking(node, request) as observer:
                     observer.reads(node, request.floor, node.value_index)
 
     def _apply(self, node: Node, entries: tuple[Entry, ...]) -> None:
-        writes = self.client.waiting_for(node.id)
+        observer = self.judge.observer
         for entry in entries:
             node.apply(entry)
-            with self.judge.checking(node) as observer:
+            try:  # not `checking`, which costs more than the check: every restart applies the whole log again
                 observer.agrees(node, entry, node.machine.digest)
-            for write in writes:
-                if (write.index, write.term) == (entry.index, entry.term):
+            except InvariantViolation as error:
+                self.judge.record(error, node)
+            for write in self.client.take_writes_at(node.id, entry.index):
+                if write.term == entry.term:
                     observer.acknowledged = max(observer.acknowledged, entry.index)
+                    self.client.last_acknowledged = write
                     self._answer(write, Outcome.ACKNOWLEDGED)
-                elif write.index == entry.index:
+                else:
                     self._answer(write, Outcome.REFUSED)
+        node.feed(Applied(node.machine.index))
 
     def _answer(self, request: Request, outcome: Outcome) -> None:
         request.outcome = outcome
-        self.note(Kind.ACTION if outcome is Outcome.REFUSED else Kind.ANSWER, request.node, str(request))
+        if outcome is Outcome.REFUSED:
+            text = f"refuses x={request.value}" if request.is_write else "refuses the read"
+        else:
+            text = f"{'acknowledges' if request.is_write else 'answers'} x={request.value}"
+        self.note(Kind.ANSWER, request.node, text)

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 
 import attrs
 
-from swarmtui.lab.client import Client, Outcome
+from swarmtui.lab.client import Client, Outcome, Request
 from swarmtui.lab.node import Node
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.sim.invariants import Observer
@@ -43,15 +43,28 @@ class Judge:
     def __init__(self, nodes: Mapping[str, Node], client: Client) -> None:
         self.observer = Observer(nodes)
         self.violations: dict[Harm, Violation] = {}
-        self._client = client
+        self._nodes, self._client = nodes, client
 
     @contextmanager
-    def checking(self, node: Node) -> Iterator[Observer]:
+    def checking(self, node: Node, read: Request | None = None) -> Iterator[Observer]:
         """Record a violation that the block raises. The run continues, so that its consequences can be seen."""
         try:
             yield self.observer
         except InvariantViolation as error:
             self.record(error, node)
+            if read is not None:
+                read.harm = "stale"
+
+    def check_copies(self) -> None:
+        """Record a loss as soon as no node has an acknowledged write, without waiting for a leader that lacks it.
+
+        A log with the last such write also has the earlier ones, unless an earlier violation has made the logs differ.
+        """
+        write = self._client.last_acknowledged
+        if write is not None and not any(node.holds(write.index, write.term) for node in self._nodes.values()):
+            write.harm = "but lost"
+            detail = f"No node has the acknowledged write x={write.value} any longer, in memory or on disk."
+            self.violations.setdefault(Harm.WRITE_LOST, Violation(Harm.WRITE_LOST, detail))
 
     def record(self, error: InvariantViolation, node: Node) -> None:
         violation = self._describe(error, node)
@@ -80,5 +93,6 @@ class Judge:
         for write in self._client.with_outcome(Outcome.ACKNOWLEDGED):
             held = [(entry.term, entry.data) for entry in node.running.entries(write.index, write.index)]
             if write.index <= index and held != [(write.term, write.value.encode())]:
+                write.harm = "but lost"
                 return Harm.WRITE_LOST, f"the acknowledged write x={write.value}"
         return Harm.ENTRY_LOST, f"the committed entry {index}/t{self.observer.committed[index].term}"

@@ -16,6 +16,7 @@ from swarmtui.raft.inputs import Proposed, ReadAsked
 from swarmtui.raft.leader import Leader
 
 SETTLE_MESSAGES_MAX = 1000
+SETTLE_RESULTS_MAX = 3  # that its sentence names
 VALUE_LETTERS_MAX = 4
 
 
@@ -32,7 +33,9 @@ def perform(cluster: Cluster, move: str) -> str:
     required = sum(not parameter.startswith("[") for parameter in parameters)
     if len(words) < required or (len(words) > len(parameters) and "..." not in usage):
         raise InvalidMove(f"usage: {name} {usage}".rstrip())
-    return handler(cluster, *words)
+    sentence = handler(cluster, *words)
+    cluster.judge.check_copies()
+    return sentence
 
 
 def natural_move(cluster: Cluster) -> str:
@@ -112,7 +115,10 @@ def _settle(cluster: Cluster) -> str:
     while cluster.in_flight and count < SETTLE_MESSAGES_MAX:
         last = cluster.deliver(next(iter(cluster.in_flight)))
         count += 1
-    return f"Last of {count} messages: {last}" if count > 1 else last
+    if count <= 1:
+        return last
+    results = [f"{one.node} {one.text}." for one in cluster.events if one.kind in (Kind.ELECTED, Kind.ANSWER)]
+    return " ".join([f"Delivered {count} messages.", *results[-SETTLE_RESULTS_MAX:]])
 
 
 def _timeout(cluster: Cluster, id: str) -> str:
@@ -183,7 +189,7 @@ def _partition(cluster: Cluster, *ids: str) -> str:
         raise InvalidMove("a partition needs a node on each side")
     cluster.separated = side
     sides = f"{' '.join(sorted(side))} | {' '.join(sorted(cluster.nodes.keys() - side))}"
-    cluster.note(Kind.FAULT, "", f"partition {sides}")
+    cluster.note(Kind.FAULT, "", f"cut off {' '.join(sorted(side))}")
     return f"The network is split into {sides}; messages between the sides are lost."
 
 

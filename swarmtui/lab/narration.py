@@ -10,6 +10,7 @@ import attrs
 from swarmtui.raft.candidate import Candidate
 from swarmtui.raft.core import RaftCore
 from swarmtui.raft.effects import Effect, Narrate, Role, Send, Write
+from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.messages import AnyMessage, Append, AppendReply, ReadReply, ReadRequest, VoteReply, VoteRequest
 from swarmtui.raft.reasons import Why
 
@@ -49,13 +50,42 @@ def describe(message: AnyMessage) -> tuple[str, str]:
             )
         case AppendReply():
             name = "AppendEntries reply"
-            fields = f"success=true matchIndex={message.match}" if message.accepted else "success=false"
+            fields = (
+                f"success=true matchIndex={message.match}"
+                if message.accepted
+                else f"success=false{_hint(message, ' hint=')}"
+            )
         case ReadReply():
             name, fields = "ReadIndex reply", f"readIndex={message.index}" if message.index else "refused"
         case _:
             assert isinstance(message, ReadRequest)  # the lab has no snapshots, transfers or membership changes
             name, fields = "ReadIndex", ""
     return name, f"term={message.term} {fields}".rstrip()
+
+
+def summary(message: AnyMessage) -> str:
+    """Return a message in a few words."""
+    match message:
+        case VoteReply():
+            return "vote granted" if message.granted else "vote refused"
+        case Append(entries=(entry,)):
+            return f"AppendEntries {entry.index}/t{entry.term}"
+        case Append():
+            return "heartbeat"
+        case AppendReply():
+            return f"ok, matchIndex {message.match}" if message.accepted else f"rejected{_hint(message, ', hint ')}"
+    return describe(message)[0]
+
+
+def _hint(reply: AppendReply, label: str) -> str:
+    """The follower's last entry that may still match the leader's log. A reply to an older term has none."""
+    return f"{label}{reply.conflict_index}/t{reply.conflict_term}" if reply.conflict_index else ""
+
+
+def entry_text(entry: Entry) -> str:
+    if entry.kind is EntryKind.TRANSACTIONS:
+        return f"x={entry.data.decode()}"
+    return "no-op" if entry.kind is EntryKind.NOOP else "voters"
 
 
 class Receipt:
@@ -67,10 +97,10 @@ class Receipt:
         peer = core.progress.get(message.source)
         self.next, self.match = (peer.next, peer.match) if peer else (0, 0)
 
-    def explain(self, effects: Sequence[Effect]) -> str:
-        return f"{self.core.node_id} {'; it '.join(self._clauses(effects))}."
+    def explain(self, effects: Sequence[Effect], last_on_disk: int) -> str:
+        return f"{self.core.node_id} {'; it '.join(self._clauses(effects, last_on_disk))}."
 
-    def _clauses(self, effects: Sequence[Effect]) -> Iterator[str]:
+    def _clauses(self, effects: Sequence[Effect], last_on_disk: int) -> Iterator[str]:
         core, message = self.core, self.message
         if message.term < self.term:
             verb = "rejects" if isinstance(message, VoteRequest | Append) else "ignores"
@@ -87,7 +117,9 @@ class Receipt:
             case VoteReply():
                 yield self._vote_reply(message)
             case Append():
-                yield f"rejects the AppendEntries: {refusal}" if refusal else self._append(message, effects)
+                yield (
+                    f"rejects the AppendEntries: {refusal}" if refusal else self._append(message, effects, last_on_disk)
+                )
             case AppendReply():
                 yield self._append_reply(message)
             case ReadReply(index=0):
@@ -121,11 +153,9 @@ class Receipt:
         if isinstance(role, Candidate):
             answer = "vote" if reply.granted else "refusal"
             return f"counts {reply.source}'s {answer}: {sum(role.votes.values())} of {voters} votes is not a majority"
-        if role.kind is Role.LEADER:
-            return f"has a majority with {reply.source}'s vote, so it becomes leader and appends a no-op entry"
-        return "becomes a follower, because too many nodes denied their vote"
+        return f"has a majority with {reply.source}'s vote, so it becomes leader and appends a no-op entry"
 
-    def _append(self, append: Append, effects: Sequence[Effect]) -> str:
+    def _append(self, append: Append, effects: Sequence[Effect], last_on_disk: int) -> str:
         matches = f"its log matches the leader's at index {append.previous_index}"
         if not append.entries:
             return f"accepts the heartbeat, because {matches}"
@@ -133,10 +163,12 @@ class Receipt:
         write = next((one for one in effects if isinstance(one, Write) and one.entries), None)
         if write is None:
             return f"already has entry {index}, so its log does not change"
-        waits = " (the reply waits for the disk)" if self.core.log.durable < index else ""
+        waits = " (it replies before the entry is on disk)" if last_on_disk < index else ""
+        if self.core.log.durable < index:
+            waits = " (the reply waits for the disk)"
         if write.truncate_after is not None:
             return f"replaces its log from index {index} on, because that entry conflicts with the leader's{waits}"
-        return f"appends entry {index}, because {matches}{waits}"
+        return f"appends entry {index}{waits or f', because {matches}'}"
 
     def _append_reply(self, reply: AppendReply) -> str:
         peer = self.core.progress.get(reply.source)
@@ -144,9 +176,8 @@ class Receipt:
             return "ignores the reply, because it is not the leader"
         if not reply.accepted:
             if peer.next < self.next:
-                return (
-                    f"lowers nextIndex for {reply.source} to {peer.next} and retries, because their logs do not match"
-                )
+                lowers = f"lowers nextIndex for {reply.source} from {self.next} to {peer.next} and retries"
+                return f"{lowers}: the hint says that their logs cannot match after index {reply.conflict_index}"
             return "ignores the rejection, because it has already retried; its next heartbeat checks again"
         if peer.match == self.match:
             return f"learns that {reply.source} still follows it; matchIndex stays at {peer.match}"

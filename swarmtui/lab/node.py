@@ -8,7 +8,7 @@ from swarmtui.raft.configuration import Configuration, encode_configuration
 from swarmtui.raft.core import RaftCore
 from swarmtui.raft.effects import Role
 from swarmtui.raft.entries import Entry, EntryKind
-from swarmtui.raft.inputs import Applied, Input, Tick
+from swarmtui.raft.inputs import Input, Tick
 from swarmtui.raft.options import RaftOptions
 from swarmtui.raft.reasons import Why
 from swarmtui.sim.disk import Ruin, SimulatedDisk
@@ -31,6 +31,7 @@ class Node:
         genesis = Entry(1, 1, EntryKind.CONFIGURATION, encode_configuration(members))
         self.disk = SimulatedDisk(members, genesis, random.Random(0))
         self.is_stalled = False
+        self.elected_by: tuple[str, ...] = ()  # in the last election that it won
         self.core: RaftCore | None = None
         self._core_class = core_class
         self._random = random.Random(id)
@@ -66,6 +67,15 @@ class Node:
         """The log in memory or, while the node is down, on disk."""
         return self.core.entries(1, self.core.log.last) if self.core else self.disk.entries
 
+    def outline(self) -> str:
+        if (core := self.core) is None:
+            return f"{self.disk.hard_state.vote}/{self.disk.last}"
+        return f"{core.role.kind.value}/{core.term}/{core.vote}/{core.log.last}/{core.log.commit}"
+
+    def holds(self, index: int, term: int) -> bool:
+        """Return whether this entry is in the node's memory or on its disk."""
+        return self.disk.holds(index, term) or (self.core is not None and self.core.term_at(index) == term)
+
     def feed(self, event: Input) -> None:
         self.running.feed(event, self.running.now)
 
@@ -90,4 +100,3 @@ class Node:
         self.machine.apply(entry)
         if entry.kind is EntryKind.TRANSACTIONS:
             self.value, self.value_index = entry.data.decode(), entry.index
-        self.feed(Applied(entry.index))

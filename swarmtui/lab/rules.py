@@ -12,6 +12,15 @@ from swarmtui.raft.core import RaftCore
 from swarmtui.raft.effects import Effect, Write
 from swarmtui.raft.inputs import Written
 from swarmtui.raft.log import Log, Restored
+from swarmtui.raft.reasons import Why
+
+
+class LabCore(RaftCore):
+    """The core with all rules. As in Figure 2, a candidate that a majority has refused stays one; a real one steps down."""
+
+    def become_follower(self, term: int, leader: str, why: Why) -> None:
+        if why.rule != "election-lost":
+            super().become_follower(term, leader, why)
 
 
 class ReusableBallot(Ballot):
@@ -23,13 +32,13 @@ class ReusableBallot(Ballot):
         super().change(term, vote, sequence)
 
 
-class VotesTwice(RaftCore):
+class VotesTwice(LabCore):
     def __init__(self, *, restored: Restored, **arguments: Any) -> None:
         super().__init__(restored=restored, **arguments)
         self.ballot = ReusableBallot(restored.hard_state, self.log.last_term)
 
 
-class ForgetsVote(RaftCore):
+class ForgetsVote(LabCore):
     def emit(self, effect: Effect) -> None:
         if isinstance(effect, Write) and effect.hard_state is not None:
             effect.hard_state = attrs.evolve(effect.hard_state, vote="")
@@ -41,24 +50,24 @@ class LogComparedByLength(Log):
         return last_index >= self.last
 
 
-class PrefersLongerLog(RaftCore):
+class PrefersLongerLog(LabCore):
     def __init__(self, *, restored: Restored, **arguments: Any) -> None:
         super().__init__(restored=restored, **arguments)
         self.log = LogComparedByLength.restore(restored)
 
 
-class CommitsOldTerms(RaftCore):
+class CommitsOldTerms(LabCore):
     def may_commit(self, index: int) -> bool:
         return True
 
 
-class RepliesBeforeSync(RaftCore):
+class RepliesBeforeSync(LabCore):
     def write_now(self) -> None:
         super().write_now()
         self.feed(Written(self.log.sequence), self.now)
 
 
-class ReadsWithoutQuorum(RaftCore):
+class ReadsWithoutQuorum(LabCore):
     def confirmed_round(self, rounds: Mapping[str, int]) -> int:
         return rounds[self.node_id]
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import pickle
 from contextlib import suppress
 
@@ -16,16 +17,19 @@ from swarmtui.lab.script import InvalidScript, Script, Step
 
 MOVES_MAX = 10_000
 MARKS_MAX = 100  # each keeps a copy of the cluster
-CHECKPOINT_MOVES = 25  # stepping back replays fewer moves than this
+# A copy of the cluster grows with the run, so copies are dense only near the position that is being played to.
+NEAR_CHECKPOINT_MOVES, FAR_CHECKPOINT_MOVES = 25, 1000
+NEAR_MOVES = 50
 
 
 @attrs.frozen
 class Played:
-    """What a move caused. `violations` includes those of earlier moves."""
+    """What a move caused. `violations` includes those of earlier moves, and `state` is the cluster's `outline`."""
 
     sentence: str
     events: tuple[Event, ...]
     violations: tuple[Violation, ...]
+    state: str
 
 
 class Run:
@@ -66,7 +70,7 @@ class Run:
 
     def make(self, move: str) -> None:
         """Make a move in place of those that were undone."""
-        self._play(move)
+        self._play(move, self.position + 1)
         self.steps[self.position - 1 :] = [Step(move)]
 
     def go_to(self, position: int) -> None:
@@ -78,7 +82,14 @@ class Run:
             self.cluster = pickle.loads(self._checkpoints[nearest])
             del self.played[nearest:]
         while self.position < position:
-            self._play(self.steps[self.position].move)
+            self._play(self.steps[self.position].move, position)
+
+    def cluster_at(self, position: int) -> Cluster:
+        """Return the cluster as it was at an earlier position, or as it is."""
+        earlier = copy.copy(self)
+        earlier.played = list(self.played)
+        earlier.go_to(position)
+        return earlier.cluster
 
     def play_all(self) -> None:
         """Play to the end, or to a `rewind` that would undo a violation. Raises InvalidScript for an invalid move."""
@@ -89,33 +100,45 @@ class Run:
             if not (self.violations and step.move == "rewind"):
                 raise InvalidScript(f"{self.script.name}: line {step.line}: {error}") from None
 
-    def switch_off(self, rule: str) -> None:
-        """Replay the same moves, as far as they are possible, without this rule or, for "", with all rules."""
-        position = self.position
+    def switch_off(self, rule: str) -> Played | None:
+        """Replay the moves without this rule or, for "", with all rules. Stop after the first one that has another
+        result, and return its earlier result."""
+        earlier = self.played
         self.script = attrs.evolve(self.script, without=rule)
         self._reset()
         with suppress(InvalidMove):
-            self.go_to(position)
+            for step, played in zip(self.steps, earlier, strict=False):
+                self._play(step.move, len(earlier))
+                if (
+                    attrs.evolve(self.played[-1], sentence=played.sentence) != played
+                ):  # other words alone are no difference
+                    return played
+        return None
 
-    def _play(self, move: str) -> None:
+    def _play(self, move: str, target: int) -> None:
         if self.position >= MOVES_MAX:
             raise InvalidMove(f"a run is limited to {MOVES_MAX} moves")
         if move == "mark":
-            if sum(step.move == move for step in self.steps[: self.position]) >= MARKS_MAX:
+            if len(self._marks()) >= MARKS_MAX:
                 raise InvalidMove(f"a script is limited to {MARKS_MAX} marks")
             sentence = self.played[-1].sentence if self.played else ""
         else:
             sentence = self._rewind() if move == "rewind" else perform(self.cluster, move)
-        self.played.append(Played(sentence, tuple(self.cluster.events), self.violations))
+        self.played.append(Played(sentence, tuple(self.cluster.events), self.violations, self.cluster.outline()))
         self.cluster.events.clear()
-        if move == "mark" or self.position % CHECKPOINT_MOVES == 0:
+        interval = NEAR_CHECKPOINT_MOVES if target - self.position < NEAR_MOVES else FAR_CHECKPOINT_MOVES
+        if move == "mark" or self.position % interval == 0:
             self._checkpoints[self.position] = pickle.dumps(self.cluster)
+
+    def _marks(self) -> list[int]:
+        """The positions after each `mark` so far. Each has a checkpoint."""
+        return [at for at in self._checkpoints if at and self.steps[at - 1].move == "mark"]
 
     def _rewind(self) -> str:
         """Restore the state at the last `mark`, so that a scene can show another ending."""
         if self.violations:
             raise InvalidMove("the scene ends at this violation; switch the rule on to see its other ending")
-        mark = next((at for at in range(self.position, 0, -1) if self.steps[at - 1].move == "mark"), None)
+        mark = max(self._marks(), default=None)
         if mark is None:
             raise InvalidMove("rewind needs an earlier mark")
         self.cluster = pickle.loads(self._checkpoints[mark])
@@ -136,6 +159,24 @@ class Run:
         differences = (at for at, (made, scripted) in enumerate(pairs) if made.move != scripted.move)
         return next(differences, min(self.position, len(self.script.steps)))
 
+    @property
+    def page_start(self) -> int:
+        """The position at which the page of the last move begins."""
+        return max((at for at in self.page_starts if at < self.position), default=0)
+
+    @property
+    def caption(self) -> str:
+        """The caption of the last move's page, or "" if the run has left the script."""
+        if not self.position or self.followed < self.position:
+            return ""
+        return self.script.caption_at(self.page_start)
+
+    @property
+    def is_at_end(self) -> bool:
+        """Whether the script has no further page."""
+        upcoming = [step.move for step in self.script.steps[self.followed : self.followed + 1]]
+        return not upcoming or (upcoming == ["rewind"] and bool(self.played[self.followed - 1].violations))
+
     def next_page(self) -> None:
         """Return to the script if the run has left it, and play to the end of the next page."""
         if self.page_starts and self.followed < len(self.script.steps):
@@ -144,4 +185,4 @@ class Run:
         self.go_to(next((at for at in self.page_starts if at > self.position), len(self.steps)))
 
     def previous_page(self) -> None:
-        self.go_to(max((at for at in self.page_starts if at < self.position), default=0))
+        self.go_to(self.page_start)

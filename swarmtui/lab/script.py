@@ -1,6 +1,7 @@
 """The text format of scenes and saved runs: settings, then one move per line.
 
 A comment is the caption of the moves that follow it. A comment above the settings introduces the script.
+A line of a caption that starts with `[on]` or `[off]` is shown only while all rules are on, or while one is off.
 """
 
 from __future__ import annotations
@@ -63,6 +64,12 @@ class Script:
         if script.nodes != DEFAULT_NODES or script.without not in ("", rule):
             raise InvalidScript(f"the challenge {script.challenge} is played on {DEFAULT_NODES} nodes without {rule}")
         return attrs.evolve(script, without=rule)
+
+    def caption_at(self, position: int) -> str:
+        """Return a step's caption as it is shown with the present rules."""
+        own, other = ("[off]", "[on]") if self.without else ("[on]", "[off]")
+        lines = self.steps[position].caption.splitlines()
+        return "\n".join(line.removeprefix(own).strip() for line in lines if not line.startswith(other))
 
     def text(self) -> str:
         lines = _comment(self.introduction)

@@ -12,11 +12,12 @@ from tests.docs.screen_image import screenshot
 async def draw() -> None:
     run = Run(find_script("figure-8", ROOT).with_setting("without", "commit-own-term"))
     while not run.violations:
-        run.go_to(run.position + 1)
+        run.next_page()
     app = LabApp(run)
-    async with app.run_test(size=(150, 38)) as pilot:
+    app.speaks_ascii = False
+    async with app.run_test(size=(140, 36)) as pilot:
         app.theme = "dark"
-        await pilot.press("5")
+        await pilot.pause()
         screenshot(app).save(IMAGES / "lab.png", optimize=True)
 
 

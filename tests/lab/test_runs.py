@@ -1,6 +1,9 @@
 """Scenes, stepping back, and random play."""
 
+import pickle
 import random
+import re
+from itertools import takewhile
 from pathlib import Path
 
 import attrs
@@ -10,7 +13,8 @@ from swarmtui.lab.client import Outcome
 from swarmtui.lab.moves import natural_move
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import Run
-from swarmtui.lab.screen.layout import draw_screen
+from swarmtui.lab.screen.keys import draw_keys
+from swarmtui.lab.screen.layout import draw_body, draw_header
 from swarmtui.lab.screen.view import View
 from swarmtui.lab.script import Script, find_script, parse_script
 from tests.lab.random_moves import make_random_move
@@ -22,11 +26,28 @@ def scene(name: str, without: str = "") -> Run:
     return Run(attrs.evolve(find_script(name, Path()), without=without))
 
 
-def drawn(run: Run, width: int = 160, height: int = 48) -> list[str]:
-    lines = ["".join(text for text, _ in line) for line in draw_screen(View(run), width, height).lines]
+def drawn(run: Run, width: int = 160, height: int = 48, **selections) -> list[str]:
+    view = View(run, **{"is_stepping": True, **selections})
+    keys = draw_keys(view, width)
+    assert sum(ink == "key" for _, ink in keys) <= 8
+    spans = [draw_header(run, width), *draw_body(view, width, height - 2).lines, keys]
+    lines = ["".join(text for text, _ in line) for line in spans]
     assert len(lines) == height
     assert max(map(len, lines)) <= width
     return lines
+
+
+def caption(run: Run, **selections) -> str:
+    """The text in the first frame of a screen of 80x24."""
+    rows = takewhile(lambda line: line.startswith("│"), drawn(run, 80, 24, **selections)[2:])
+    return " ".join(" ".join(rows).replace("│", "").split())
+
+
+def played(moves: str, without: str = "") -> Run:
+    run = Run(Script(without=without))
+    for move in moves.split("; "):
+        run.make(move)
+    return run
 
 
 def test_figure_8_has_the_logs_of_the_paper():
@@ -50,15 +71,114 @@ def test_the_longest_log_overwrites_the_acknowledged_write():
     assert run.cluster.nodes["n3"].entries == run.cluster.nodes["n1"].entries
 
 
+@pytest.mark.parametrize("is_off", [False, True])
 @pytest.mark.parametrize("rule", RULES)
-def test_every_caption_and_sentence_of_a_scene_fits_80x24(rule):
+def test_a_page_shows_its_whole_caption_first_and_nothing_about_its_last_move(rule, is_off):
+    run = scene(RULES[rule].scene, rule * is_off)
+    assert caption(run, is_stepping=False) == " ".join(run.script.introduction.split())
+    while not run.is_at_end:
+        known = run.violations
+        run.next_page()
+        news = [violation.detail for violation in run.violations if violation not in known][:1]
+        assert caption(run, is_stepping=False) == " ".join([*run.caption.split(), *news])
+        assert not re.search(r"\[o(n|ff)]", run.caption)
+    assert bool(run.violations) is is_off
+
+
+@pytest.mark.parametrize("rule", RULES)
+def test_the_sentence_of_every_move_of_a_scene_fits_80x24(rule):
     run = scene(RULES[rule].scene)
     assert run.script.rule == rule
-    for position, step in enumerate(run.steps, 1):
+    for position in range(1, len(run.steps) + 1):
         run.go_to(position)
-        screen = " ".join(" ".join(drawn(run, 80, 24)).split())
-        assert " ".join(step.caption.split()) in screen
-        assert run.played[-1].sentence in screen
+        assert run.played[-1].sentence in caption(run)
+
+
+@pytest.mark.parametrize("rule", RULES)
+def test_each_scene_has_a_question_that_ends_its_page(rule):
+    run, questions = scene(RULES[rule].scene), 0
+    while not run.is_at_end:
+        run.next_page()
+        if "?" in run.caption:
+            questions += 1
+            assert run.caption.endswith("?")
+            assert "PgDn shows the answer" in "".join(drawn(run, 80, 24, is_stepping=False))
+    assert questions
+
+
+@pytest.mark.parametrize(
+    ("rule", "move", "sentence"),
+    [
+        ("vote-once", "deliver n3>n2", "although it already voted for n1"),
+        ("persist-vote", "crash n2", "loses power"),
+        ("up-to-date-log", "deliver n1>n3", "although it ends in an older term"),
+        ("commit-own-term", "deliver n3>n1", "commits up to index 2"),
+        ("sync-before-reply", "deliver n1>n2", "replies before the entry is on disk"),
+        ("read-quorum", "read n1", "without waiting for any other node"),
+    ],
+)
+def test_switching_a_rule_rewinds_to_the_first_move_with_another_result(rule, move, sentence):
+    run = scene(RULES[rule].scene)
+    run.play_all()
+    with_rule = run.switch_off(rule)
+    position = run.position
+    assert run.steps[position - 1].move == move
+    assert sentence in run.played[-1].sentence
+    assert caption(run, other_run=with_rule).endswith(run.played[-1].sentence)
+    assert run.switch_off("") is not None
+    assert (run.position, run.played[-1]) == (position, with_rule)
+    run.go_to(position - 1)
+    assert (run.switch_off(rule), run.position) == (None, position - 1)
+
+
+def test_what_a_page_changed_is_marked():
+    run = scene("figure-8")
+    for _ in range(2):
+        run.next_page()
+    screen = "\n".join(drawn(run, 80, 24, is_stepping=False))
+    assert re.findall(r"▸ (\w+)", screen) == ["crashed", "new", "new", "new", "elected", "changed"]
+    assert re.findall(r"(n\d) .*▸(\(\d\))", screen) == [("n5", "(3)")]
+
+
+def test_candidates_stay_candidates_after_a_split_vote():
+    run = played("timeout n1; timeout n2; timeout n3; settle")
+    assert "".join(drawn(run, 80, 24)).count("▲ candidate") == 3
+    for move in ("timeout n2", "settle"):
+        run.make(move)
+    assert [node.running.role.leader for node in run.cluster.nodes.values()] == ["n2"] * 3
+
+
+def test_an_acknowledged_write_is_lost_with_its_last_copy():
+    moves = "timeout n1; settle; stall n1; stall n2; stall n3; write n1; settle; crash n1; crash n2"
+    run = played(moves, "sync-before-reply")
+    assert not run.violations
+    run.make("crash n3")
+    screen = drawn(run, 80, 24)
+    assert "VIOLATION: acknowledged write lost" in screen[0]
+    assert "acknowledged, but lost" in screen[-2]
+    assert not played(f"{moves}; crash n3").violations
+
+
+def test_a_rejection_shows_the_hint_by_which_the_leader_skips_back():
+    writes = "write n1; settle; " * 3
+    run = played(
+        f"timeout n1; settle; crash n3; {writes}restart n3; timeout n2; deliver n2>n1; deliver n1>n2; drop all"
+    )
+    for move in ("timeout n2", "drop n2>n1", "deliver n2>n3"):
+        run.make(move)
+    assert "success=false hint=2/t2" in "".join(drawn(run))
+    run.make("deliver n3>n2")
+    assert "from 6 to 3 and retries: the hint says that their logs cannot match after index 2" in caption(run)
+
+
+def test_a_long_script_copies_the_cluster_only_a_few_times(monkeypatch):
+    copies, dumps = [], pickle.dumps
+    monkeypatch.setattr(pickle, "dumps", lambda cluster: copies.append(cluster) or dumps(cluster))
+    run = Run(parse_script("", "timeout n1\nsettle\n" + "write n1\nsettle\n" * 520))
+    run.play_all()
+    assert len(copies) <= 4
+    run.go_to(990)
+    assert run.cluster.nodes["n1"].value == "494"
 
 
 @pytest.mark.parametrize("without", RULES)
@@ -76,24 +196,32 @@ def test_the_next_page_returns_to_the_scene_after_other_moves():
     run.next_page()
     undisturbed.next_page()
     undisturbed.next_page()
-    assert drawn(run) == drawn(undisturbed)
+    assert drawn(run, is_stepping=False) == drawn(undisturbed, is_stepping=False)
+
+
+def without_later_moves(run: Run) -> list[str]:
+    """The screen without the count of moves and the keys, which also tell of moves that were undone."""
+    return [line for line in drawn(run)[:-1] if "─ move " not in line]
 
 
 def test_stepping_back_and_reopening_give_the_same_screens():
     run, rng, screens = Run(Script(nodes=5)), random.Random(1), {}
     for position in range(1, 121):
         make_random_move(run, rng)
-        screens[position] = drawn(run)[1:]  # the title also counts the later moves
+        screens[position] = without_later_moves(run)
     for one in (Run(parse_script("", run.text())), run):
         for position in rng.sample(list(screens), 15):
             one.go_to(position)
-            assert drawn(one)[1:] == screens[position]
+            assert without_later_moves(one) == screens[position]
 
 
 def play_randomly(seed: int, without: str) -> Run:
     run, rng = Run(Script(nodes=3 + seed % 3, without=without)), random.Random(seed)
     for _ in range(500):
         make_random_move(run, rng)
+        if not run.violations:
+            for write in run.cluster.client.with_outcome(Outcome.ACKNOWLEDGED):
+                assert any(node.holds(write.index, write.term) for node in run.cluster.nodes.values())
         if rng.random() < 0.1:
             drawn(run, *rng.choice(SIZES))
         if rng.random() < 0.02:
@@ -136,7 +264,7 @@ def test_the_sentences_say_where_commit_index_differs_from_figure_2():
         run.make(move)
     while "n3 accepts the heartbeat" not in " ".join(drawn(run)):
         run.make(natural_move(run.cluster))
-    assert "an earlier AppendEntries showed" in " ".join(" ".join(drawn(run, 300)).split())
+    assert "an earlier AppendEntries showed" in caption(run)
     run.make("crash n3")
     run.make("restart n3")
-    assert "which it knows is committed up to" in " ".join(drawn(run, 300))
+    assert "which it knows is committed up to" in caption(run)

@@ -18,6 +18,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def own_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("swarmtui.lab.screen.app.needs_ascii", lambda: False)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
 
 
@@ -38,6 +39,9 @@ def test_a_scene_is_opened_paged_through_and_replayed_without_its_rule():
         assert "(e) n1 crashes" in screen_text(app)
         assert "no violation" in screen_text(app)
         await pilot.press("o")
+        assert "The runs part here" in screen_text(app)
+        assert "no violation" in screen_text(app)
+        await pilot.press(*["pagedown"] * 3)
         assert "VIOLATION: committed entry lost" in screen_text(app)
 
     drive(Script(), user)
@@ -46,9 +50,10 @@ def test_a_scene_is_opened_paged_through_and_replayed_without_its_rule():
 @pytest.mark.parametrize("size", [(80, 24), (160, 48)])
 def test_a_write_is_committed_with_the_mouse(size):
     async def user(app, pilot):
-        for text in ("n2  ", "t timeout", "n2→n3", "n2→n3", "a all", "w write", "a all"):
-            y, line = next((y, line) for y, line in enumerate(screen_text(app).splitlines()) if text in line)
-            await pilot.click(offset=(line.index(text), y))
+        for text in ("─ n2 ", "t timeout", "╌▹", "╌▹", "a all", "w write", "a all"):
+            lines = [(y, line) for y, line in enumerate(screen_text(app).splitlines()) if text in line]
+            y, line = next((y, line) for y, line in lines if text != "╌▹" or "RequestVote" in line)
+            await pilot.click(offset=(line.index(text) + 1, y))
         assert app.lab.run.steps[1].move == "deliver n2>n3"
         assert "write x=1 to n2: acknowledged" in screen_text(app)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import ClassVar
@@ -14,6 +14,7 @@ from textual.app import ComposeResult
 from textual.binding import Binding, BindingType
 from textual.screen import Screen
 
+from swarmtui.console.drawing.bars import clicked_key
 from swarmtui.console.drawing.ink import needs_ascii
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.panes.line_widget import LineWidget
@@ -26,8 +27,8 @@ from swarmtui.lab.challenges import CHALLENGES
 from swarmtui.lab.moves import InvalidMove, message_word, natural_move
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import Run
-from swarmtui.lab.screen.keys import HELP, KEYS
-from swarmtui.lab.screen.layout import draw_screen
+from swarmtui.lab.screen.keys import HELP, KEY_OF_SHOWN, KEYS, draw_keys
+from swarmtui.lab.screen.layout import draw_body, draw_header
 from swarmtui.lab.screen.menu import Menu
 from swarmtui.lab.screen.view import Block, View
 from swarmtui.lab.script import Script, find_script
@@ -36,23 +37,24 @@ RUN_INTERVAL_S = 0.6
 
 
 class Canvas(LineWidget):
-    """Shows the whole lab, and runs the action of whatever is clicked."""
+    """A part of the lab's screen. `paint` returns its lines for a view, a width and a height."""
 
-    DEFAULT_CSS = "Canvas { height: 1fr; }"
-
-    def __init__(self, lab: View) -> None:
-        super().__init__()
-        self.lab = lab
-        self.ascii = needs_ascii()
+    def __init__(self, paint: Callable[[View, int, int], Block], *, id: str) -> None:
+        super().__init__(id=id)
         self.block = Block(0)
+        self._paint = paint
 
     def redraw(self) -> None:
-        self.block = draw_screen(self.lab, *self.size)
+        assert isinstance(self.app, LabApp)
+        self.ascii = self.app.speaks_ascii
+        self.block = self._paint(self.app.lab, *self.size)
         self.show_lines(self.block.lines)
 
     async def on_click(self, event: events.Click) -> None:
         if action := self.block.action_at(event.x, event.y):
             await self.app.run_action(action)
+        elif self.id == "keys" and (shown := clicked_key(self.drawn_up_to(event.x, event.y))):
+            self.app.simulate_key(KEY_OF_SHOWN[shown])
 
     async def on_mouse_scroll_down(self) -> None:
         await self.app.run_action("cursor(1)")
@@ -67,12 +69,15 @@ class LabScreen(Screen[None]):
         *(Binding(digit, f"app.select_node('n{digit}')") for digit in "12345"),
     ]
 
-    def __init__(self, canvas: Canvas) -> None:
-        super().__init__()
-        self.canvas = canvas
+    DEFAULT_CSS = """
+    #body { height: 1fr; }
+    #header, #keys { height: 1; background: $panel; }
+    """
 
     def compose(self) -> ComposeResult:
-        yield self.canvas
+        yield Canvas(lambda lab, width, _: Block(width, [draw_header(lab.run, width)]), id="header")
+        yield Canvas(draw_body, id="body")
+        yield Canvas(lambda lab, width, _: Block(width, [draw_keys(lab, width)]), id="keys")
 
 
 class LabApp(ShareableApp):
@@ -84,26 +89,23 @@ class LabApp(ShareableApp):
 
     def __init__(self, run: Run) -> None:
         super().__init__()
-        self.canvas = Canvas(View(run))
+        self.lab = View(run)
+        self.speaks_ascii = needs_ascii()
         self.theme_switcher = ThemeSwitcher(self, self.say)
         self.saved: dict[Path, str] = {}
-
-    @property
-    def lab(self) -> View:
-        return self.canvas.lab
 
     def get_theme_variable_defaults(self) -> dict[str, str]:
         return dict(VARIABLE_DEFAULTS)
 
     def get_default_screen(self) -> LabScreen:
-        return LabScreen(self.canvas)
+        return LabScreen()
 
     def on_load(self) -> None:
         self.theme_switcher.open()
 
     def on_mount(self) -> None:
         self.theme_switcher.warn_of_bad_files()
-        self.set_class(self.canvas.ascii, "-ascii")
+        self.set_class(self.speaks_ascii, "-ascii")
         loop = asyncio.get_running_loop()
         self._restore_signals = leave_on_signals(
             lambda number: loop.call_soon_threadsafe(self.exit, None, 128 + number)
@@ -118,14 +120,20 @@ class LabApp(ShareableApp):
         self.say(message)
 
     def say(self, notice: str) -> None:
-        self.lab.notice = notice
-        self.canvas.redraw()
+        self.lab.notice, self.lab.other_run = notice, None
+        self.redraw()
+
+    def redraw(self) -> None:
+        for screen in self.screen_stack[:1]:
+            for canvas in screen.query(Canvas):
+                canvas.redraw()
 
     @contextmanager
-    def changing(self, *, pause: bool = False) -> Iterator[Run]:
+    def changing(self, *, pause: bool = False, is_stepping: bool = True) -> Iterator[Run]:
         """Redraw after the block. A new violation or an invalid move pauses the run."""
         lab = self.lab
-        lab.notice, violations = "", lab.run.violations
+        lab.notice, lab.other_run, lab.is_stepping = "", None, is_stepping
+        violations = lab.run.violations
         try:
             yield lab.run
         except InvalidMove as error:
@@ -133,7 +141,7 @@ class LabApp(ShareableApp):
         if pause or lab.run.violations != violations:
             lab.is_running = False
         lab.cursor = max(0, min(lab.cursor, len(lab.run.cluster.in_flight) - 1))
-        self.canvas.redraw()
+        self.redraw()
 
     # ---- selecting ----
 
@@ -142,7 +150,7 @@ class LabApp(ShareableApp):
             self.lab.cursor += rows
 
     def action_click_message(self, number: int) -> None:
-        if number == self.lab.message:
+        if number == self.lab.message and not self.lab.is_paging:
             self.action_message("deliver")
         else:
             self.action_cursor(list(self.lab.run.cluster.in_flight).index(number) - self.lab.cursor)
@@ -204,17 +212,16 @@ class LabApp(ShareableApp):
             run.go_to(run.position + moves)
 
     def action_start(self) -> None:
-        self.action_step(-self.lab.run.position)
+        with self.changing(pause=True, is_stepping=False) as run:
+            run.go_to(0)
 
     def action_next_page(self) -> None:
-        with self.changing(pause=True) as run:
-            if run.script.rule and run.followed == len(run.script.steps):
-                state = "with" if run.script.without else "without"
-                self.lab.notice = f"End of the scene. Press o to see it {state} the rule, or m for another scene."
+        with self.changing(pause=True, is_stepping=False) as run:
             run.next_page()
+            self.lab.is_stepping = run.followed < run.position
 
     def action_previous_page(self) -> None:
-        with self.changing(pause=True) as run:
+        with self.changing(pause=True, is_stepping=False) as run:
             run.previous_page()
 
     # ---- rules, scenes and files ----
@@ -233,11 +240,11 @@ class LabApp(ShareableApp):
 
     def _switch_off(self, rule: str | None) -> None:
         if rule is not None:
-            with self.changing(pause=True) as run:
-                run.switch_off(rule)
+            with self.changing(pause=True, is_stepping=self.lab.is_stepping) as run:
+                self.lab.other_run = run.switch_off(rule)
 
     def action_hint(self) -> None:
-        with self.changing() as run:
+        with self.changing(is_stepping=self.lab.is_stepping) as run:
             if run.challenge:
                 self.lab.hint = (self.lab.hint + 1) % (len(run.challenge.hints) + 1)
 
@@ -251,8 +258,8 @@ class LabApp(ShareableApp):
 
         def open_choice(name: str | None) -> None:
             if name is not None:
-                self.canvas.lab = View(Run(empty.get(name) or find_script(name, Path())))
-                self.canvas.redraw()
+                self.lab = View(Run(empty.get(name) or find_script(name, Path())))
+                self.redraw()
 
         if self._may_discard("m"):
             self.push_screen(Menu("Scenes and challenges", choices), open_choice)
@@ -281,7 +288,7 @@ class LabApp(ShareableApp):
         self.theme_switcher.next()
 
     def action_help(self) -> None:
-        self.push_screen(TextPage("The Raft lab", HELP, ascii_only=self.canvas.ascii))
+        self.push_screen(TextPage("The Raft lab", HELP, ascii_only=self.speaks_ascii))
 
     def action_leave(self) -> None:
         if self._may_discard("q"):

@@ -1,79 +1,94 @@
-"""The lab's keys. One table provides the bindings, the clickable key bar and the help page."""
+"""The lab's keys. One table provides the bindings and the help page; the row of keys offers those that fit the moment."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
-from swarmtui.console.drawing.ink import Pen
-from swarmtui.lab.screen.view import Block, View
+from swarmtui.console.drawing.bars import KeyHint, key_row
+from swarmtui.console.drawing.ink import Line
+from swarmtui.lab.screen.legend import SIGNS
+from swarmtui.lab.screen.view import View
 
 
 class Key(NamedTuple):
     keys: str
     shown: str
     action: str
-    label: str  # in the key bar; "" leaves it out
     help: str
 
 
 KEYS = (
-    Key("up,k", "↑", "cursor(-1)", "", "Select the previous message"),
-    Key("down,j", "↓", "cursor(1)", "", "Select the next message"),
-    Key("enter", "enter", "message('deliver')", "deliver", "Deliver the selected message (or click it)"),
-    Key("d", "d", "message('drop')", "drop", "Drop it"),
-    Key("u", "u", "message('duplicate')", "duplicate", "Duplicate it"),
-    Key("a", "a", "move('settle')", "all", "Deliver all messages, and those that they cause"),
-    Key("D", "D", "move('drop all')", "", "Drop all messages"),
-    Key("space", "space", "toggle_running", "run", "Run or pause"),
-    Key("left", "←", "step(-1)", "back", "Step back; a new move replaces the later ones"),
-    Key("right", "→", "step(1)", "forward", "Step forward"),
-    Key("tab", "tab", "next_node", "node", "Select the next node (or press 1 to 5, or click it)"),
-    Key("t", "t", "node('timeout')", "timeout", "Expire its election timer, or a leader's heartbeat timer"),
-    Key("w", "w", "node('write')", "write", "Send it a write"),
-    Key("r", "r", "node('read')", "read", "Send it a read"),
-    Key("c", "c", "crash", "crash", "Crash or restart it"),
-    Key("p", "p", "partition", "partition", "Move it to the other side of the partition"),
-    Key("h", "h", "move('heal')", "heal", "Heal the partition"),
-    Key("f", "f", "disk", "stall", "Stall or sync its disk"),
-    Key("pagedown,full_stop", "PgDn", "next_page", "next", "Play the scene's next page (also .)"),
-    Key("pageup,comma", "PgUp", "previous_page", "previous", "Go back one page (also ,)"),
-    Key("home", "Home", "start", "", "Go back to the start"),
-    Key("o", "o", "rule", "rule", "Switch a rule off or on, and replay the same moves"),
-    Key("i", "i", "hint", "hint", "Show a challenge's next hint"),
-    Key("m", "m", "menu", "scenes", "Open a scene or challenge"),
-    Key("s", "s", "save", "save", "Save the moves so far as a script"),
-    Key("T", "T", "theme", "", "Switch to the next theme"),
-    Key("question_mark", "?", "help", "help", "Show this page"),
-    Key("q,ctrl+c", "q", "leave", "quit", "Quit"),
+    Key("up,k", "↑", "cursor(-1)", "Select the previous message"),
+    Key("down,j", "↓", "cursor(1)", "Select the next message"),
+    Key("enter", "enter", "message('deliver')", "Deliver the selected message (or click it)"),
+    Key("d", "d", "message('drop')", "Drop it"),
+    Key("u", "u", "message('duplicate')", "Duplicate it"),
+    Key("a", "a", "move('settle')", "Deliver all messages, and those that they cause"),
+    Key("D", "D", "move('drop all')", "Drop all messages"),
+    Key("space", "space", "toggle_running", "Run or pause"),
+    Key("left", "←", "step(-1)", "Step back; a new move replaces the later ones"),
+    Key("right", "→", "step(1)", "Step forward"),
+    Key("tab", "tab", "next_node", "Select the next node (or press 1 to 5, or click it)"),
+    Key("t", "t", "node('timeout')", "Expire its election timer, or a leader's heartbeat timer"),
+    Key("w", "w", "node('write')", "Send it a write"),
+    Key("r", "r", "node('read')", "Send it a read"),
+    Key("c", "c", "crash", "Crash or restart it"),
+    Key("p", "p", "partition", "Move it to the other side of the partition"),
+    Key("h", "h", "move('heal')", "Heal the partition"),
+    Key("f", "f", "disk", "Stall or sync its disk"),
+    Key("pagedown,full_stop", "PgDn", "next_page", "Play the scene's next page (also .)"),
+    Key("pageup,comma", "PgUp", "previous_page", "Go back one page (also ,)"),
+    Key("home", "Home", "start", "Go back to the start"),
+    Key("o", "o", "rule", "Switch a rule off or on, and go back to where the two runs part"),
+    Key("i", "i", "hint", "Show a challenge's next hint"),
+    Key("m", "m", "menu", "Open a scene or challenge"),
+    Key("s", "s", "save", "Save the moves so far as a script"),
+    Key("T", "T", "theme", "Switch to the next theme"),
+    Key("question_mark", "?", "help", "Show this page"),
+    Key("q,ctrl+c", "q", "leave", "Quit"),
 )
 
-HELP = (
-    "A log entry shows its term (t2) and its write, if it has one. It is solid",
-    "when its node knows that it is committed, and has a * until it is on disk.",
-    "3/t2 means index 3, term 2. next and match are the leader's view of a node.",
-    "",
-    *(f"{key.shown:7}{key.help}" for key in KEYS),
-)
+KEY_OF_SHOWN = {key.shown: key.keys.split(",")[0] for key in KEYS}
+
+HELP = (*(f"{sign:7}{meaning}" for sign, _, meaning in SIGNS), "", *(f"{key.shown:7}{key.help}" for key in KEYS))
+ALWAYS = (("?", "all keys"), ("q", "quit"))
 
 
-def draw_keys(view: View, width: int) -> Block:
+def draw_keys(view: View, width: int) -> Line:
+    hints = _page_keys(view) if view.is_paging else _move_keys(view)
+    return key_row(list(hints), ALWAYS, width)
+
+
+def _page_keys(view: View) -> Iterator[KeyHint]:
+    run = view.run
+    if not run.is_at_end:
+        yield "PgDn", "next"
+    if run.position:
+        yield "PgUp", "back"
+    yield "o", "rule on" if run.script.without else "rule off"
+    if run.position < len(run.steps):
+        yield "→", "one move"
+    yield "m", "scenes"
+
+
+def _move_keys(view: View) -> Iterator[KeyHint]:
+    """The most useful first."""
     run = view.run
     node = run.cluster.nodes[view.node]
-    hidden = {"rule" if run.challenge else "hint", *(() if run.page_starts else ("next", "previous"))}
-    labels = {
-        "run": "pause" if view.is_running else "run",
-        "crash": "crash" if node.core else "restart",
-        "stall": "sync" if node.is_stalled else "stall",
-    }
-    block, pen = Block(width), Pen(width)
-    for key in KEYS:
-        if not key.label or key.label in hidden:
-            continue
-        label = labels.get(key.label, key.label)
-        length = len(f" {key.shown} {label}")
-        if length > pen.room:
-            block.add(pen.field("", pen.room, "quiet-fill").line())
-            pen = Pen(width)
-        block.targets.append((block.height, range(pen.column, pen.column + length), key.action))
-        pen.write(f" {key.shown}", "name").write(f" {label}", "quiet-fill").write(" ", "quiet-fill")
-    return block.add(pen.field("", pen.room, "quiet-fill").line())
+    if view.is_running:
+        yield "space", "pause"
+    if run.challenge:
+        yield ("s", "save") if run.solved_in else ("i", "hint")
+    if run.page_starts:
+        yield "PgDn", "next"
+    if run.position < len(run.steps):
+        yield "→", "forward"
+    if run.cluster.in_flight:
+        yield from (("enter", "deliver"), ("a", "all"), ("d", "drop"), ("↓", "select"))
+    elif node.core is None:
+        yield from (("c", f"restart {node.id}"), ("tab", "node"))
+    else:
+        yield from (("w", f"write to {node.id}"), ("r", "read")) if node.is_leader else [("t", f"timeout {node.id}")]
+        yield from (("tab", "node"), ("c", "crash"), ("p", "partition"))
+    yield ("←", "back") if run.position else ("m", "scenes")

@@ -1,95 +1,60 @@
-"""Arranges the panes for the window's size, and draws the title, the verdict and the scene's text."""
+"""Arranges the lab's screen as the console's: the header, the caption, the cards, the panes and the keys."""
 
 from __future__ import annotations
 
-from swarmtui.console.drawing.ink import PLAIN, Pen, one_line, rule, shorten
-from swarmtui.lab.rules import RULES
-from swarmtui.lab.screen.keys import draw_keys
-from swarmtui.lab.screen.messages import draw_client, draw_diagram, draw_in_flight
-from swarmtui.lab.screen.nodes import draw_nodes
+from swarmtui.console.drawing.bars import Clause, header_row
+from swarmtui.console.drawing.caption import client_row
+from swarmtui.console.drawing.frame import FRAME_CELLS
+from swarmtui.console.drawing.ink import Line, Pen, one_line, shorten, term_ink
+from swarmtui.console.panes.sequence_diagram import LANE_WIDTH_MIN
+from swarmtui.lab.run import Run
+from swarmtui.lab.screen.cards import draw_cards
+from swarmtui.lab.screen.guide import draw_guide
+from swarmtui.lab.screen.legend import LEGEND_ROWS, draw_legend
+from swarmtui.lab.screen.logs import VARIABLES_WIDTH, draw_logs, draw_variables
+from swarmtui.lab.screen.messages import draw_messages, request_line
+from swarmtui.lab.screen.state import Changes, changes_of, shown_leader
 from swarmtui.lab.screen.view import Block, View
 
-WIDTH_MIN, HEIGHT_MIN = 80, 23  # sharing takes one row of a 24-row window
-WIDE, TALL = 140, 36
+WIDTH_MIN, HEIGHT_MIN = 80, 21  # of the body in a window of 80x24, when sharing takes one of its rows
 NAME_LETTERS_MAX = 23
-WELCOME = (
-    "Nothing happens until you make a move. Press t to expire n1's election timer and Enter to deliver "
-    "each message, or m for guided scenes and challenges."
-)
+MESSAGE_TEXT_WIDTH = 24
+REQUESTS_SHOWN_MAX = 10
+TABLE_EDGES = 3  # a frame and a header
 
 
-def draw_screen(view: View, width: int, height: int) -> Block:
-    if width < WIDTH_MIN or height < HEIGHT_MIN:
-        return Block(width).add(Pen(width).write("SIMULATED: the lab needs 80x24", "warn").line())
-    wide, tall = width >= WIDE, height >= TALL
-    top = _title(view, width).pad(1 + tall).above(draw_nodes(view, width, wide=wide, spaced=tall))
-    bottom = _guide(view, width, tall).above(draw_keys(view, width))
-    room = height - top.height - bottom.height
-    if wide:
-        side = width * 2 // 5
-        left = draw_diagram(view, width - side - 1, room)
-        right = draw_in_flight(view, side, room - room // 3).above(draw_client(view, side, room // 3))
-        return top.above(left.beside(right), bottom)
-    messages = len(view.run.cluster.in_flight)
-    in_flight = draw_in_flight(view, width, min(messages + 2, max(3, room // 2))) if messages else Block(width)
-    diagram = draw_diagram(view, width, room - 1 - in_flight.height)
-    return top.above(draw_client(view, width, 1), diagram, in_flight, bottom)
-
-
-def _title(view: View, width: int) -> Block:
-    run = view.run
-    pen = Pen(width).write(" SIMULATED ", "held-fill").skip()
-    pen.write(shorten(one_line(run.script.name), NAME_LETTERS_MAX) or "Raft lab", "strong").skip(2)
-    if without := run.script.without:
-        pen.write(f" {without} OFF ", "warn-fill")
-        if width >= WIDE:
-            pen.write(f" {RULES[without].summary} ({RULES[without].source})", "quiet")
-    else:
-        pen.write("all rules on", "quiet")
-    total = f"/{len(run.steps)}" if run.position < len(run.steps) else ""
-    pen.right([("▸ " if view.is_running else "", "good"), (f"move {run.position}{total} ", "quiet")])
-    return Block(width).add(pen.line())
-
-
-def _guide(view: View, width: int, tall: bool) -> Block:
-    """Draw the verdict and the current faults, then what just happened, then the caption."""
-    run, cluster = view.run, view.run.cluster
-    sentence = run.played[-1].sentence if run.played else ""
-    stalled = [id for id, node in cluster.nodes.items() if node.is_stalled]
-    faults = {"cut off": sorted(cluster.separated), "disk stalled": stalled}
-    details = [(f" {fault}: {' '.join(ids)} ", "warn") for fault, ids in faults.items() if ids]
+def draw_header(run: Run, width: int) -> Line:
     names = ", ".join(violation.name for violation in run.violations)
-    verdict = (f" ✗ VIOLATION: {names} ", "bad-fill") if names else (" ✓ no violation ", "good")
-    block = Block(width).add(rule([verdict], width, details))
-    # A small window has room for only one of the two. A violation takes it when it is new, and during a scene.
-    is_prominent = bool(names) and (run.move_of(run.violations[-1]) == run.position or run.followed == run.position)
-    if names and (tall or (is_prominent and not view.notice)):
-        block.paragraph(run.violations[0].detail, 2, "bad")
-    if view.notice:
-        block.paragraph(view.notice, 2, "warn")
-    elif tall or not is_prominent:
-        block.paragraph(sentence, 3 if tall else 2, "strong")
-    block.pad(3 + tall if run.played else 1)
-    ink = "good" if run.solved_in else PLAIN
-    block.paragraph(_caption(view), 4 if tall or block.height == 1 else 3, ink)
-    return block.pad(block.height + tall)
+    verdict = (f" ✗ VIOLATION: {names} ", "bad-fill") if names else (" ✓ no violation ", "good-fill")
+    name = shorten(one_line(run.script.name), NAME_LETTERS_MAX) or "Raft lab"
+    terms = sorted(((node.running.term, id) for id, node in run.cluster.nodes.items() if node.is_leader), reverse=True)
+    leaders: list[Clause] = [[[(f"{id} leads", "leader"), (f" term {n}", term_ink(n))]] for n, id in terms]
+    clauses = leaders or [[[("no leader", "quiet")]]]
+    return header_row([(f" {name} ", "strong"), verdict], clauses, [(" SIMULATED ", "held-fill")], width)
 
 
-def _caption(view: View) -> str:
-    run = view.run
-    if challenge := run.challenge:
-        if run.solved_in:
-            return f"{challenge.grade(run.solved_in)} Press s to save your answer."
-        if view.hint:
-            return f"Hint {view.hint}/{len(challenge.hints)}: {challenge.hints[view.hint - 1]}"
-        off = f"This rule is off: {RULES[challenge.rule].summary}."
-        return f"{off} {challenge.goal} in as few moves as you can (par {challenge.par})."
-    starts = run.page_starts
-    if not starts:
-        return "" if run.position else run.script.introduction or WELCOME
-    if run.followed < run.position:
-        return "PgDn undoes your own moves and continues the scene." if run.followed < len(run.script.steps) else ""
-    begun = [at for at in starts if at < run.position]
-    if not begun:
-        return f"{run.script.introduction} Press PgDn to begin."
-    return f"{len(begun)}/{len(starts)} · {run.script.steps[begun[-1]].caption}"
+def draw_body(view: View, width: int, height: int) -> Block:
+    """Everything between the header and the keys."""
+    if width < WIDTH_MIN or height < HEIGHT_MIN:
+        return Block(width).add(Pen(width).write(" The lab needs a window of 80x24.", "warn").line())
+    cluster, changes = view.run.cluster, changes_of(view)
+    cards = draw_cards(view, changes, width)
+    requests = [request_line(request) for request in cluster.client.requests[-REQUESTS_SHOWN_MAX:]]
+    client = Block(width, [client_row(requests, width)] if requests else [])
+    room = height - cards.height - client.height
+    guide = draw_guide(view, width, room - len(changes) - TABLE_EDGES - FRAME_CELLS)
+    return Block(width).above(guide, cards, _panes(view, changes, width, room - guide.height), client)
+
+
+def _panes(view: View, changes: Changes, width: int, height: int) -> Block:
+    """The logs beside the messages. A large window also shows the variables and the legend."""
+    cluster, count = view.run.cluster, len(changes)
+    right = max(width // 2 - 4, LANE_WIDTH_MIN * count + MESSAGE_TEXT_WIDTH)
+    left = width - right
+    below = Block(left)
+    if left >= VARIABLES_WIDTH and height >= 2 * (count + TABLE_EDGES):
+        below.above(draw_variables(changes, shown_leader(cluster, view.node), left))
+        if height - below.height - LEGEND_ROWS >= 2 * (count + TABLE_EDGES):
+            below.above(draw_legend(left))
+    logs = draw_logs(cluster, changes, left, height - below.height)
+    return logs.above(below).beside(draw_messages(view, right, height))

@@ -1,14 +1,17 @@
-"""Draws the sequence diagram, the messages in flight and the client's requests."""
+"""Draws the messages that have arrived and those in flight as one sequence diagram, and the client's requests."""
 
 from __future__ import annotations
 
 import textwrap
 from itertools import islice
 
-from swarmtui.console.drawing.ink import PLAIN, Pen, rule, term_ink
+import attrs
+
+from swarmtui.console.drawing.frame import FRAME_CELLS
+from swarmtui.console.drawing.ink import PLAIN, Line, term_ink
 from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram
-from swarmtui.lab.client import Outcome
-from swarmtui.lab.narration import Event, Kind, describe
+from swarmtui.lab.client import Outcome, Request
+from swarmtui.lab.narration import Event, Kind, describe, summary
 from swarmtui.lab.screen.view import Block, View
 from swarmtui.raft.messages import AnyMessage
 
@@ -16,76 +19,76 @@ EVENT_STYLES = {
     Kind.ACTION: ("●", PLAIN),
     Kind.FAULT: ("✗", "warn"),
     Kind.ELECTED: ("◆", "leader"),
-    Kind.ANSWER: ("✓", "good"),
+    Kind.ANSWER: ("●", "strong"),
 }
 OUTCOME_INKS = {Outcome.PENDING: "warn", Outcome.ACKNOWLEDGED: "good", Outcome.ANSWERED: "strong"}
+FIELDS_FROM_WIDTH = 70
 DIAGRAM_FIELDS = 3  # of each message
+FIELD_ROWS_MAX = 3  # of the selected message
 
 
-def draw_diagram(view: View, width: int, height: int) -> Block:
-    newest = (event for played in reversed(view.run.played) for event in reversed(played.events))
-    rows = [_row(event) for event in islice(newest, height - 1)][::-1]
-    rows += [Row("", "", "")] * (height - 1 - len(rows))
-    names, *lines = sequence_diagram(list(view.run.cluster.nodes), rows, width)
-    pen = Pen(width).spans(names)
-    return Block(width, [pen.spans(rule([(" SEQUENCE ", "title")], pen.room)).line(), *lines])
+def draw_messages(view: View, width: int, height: int) -> Block:
+    """What happened, oldest first, then as many messages in flight as fit, and the fields of the selected one."""
+    run, in_flight, room = view.run, view.run.cluster.in_flight, width - FRAME_CELLS
+    selected = None if view.is_paging else view.message
+    fields = [] if selected is None else _fields(in_flight[selected], room, height // 3)
+    rows_max = height - FRAME_CELLS - 1 - len(fields)
+    numbers, count = list(in_flight), max(1, rows_max - 1 - rows_max // 3)
+    first = 0 if selected is None else max(0, min(numbers.index(selected) - count // 2, len(numbers) - count))
+    numbers = numbers[first : first + count]
+    rows = _past_rows(view, room, rows_max - len(numbers))
+    actions = [""] * len(rows) + [f"click_message({number})" for number in numbers]
+    rows += [_flying_row(in_flight[number], room, is_selected=number == selected) for number in numbers]
+    rows += [Row("", "", "")] * (rows_max - len(rows))
+    heading, *lines = sequence_diagram(list(run.cluster.nodes), rows, room)
+    block = Block(width).add(heading)
+    for at, line in enumerate([*lines, *fields]):
+        block.add(line, actions[at] if at < len(actions) else "")
+    footer = [(f" ╌╌▹ {len(in_flight)} in flight ", "strong")] if in_flight else [(" none in flight ", "quiet")]
+    return block.in_frame(height, "Messages", footer=footer)
 
 
-def _row(event: Event) -> Row:
+def _past_rows(view: View, width: int, count: int) -> list[Row]:
+    """The newest events. A page shows only its own; otherwise those of earlier moves are dim."""
+    played, since = view.run.played, view.changed_since
+    first = since if view.is_paging and view.other_run is None else 0
+    newest = (
+        _row(event, width) if at >= since else attrs.evolve(_row(event, width), ink="quiet")
+        for at in reversed(range(first, len(played)))
+        for event in reversed(played[at].events)
+    )
+    return list(islice(newest, count))[::-1]
+
+
+def _row(event: Event, width: int) -> Row:
     message = event.message
     if message is None:
         glyph, ink = EVENT_STYLES[event.kind]
         return Row(event.node, "", event.text, ink=ink, glyph=glyph)
-    name, fields = describe(message)
+    row = _message_row(message, width)
     if event.kind is Kind.LOST:
-        return Row(message.source, message.target, name, f"lost: {event.text}", "quiet", lost=True)
-    return Row(message.source, message.target, name, " ".join(fields.split()[:DIAGRAM_FIELDS]), term_ink(message.term))
+        cause = f"({event.text})" if row.detail else ""
+        return attrs.evolve(row, text=f"lost {row.text}", detail=cause, ink="quiet", lost=True)
+    return row
 
 
-def draw_in_flight(view: View, width: int, height: int) -> Block:
-    """List as many messages as fit. The selected one is always shown, with all its fields."""
-    in_flight, selected = view.run.cluster.in_flight, view.message
-    if selected is None:
-        return Block(width).title("IN FLIGHT", "none").pad(height)
-    numbers = list(in_flight)
-    at = numbers.index(selected)
-    block = Block(width).title("IN FLIGHT", f"↑↓ {at + 1} of {len(numbers)}")
-    expanded = _message(selected, in_flight[selected], width, rows_max=height - 1, is_selected=True)
-    count = height - expanded.height
-    first = max(0, min(at - count // 2, len(numbers) - count))
-    for number in numbers[first : first + count]:
-        block.above(expanded if number == selected else _message(number, in_flight[number], width))
-    return block.pad(height)
+def _message_row(message: AnyMessage, width: int) -> Row:
+    fields = describe(message)[1].split()[:DIAGRAM_FIELDS] if width >= FIELDS_FROM_WIDTH else []
+    return Row(message.source, message.target, summary(message), " ".join(fields), term_ink(message.term))
 
 
-def _message(number: int, message: AnyMessage, width: int, *, rows_max: int = 1, is_selected: bool = False) -> Block:
-    name, fields = describe(message)
-    pen = Pen(width).write(*((f"▸{number:>2} ", "title-focus") if is_selected else (f" {number:>2} ", "quiet")))
-    pen.write(f" {message.source}→{message.target} ", "strong")
-    indent = pen.column
-    pen.write(f"{name} ", term_ink(message.term))
-    block = Block(width)
-    for row in textwrap.wrap(f"{name} {fields}", width - indent, max_lines=rows_max, placeholder=" …"):
-        pen.write(row.removeprefix(name).strip(), PLAIN if is_selected else "quiet")
-        block.add(pen.line(), f"click_message({number})")
-        pen = Pen(width).to(indent)
-    return block
+def _flying_row(message: AnyMessage, width: int, *, is_selected: bool) -> Row:
+    row = attrs.evolve(_message_row(message, width), ink="strong", in_flight=True)
+    return attrs.evolve(row, text=f"▸ {row.text}", ink="title-focus") if is_selected else row
 
 
-def draw_client(view: View, width: int, height: int) -> Block:
-    """List the latest requests. With a height of 1 they share a line, newest first."""
-    requests = view.run.cluster.client.requests
-    spans = [(str(request), OUTCOME_INKS.get(request.outcome, "quiet")) for request in requests]
-    spans = spans or [("no requests yet", "quiet")]
-    if height == 1:
-        pen = Pen(width).write(" CLIENT", "title")
-        for text, ink in reversed(spans):
-            if len(text) + 3 > pen.room:
-                pen.write(" …", "quiet")
-                break
-            pen.skip(3).write(text, ink)
-        return Block(width).add(pen.line())
-    block = Block(width).title("CLIENT")
-    for text, ink in spans[1 - height :]:
-        block.add(Pen(width).skip().write(text, ink).line())
-    return block.pad(height)
+def _fields(message: AnyMessage, width: int, rows_max: int) -> list[Line]:
+    text = f"{message.source}→{message.target} {describe(message)[1]}"
+    rows = textwrap.wrap(text, width - 1, max_lines=min(FIELD_ROWS_MAX, rows_max), placeholder=" …")
+    return [((f" {row}", PLAIN),) for row in rows]
+
+
+def request_line(request: Request) -> Line:
+    if request.harm:
+        return (f"{request.action}: ", PLAIN), (f"{request.result}, {request.harm}", "bad")
+    return (f"{request.action}: ", PLAIN), (request.result, OUTCOME_INKS.get(request.outcome, "quiet"))

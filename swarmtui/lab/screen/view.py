@@ -2,24 +2,42 @@
 
 from __future__ import annotations
 
-import textwrap
+from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.drawing.ink import PLAIN, Line, Pen, one_line, rule
-from swarmtui.lab.run import Run
+from swarmtui.console.drawing.frame import framed
+from swarmtui.console.drawing.ink import Line, Pen, Span
+from swarmtui.lab.run import Played, Run
 
 
 @attrs.define
 class View:
-    """A run and the user's selections. `cursor` is a position among the messages in flight."""
+    """A run and the user's selections. `cursor` is a position among the messages in flight.
+
+    `is_stepping`: the user has made or selected something since turning a page. `other_run`: what the last move did
+    before a rule was switched, while the screen shows the move at which the two runs part.
+    """
 
     run: Run
     node: str = "n1"
     cursor: int = 0
     hint: int = 0  # the hint on the screen, from 1
     is_running: bool = False
+    is_stepping: bool = False
+    other_run: Played | None = None
     notice: str = ""
+
+    @property
+    def is_paging(self) -> bool:
+        """Whether a scene is being read page by page. Nothing is selected then."""
+        return bool(self.run.page_starts) and not self.is_stepping
+
+    @property
+    def changed_since(self) -> int:
+        """The position from which changes are highlighted: the start of the page, or the move before."""
+        run = self.run
+        return run.page_start if self.is_paging and self.other_run is None else max(0, run.position - 1)
 
     @property
     def message(self) -> int | None:
@@ -46,23 +64,10 @@ class Block:
         self.lines.append(line)
         return self
 
-    def title(self, text: str, detail: str = "") -> Block:
-        return self.add(rule([(f" {text} ", "title")], self.width, [(f" {detail} ", "quiet")] if detail else []))
-
-    def paragraph(self, text: str, rows_max: int, ink: str = PLAIN) -> Block:
-        for row in textwrap.wrap(
-            one_line(" ".join(text.split())),
-            self.width - 2,
-            max_lines=rows_max,
-            placeholder=" …",
-            break_on_hyphens=False,
-        ):
-            self.add(Pen(self.width).skip().write(row, ink).line())
-        return self
-
-    def pad(self, height: int) -> Block:
-        self.lines += [()] * (height - self.height)
-        return self
+    def in_frame(self, height: int, title: str, detail: Sequence[Span] = (), footer: Sequence[Span] = ()) -> Block:
+        """Put a frame in this block's width around its lines, which must leave room for it."""
+        lines = framed(self.lines, self.width, height, [(f" {title} ", "title")], detail, footer=footer)
+        return Block(self.width, lines, [(y + 1, columns, action) for y, columns, action in self.targets])
 
     def above(self, *others: Block) -> Block:
         for other in others:
@@ -71,9 +76,8 @@ class Block:
         return self
 
     def beside(self, right: Block) -> Block:
-        """Join two blocks of the same height, with one column between them."""
-        left = self.width + 1
-        width = left + right.width
+        """Join two blocks of the same height."""
+        left, width = self.width, self.width + right.width
         lines = [Pen(width).spans(a).to(left).spans(b).line() for a, b in zip(self.lines, right.lines, strict=True)]
         moved = [(y, range(columns.start + left, columns.stop + left), action) for y, columns, action in right.targets]
         return Block(width, lines, self.targets + moved)

@@ -1,0 +1,49 @@
+"""Draws what the lab and the lessons add to the picture: the caption above it, and the client's requests below it."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Sequence
+
+from swarmtui.console.drawing.frame import FRAME_CELLS, framed
+from swarmtui.console.drawing.ink import PLAIN, Line, Pen, Span, length_of, one_line
+
+CAPTION_ROWS_MIN = 3  # so that the picture does not jump from page to page
+TEXT_WIDTH_MAX = 110
+LABEL_WIDTH = 6
+
+
+def paragraph(text: str, width: int, ink: str = PLAIN, lead: Span = ("", PLAIN)) -> list[Line]:
+    """Wraps text for a caption of this width. The `lead` comes before it, in its own ink."""
+    lines, left, room = [], len(lead[0]), max(1, min(width - FRAME_CELLS - 2, TEXT_WIDTH_MAX))
+    for row in textwrap.wrap(one_line(" ".join(f"{lead[0]} {text}".split())), room, break_on_hyphens=False):
+        lines.append(Pen(width).skip().write(row[:left], lead[1]).write(row[left:], ink).line())
+        left = max(0, left - len(row) - 1)
+    return lines
+
+
+def caption_frame(
+    rows: Sequence[Line],
+    width: int,
+    title: str,
+    detail: Sequence[Span] = (),
+    footer: Sequence[Span] = (),
+    footer_detail: Sequence[Span] = (),
+) -> list[Line]:
+    height, heading = max(CAPTION_ROWS_MIN, len(rows)) + FRAME_CELLS, [(f" {one_line(title)} ", "key")]
+    return framed(rows, width, height, heading, detail, footer=footer, footer_detail=footer_detail, ink="frame-focus")
+
+
+def labelled(label: str, width: int) -> Pen:
+    return Pen(width).write(f" {label:{LABEL_WIDTH}}  ", "quiet")
+
+
+def client_row(requests: Sequence[Line], width: int) -> Line:
+    """The newest request, preceded by as many earlier ones as fit."""
+    pen, spans = labelled("client", width), requests[-1]
+    for request in reversed(requests[:-1]):
+        longer = (*request, (" · ", "quiet"), *spans)
+        if length_of(longer) > pen.room:
+            break
+        spans = longer
+    return pen.spans(spans).line()

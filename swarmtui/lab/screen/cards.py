@@ -1,0 +1,95 @@
+"""Turns the lab's nodes into the console's cards."""
+
+from __future__ import annotations
+
+from swarmtui.console.drawing.cluster import card_places, cluster_rows
+from swarmtui.console.drawing.ink import CHANGED, PLAIN, Span
+from swarmtui.console.drawing.node_card import Card, Standing
+from swarmtui.console.model.node_condition import LOOKS, NodeCondition
+from swarmtui.lab.cluster import Cluster
+from swarmtui.lab.node import Node
+from swarmtui.lab.screen.state import Change, Changes, sides_of
+from swarmtui.lab.screen.view import Block, View
+from swarmtui.raft.candidate import Candidate
+
+ONE_ROW_WIDTH_MIN = 22  # of a card that has room for its value beside what changed
+STANDINGS = {
+    NodeCondition.LEADER: Standing.LEADER,
+    NodeCondition.FOLLOWER: Standing.FOLLOWER,
+    NodeCondition.CANDIDATE: Standing.CANDIDATE,
+    NodeCondition.DOWN: Standing.DEAD,
+}
+
+
+def draw_cards(view: View, changes: Changes, width: int) -> Block:
+    cluster = view.run.cluster
+    sides = sides_of(cluster)
+    card_width, columns = card_places(list(map(len, sides)), width)
+    word_rows = 1 + (bool(cluster.client.requests) and card_width < ONE_ROW_WIDTH_MIN)
+    cards = [[_card(view, cluster.nodes[id], changes[id]) for id in side] for side in sides]
+    block = Block(width, cluster_rows(cards, width, word_rows, ("", "cut off")))
+    for id, x in zip((id for side in sides for id in side), columns, strict=True):
+        block.targets += [(y, range(x, x + card_width), f"select_node('{id}')") for y in range(block.height - 1)]
+    return block
+
+
+def _card(view: View, node: Node, change: Change) -> Card:
+    cluster, now = view.run.cluster, change.now
+    look, standing = LOOKS[now.condition], STANDINGS[now.condition]
+    votes = _votes(node)
+    source = _linked_to(node, cluster)
+    return Card(
+        name=node.id,
+        standing=standing,
+        role=look.word if standing is Standing.FOLLOWER else f"{look.glyph} {look.word}",
+        term=now.term,
+        votes=tuple(id in votes for id in cluster.nodes),
+        note=None if votes else (f"voted {now.vote}", PLAIN) if now.vote else ("no vote", "quiet"),
+        tasks=_words(node, change, has_value=bool(cluster.client.requests)),
+        follows=source.id if source else "",
+        is_selected=node.id == view.node and not view.is_paging,
+    )
+
+
+def _votes(node: Node) -> tuple[str, ...]:
+    """The votes that a candidate or a leader has counted."""
+    if node.core and isinstance(role := node.core.role, Candidate):
+        return tuple(id for id, is_granted in role.votes.items() if is_granted)
+    return node.elected_by if node.is_leader else ()
+
+
+def _linked_to(node: Node, cluster: Cluster) -> Node | None:
+    """The leader that this node follows, or the candidate that it voted for, if they can reach each other."""
+    source = cluster.nodes.get(node.core.role.leader or node.core.vote) if node.core else None
+    if source is None or source is node or cluster.obstacle(node.id, source.id):
+        return None
+    return source if source.running.term == node.running.term and _votes(source) else None
+
+
+def _words(node: Node, change: Change, *, has_value: bool) -> tuple[Span, ...]:
+    before, now = change
+    words = []
+    if has_value and now.value:
+        words.append((f"x={now.value}", "strong" if now.value == before.value else CHANGED))
+    if node.is_stalled:
+        words.append(("disk stalls", "warn"))
+    elif text := _what_changed(change):
+        words.append((f"▸ {text}", CHANGED))
+    return tuple(words)
+
+
+def _what_changed(change: Change) -> str:
+    """The most important change, in a word or two."""
+    before, now = change
+    if now.condition is NodeCondition.LEADER and (before.condition, before.term) != (now.condition, now.term):
+        return "elected"
+    if before.condition is not now.condition:
+        if NodeCondition.DOWN in (before.condition, now.condition):
+            return "crashed" if now.condition is NodeCondition.DOWN else "restarted"
+        if before.condition is NodeCondition.LEADER:
+            return "deposed"
+    if before.term != now.term:
+        return "new term"
+    if before.vote != now.vote:
+        return "new vote" if now.vote else "vote lost"
+    return ""

@@ -1,0 +1,103 @@
+"""Draws the caption above the picture: the scene's page or the challenge, and what the last move did."""
+
+from __future__ import annotations
+
+from swarmtui.console.drawing.caption import caption_frame, paragraph
+from swarmtui.console.drawing.ink import PLAIN, Line, Span
+from swarmtui.lab.challenges import Challenge
+from swarmtui.lab.rules import RULES
+from swarmtui.lab.run import Played, Run
+from swarmtui.lab.screen.view import Block, View
+
+WELCOME = (
+    "Nothing happens until you make a move. Press t to expire n1's election timer and Enter to deliver "
+    "each message, or m for guided scenes and challenges."
+)
+
+
+def draw_guide(view: View, width: int, rows_max: int) -> Block:
+    run = view.run
+    if view.other_run is not None:
+        title, rows = "The runs part here", _both_runs(run, view.other_run, width)
+    else:
+        title, caption, news = _title(run), _caption(view, width), _news(view, width)
+        rows = caption[: max(0, rows_max - len(news))] + news
+    total = f" of {len(run.steps)}" if run.position < len(run.steps) else ""
+    move = [] if view.is_paging else [(f" move {run.position}{total} ", "quiet")]
+    return Block(width, caption_frame(rows[:rows_max], width, title, _rule(run), _next_key(view), move))
+
+
+def _title(run: Run) -> str:
+    if run.challenge:
+        return "Challenge"
+    if not run.page_starts or run.followed < run.position:
+        return "Your moves"
+    page = sum(start < run.position for start in run.page_starts)
+    return f"Page {page} of {len(run.page_starts)}" if page else "Scene"
+
+
+def _rule(run: Run) -> list[Span]:
+    script = run.script
+    if not (name := script.without or script.rule):
+        return []
+    state = (" rule OFF ", "warn-fill") if script.without else (" rule ON:", "good")
+    return [state, (f" {RULES[name].summary} ", PLAIN)]
+
+
+def _next_key(view: View) -> list[Span]:
+    """Says what Page Down does, unless it simply turns the page."""
+    run = view.run
+    if not run.page_starts:
+        return []
+    if view.other_run is not None:
+        key, text = "PgDn", "continues this run"
+    elif run.is_at_end:
+        key, text = ("o", "goes back to where the rule matters") if run.script.rule else ("m", "opens another scene")
+    elif run.followed < run.position:
+        key, text = "PgDn", "undoes your moves and continues the scene"
+    elif not run.position:
+        key, text = "PgDn", "begins"
+    elif view.is_paging and run.caption.endswith("?"):
+        key, text = "PgDn", "shows the answer"
+    else:
+        return []
+    return [(f" {key} ", "key"), (f"{text} ", PLAIN)]
+
+
+def _caption(view: View, width: int) -> list[Line]:
+    run = view.run
+    if run.challenge:
+        return paragraph(_challenge(view, run.challenge), width, "good" if run.solved_in else PLAIN)
+    if not run.position:
+        return paragraph(run.script.introduction or ("" if run.page_starts else WELCOME), width)
+    statement, _, last_line = run.caption.rpartition("\n")
+    if statement.endswith(".") and last_line.endswith("?"):
+        return [*paragraph(statement, width), *paragraph(last_line, width, "strong")]
+    return paragraph(run.caption, width)
+
+
+def _challenge(view: View, challenge: Challenge) -> str:
+    if solved_in := view.run.solved_in:
+        return f"{challenge.grade(solved_in)} Press s to save your answer."
+    if view.hint:
+        return f"Hint {view.hint}/{len(challenge.hints)}: {challenge.hints[view.hint - 1]}"
+    return f"{challenge.goal} in as few moves as you can (par {challenge.par})."
+
+
+def _news(view: View, width: int) -> list[Line]:
+    """A notice, a new violation, or what the last move did. A page has many moves, so its caption tells of those."""
+    run = view.run
+    if view.notice:
+        return paragraph(view.notice, width, "warn")
+    for violation in run.violations:
+        if run.move_of(violation) > view.changed_since:
+            return paragraph(violation.detail, width, "bad")
+    return paragraph(run.played[-1].sentence, width, "strong") if run.played and not view.is_paging else []
+
+
+def _both_runs(run: Run, other: Played, width: int) -> list[Line]:
+    now, before = ("OFF", "ON") if run.script.without else ("ON", "OFF")
+    return [
+        *paragraph(other.sentence, width, "quiet", (f"Before, rule {before}:", "quiet")),
+        *paragraph(run.played[-1].sentence, width, "strong", (f"Now, rule {now}:", "key")),
+    ]

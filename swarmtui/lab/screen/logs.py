@@ -1,0 +1,110 @@
+"""Draws the nodes' logs with the console's boxes, and their variables under the names of the paper's Figure 2."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from swarmtui.console.drawing.frame import FRAME_CELLS
+from swarmtui.console.drawing.ink import CHANGED, PLAIN, Line, Pen, Span, length_of, term_ink
+from swarmtui.console.drawing.log_boxes import LEGEND, Box, BoxRow, Entry, box_width, log_boxes
+from swarmtui.console.model.node_condition import LOOKS, NodeCondition
+from swarmtui.lab.cluster import Cluster
+from swarmtui.lab.narration import entry_text
+from swarmtui.lab.node import Node
+from swarmtui.lab.screen.state import Change, Changes, NodeState, sides_of
+from swarmtui.lab.screen.view import Block
+
+LABEL_WIDTH = len("index")
+WORDS_ROWS_MIN = 3  # the rows of boxes are spaced only if these are left
+VARIABLES = {
+    "currentTerm": "term",
+    "votedFor": "vote",
+    "commitIndex": "commit",
+    "nextIndex": "next",
+    "matchIndex": "match",
+    "x": "value",
+}
+VARIABLES_WIDTH = 72
+
+
+def draw_logs(cluster: Cluster, changes: Changes, width: int, height: int) -> Block:
+    """The newest entries as boxes and, below them, in words."""
+    room, rows_max = width - FRAME_CELLS - 1, height - FRAME_CELLS
+    notes = {id: _note(node, changes[id]) for id, node in cluster.nodes.items()}
+    last = max(len(now.terms) for _, now in changes.values())
+    cell = box_width(max(now.terms[-1] for _, now in changes.values()))
+    count = (room - LABEL_WIDTH - 2 - max(length_of([note]) for note in notes.values())) // cell
+    indexes = range(max(1, last - count + 1), last + 1)
+    rows = [
+        _row(id, changes[id], indexes, notes[id], is_behind_wall=bool(at) and id == side[0])
+        for at, side in enumerate(sides_of(cluster))
+        for id in side
+    ]
+    lines = log_boxes(indexes, rows, room, spaced=rows_max > 2 * len(rows) + WORDS_ROWS_MIN)
+    lines += [(), *_in_words(cluster, changes, indexes.start, room, rows_max - len(lines) - 1)]
+    detail = [(" ▸ changed ", CHANGED)] if any(box.is_changed for row in rows for box in row.boxes) else []
+    return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, LEGEND)
+
+
+def _row(id: str, change: Change, indexes: range, note: Span, *, is_behind_wall: bool) -> BoxRow:
+    now = change.now
+    look = LOOKS[now.condition]
+    label = (f"  {id}", PLAIN) if now.condition is NodeCondition.FOLLOWER else (f"{look.glyph} {id}", look.ink)
+    boxes = tuple(_box(change, index) for index in indexes)
+    return BoxRow((label,), boxes, (note,), now.condition is NodeCondition.DOWN, is_behind_wall)
+
+
+def _box(change: Change, index: int) -> Box:
+    (old_entry, old_term), (entry, term) = _entry(change.before, index), _entry(change.now, index)
+    return Box(entry, term, is_changed=term != old_term or (entry is Entry.COMMITTED and old_entry is not entry))
+
+
+def _entry(state: NodeState, index: int) -> tuple[Entry, int]:
+    """An entry is drawn as committed once its node knows that it is."""
+    if index > len(state.terms):
+        return Entry.MISSING, 0
+    return Entry.COMMITTED if index <= state.commit else Entry.UNCOMMITTED, state.terms[index - 1]
+
+
+def _note(node: Node, change: Change) -> Span:
+    before, now = change
+    if not node.disk.holds(len(now.terms), now.terms[-1]):
+        return "not on disk", "warn"
+    if now.condition is not NodeCondition.FOLLOWER:
+        return LOOKS[now.condition].word.lower(), LOOKS[now.condition].ink
+    if now.match:
+        return f"match {now.match}", "quiet" if now.match == before.match else CHANGED
+    return "", PLAIN
+
+
+def _in_words(cluster: Cluster, changes: Changes, first: int, width: int, count: int) -> list[Line]:
+    """Says what some entries hold and how many nodes have them: those that changed, and then the newest."""
+    shown = (entry for node in cluster.nodes.values() for entry in node.entries[first - 1 :])
+    copies = Counter((entry.index, entry.term, entry_text(entry)) for entry in shown)
+
+    def has_changed(index: int, term: int) -> bool:
+        return any(box.is_changed and box.term == term for box in (_box(one, index) for one in changes.values()))
+
+    chosen = sorted(copies, key=lambda entry: (has_changed(*entry[:2]), entry), reverse=True)[: max(0, count)]
+    lines = []
+    for index, term, text in sorted(chosen):
+        pen = Pen(width).write(f"entry {index} ", "quiet").write(f"term {term} ", term_ink(term)).write(f"{text:7}")
+        ink = CHANGED if has_changed(index, term) else "quiet"
+        lines.append(pen.write(f"on {copies[index, term, text]} of {len(changes)}", ink).line())
+    return lines
+
+
+def draw_variables(changes: Changes, leader: Node | None, width: int) -> Block:
+    block = Block(width).add(((" " * (LABEL_WIDTH + 2) + "  ".join(VARIABLES), "quiet"),))
+    for id, (before, now) in changes.items():
+        pen = Pen(width).field(f"   {id}", LABEL_WIDTH + 1)
+        for heading, name in VARIABLES.items():
+            value = getattr(now, name)
+            is_lost = now.condition is NodeCondition.DOWN and name == "commit"
+            text = "–" if value in (None, "") or is_lost else str(value)
+            is_changed = text != "–" and value != getattr(before, name)
+            span = (f"▸{text}", CHANGED) if is_changed else (f" {text}", "quiet" if text == "–" else PLAIN)
+            pen.write(span[0].ljust(len(heading) + 2), span[1])
+        block.add(pen.line(), f"select_node('{id}')")
+    detail = [(f" nextIndex and matchIndex as {leader.id} has them ", "quiet")] if leader else []
+    return block.in_frame(block.height + FRAME_CELLS, "Variables", detail)

@@ -1,0 +1,73 @@
+"""The state of each node as the screen shows it, now and before the last change."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+import attrs
+
+from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
+from swarmtui.lab.cluster import Cluster
+from swarmtui.lab.node import Node
+from swarmtui.lab.screen.view import View
+
+
+@attrs.frozen
+class NodeState:
+    """A node that is down has what is on its disk, and the `commit` up to which it had applied entries. `terms` has the
+    term of each entry. `next` and `match` are a leader's view of this node."""
+
+    condition: NodeCondition
+    term: int
+    vote: str
+    commit: int
+    value: str
+    terms: tuple[int, ...]
+    next: int | None
+    match: int | None
+
+
+class Change(NamedTuple):
+    before: NodeState
+    now: NodeState
+
+
+Changes = Mapping[str, Change]
+
+
+def changes_of(view: View) -> Changes:
+    before = _states(view.run.cluster_at(view.changed_since), view.node)
+    return {id: Change(before[id], now) for id, now in _states(view.run.cluster, view.node).items()}
+
+
+def shown_leader(cluster: Cluster, selected: str) -> Node | None:
+    """The leader whose nextIndex and matchIndex are shown: the selected node if it leads, or else the newest."""
+    leaders = [node for node in cluster.nodes.values() if node.is_leader]
+    return max(leaders, key=lambda node: (node.id == selected, node.running.term), default=None)
+
+
+def sides_of(cluster: Cluster) -> list[list[str]]:
+    """The nodes on each side of the partition, the larger side first."""
+    sides = ([id for id in cluster.nodes if (id in cluster.separated) is cut] for cut in (False, True))
+    return sorted(filter(None, sides), key=len, reverse=True)
+
+
+def _states(cluster: Cluster, selected: str) -> dict[str, NodeState]:
+    leader = shown_leader(cluster, selected)
+    return {id: _state(node, leader) for id, node in cluster.nodes.items()}
+
+
+def _state(node: Node, leader: Node | None) -> NodeState:
+    core, ballot = node.core, node.core or node.disk.hard_state
+    progress = leader.running.progress.get(node.id) if leader else None
+    return NodeState(
+        condition=CONDITION_OF_RAFT_ROLE[core.role.kind.value] if core else NodeCondition.DOWN,
+        term=ballot.term,
+        vote=ballot.vote,
+        commit=core.log.commit if core else node.machine.index,
+        value=node.value if core else "",
+        terms=tuple(entry.term for entry in node.entries),
+        next=progress.next if progress else None,
+        match=progress.match if progress else None,
+    )
