@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import signal
 from collections.abc import Awaitable, Callable
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
+import attrs
 from textual import on
 from textual.binding import Binding, BindingType
 from textual.events import Ready
@@ -18,10 +20,12 @@ from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import Backend
 from swarmtui.console.layouts import RAFT
+from swarmtui.console.lesson_picture import arrange_lesson, without_alarms
 from swarmtui.console.live.lesson_link import LessonLink
 from swarmtui.console.live.trio_host import TrioStopped
 from swarmtui.console.panes.lesson_panel import LessonPanel
 from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
+from swarmtui.console.view import View
 from swarmtui.lessons.course import Course, Turn
 from swarmtui.lessons.lesson import PANES, Lesson, Step
 from swarmtui.objects.manifest import Manifest
@@ -59,6 +63,7 @@ class LessonApp(ConsoleApp):
         self._is_filtered = False
         self.cluster.hides_services = not lesson.cluster.services
         self._player, self._play = player, play
+        self._show_alarms(lesson.alarms)
 
     @classmethod
     def for_cluster(cls, directory: Path, lesson: Lesson, player: Player, **options: Any) -> Self:
@@ -67,14 +72,23 @@ class LessonApp(ConsoleApp):
 
     @on(Ready)
     async def _begin_lesson(self) -> None:
-        await self.cluster.mount(self.panel)
+        await self.cluster.mount(self.panel, after=self.cluster.status)
+        await self.cluster.mount(self.panel.client, self.panel.keys)
         self._show_pane()
         self._open_page()
 
     def paint(self) -> None:
         super().paint()
-        if self.screen_stack and self.panel.is_mounted and (view := self.cluster.status.view) is not None:
+        if self.screen_stack and self.panel.keys.is_mounted and (view := self.cluster.status.view) is not None:
             self.panel.show(view)
+
+    def view(self) -> View:
+        view = super().view()
+        return view if self.cluster.status.tells_health else attrs.evolve(view, picture=without_alarms(view.picture))
+
+    def _show_alarms(self, are_shown: bool) -> None:
+        self.cluster.status.tells_health = are_shown
+        self.cluster.use_arrangement(partial(arrange_lesson, tells_story=are_shown))
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in ("leaf", "step_back") and self.focused is self.panel.answer:
@@ -134,6 +148,7 @@ class LessonApp(ConsoleApp):
     def _turn(self, failure: str = "") -> None:
         self.course.turn(Turn(self._player.figures, self.panel.answer.value.strip(" ."), failure))
         self.panel.answer.value = ""
+        self._show_alarms(self.course.lesson.alarms or self.course.page.is_last)  # the student experiments from here on
         self._show_pane()
 
     def _show_pane(self) -> None:

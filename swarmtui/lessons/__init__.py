@@ -8,5 +8,5 @@
     tour.toml     the lesson that `swarmtui demo` plays
     packaged/     the built-in lessons
 
-`cli/lesson.py` runs a lesson, and `console/lesson_app.py` shows it below the live cluster.
+`cli/lesson.py` runs a lesson, and `console/lesson_app.py` shows it above the live cluster.
 """

@@ -112,8 +112,8 @@ class Course:
         answer = Page("your prediction", prediction.because, plays=lesson.reset)
         yield _judged(answer, said, prediction.answers[0], prediction.is_right(said))
         free = (
-            f"That was the {lesson.noun}. Now experiment: K kills the selected node, X partitions the network, H heals, - slows "
-            "everything down, space and [ go back in time, e explains. q quits and deletes this cluster."
+            f"That was the {lesson.noun}. Now experiment: ← and → select a node, K kills it, X partitions the "
+            "network and H heals. - slows everything down. q quits and deletes this cluster."
         )
         yield Page("end", free, is_last=True)
 

@@ -53,5 +53,6 @@ class Lesson:
     prediction: Prediction
     steps: tuple[Step, ...]
     reset: Step
+    alarms: bool = True  # whether the screen judges the cluster's health
     number: int = 0  # among the packaged ones
     noun: str = "lesson"  # what messages call it

@@ -12,7 +12,16 @@ import tomli_w
 from swarmtui.lessons.figures import KEYS, PLACEHOLDER, Condition, figure_names
 from swarmtui.lessons.lesson import PANES, WITHIN_S, Lesson, Prediction, Step
 from swarmtui.objects.quantities import parse_duration_s
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_pairs, as_scalar_text, as_text, nearest
+from swarmtui.parsing.tables import (
+    InvalidClusterFile,
+    Problems,
+    Table,
+    as_flag,
+    as_pairs,
+    as_scalar_text,
+    as_text,
+    nearest,
+)
 from swarmtui.parsing.toml import line_of, read_toml
 from swarmtui.project.cluster_file import ERRORS_MAX, ClusterFile, parse_cluster_file
 from swarmtui.util.screen_text import one_line
@@ -25,7 +34,7 @@ STEPS_MAX = 50
 TEXT_LETTERS_MAX = 400  # more leaves no room for the cluster at 80x24
 WITHIN_MAX_S = 600
 CLUSTER_KEYS = ("cluster", "raft", "nodes", "services")
-LESSON_KEYS = ("title", "goal", "notes", "setup", "reset", "prediction", "step", *CLUSTER_KEYS)
+LESSON_KEYS = ("title", "goal", "notes", "alarms", "setup", "reset", "prediction", "step", *CLUSTER_KEYS)
 STEP_KEYS = ("text", "requires", "remember", "run", "until", "within", "then", "read", "pane", "filter", "notes")
 FAULTS = (
     "kill",
@@ -90,6 +99,7 @@ class _Reader:
             title=top.read("title", self._text, ""),
             goal=top.read("goal", self._text, ""),
             notes=top.read("notes", self._text, ""),
+            alarms=top.read("alarms", as_flag, True),
             cluster=self._cluster,
             setup=self._commands_of(top, "setup", ()),
             prediction=Prediction(

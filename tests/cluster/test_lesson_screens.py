@@ -19,58 +19,64 @@ T = TypeVar("T")
 PAGE_DOWN = "\x1b[6~"
 OFF_COURSE = "gone off course"
 ANSWER = r"The answer is (\d+)"
-LAST_MAJORITY = r"AT RISK.*2 of 3 up"
+LAST_MAJORITY = r"AT RISK.*2 of 3"
+NO_ALARMS = r"(?s)\A(?!.*(NO QUORUM|no quorum|NO LEADER|LEADER\?|AT RISK|writes stopped|pre-vote))"
 
-# For each lesson: a pattern in its text, and patterns that the console above it must show. {0} is the text's first group.
+
+def logs_end_with(box: str, managers: int) -> str:
+    return rf"(?s)(n\d  [^\n]*{box} [ a-z]*│.*){{{{{managers}}}}}"
+
+
+# For each lesson: a pattern in its text, and patterns that the console around it must show. {0} is the text's first group.
 CLAIMS = {
     "first-election": {
-        r"until term (\d+)": ["no leader", r"n1 \S+ +{0} ", "n2 KILLED", "n3 KILLED"],
-        r"n1 stays in term (\d+)": ["n1 pre-vote +{0} "],
-        r"(n\d) started a new term": ["{0} LEADER", "n[12] follower .*▮"],
-        ANSWER: ["LEADER +{0} "],
-        r"It follows (n\d) in term (\d+)": ["{0} LEADER", "n3 follower +{1} ", "t{1} .*committed 3/3"],
+        "restarted as followers": ["(follower.*){{3}}", "(timer ▮.*){{3}}", "TIMERS STOPPED", NO_ALARMS],
+        r"(n\d)'s timer ran out first": ["{0} leads", "◆ LEADER", "voted for {0}", NO_ALARMS],
+        ANSWER: ["leads term {0}", "(term {0} .*){{3}}"],
+        "resets them with heartbeats": ["(timer ▮.*){{2}}"],
+        r"every \[(\d+)] comes from": [logs_end_with(r"\[{0}]", 3)],
     },
     "kill-leader": {
-        "a column for each manager": ["n1 LEADER", "entry +n1 +n2 +n3 +n4 +n5"],
-        r"Entry (\d+) is committed": [" {0} t.*colour = blue.*committed"],
-        r"(n\d) sent RequestVote": ["{0} LEADER", "n1 KILLED"],
-        ANSWER: ["LEADER +{0} ", "new leader for term {0}"],
-        r"n1 adopted term (\d+)": ["n1 follower +{0} ", "t{0} .*committed 5/5"],
+        "a row for each manager": ["◆ n1 .*leader", logs_end_with("]", 5)],
+        r"Entry (\d+) is committed": ["{0} put colour = blue", logs_end_with("]", 5)],
+        r"(n\d) sent RequestVote": ["{0} leads", "✗ n1 .*killed", "KILLED"],
+        ANSWER: ["leads term {0}", r"] \[{0}]"],
+        r"n1 adopted term (\d+)": [logs_end_with(r"\[{0}]", 5)],
     },
     "lose-quorum": {
-        "committed by n1 and n2": [r"colour = blue +\d+ +\d+ +· +committed 2/3", LAST_MAJORITY],
-        "stepped down": ["NO QUORUM", "n1 (follower|pre-vote)"],
+        "committed by n1 and n2": ["colour=blue: acknowledged", "n1: blue +n2: blue ", "✗ n3 .* · ", LAST_MAJORITY],
+        "stepped down": ["NO QUORUM", "△ pre-vote"],
         "The answer is 2": ["web.1 +n4 +● running", "web.2 +n4 +● running"],
-        r"(n\d) leads term (\d+)": ["{0} LEADER +{1} "],
+        r"(n\d) leads term (\d+)": ["{0} leads term {1}"],
     },
     "partition": {
-        "in n1's column only": [r"colour = red +\d+ +· +· +waiting 1/3", "red at n1: pending"],
-        ANSWER: [" {0} t.*colour = red"],
-        r"leads term (\d+) .* index (\d+) has two rows": [" {1} t{0} +new leader", " {1} t.*colour = red.*only on n1"],
-        "Two copies of three": ["colour = green.*committed 2/3", "colour = red.*only on n1"],
-        r"entry (\d+): red is struck out": [
-            " {0} t.*colour = red.*overwritten",
-            " {0} t.*new leader.*committed 3/3",
-            "red at n1: refused",
-        ],
+        "in n1's row only": [r"n1 .*] \(\d+\)", "n2 .*] +· ", "n3 .*] +· ", "red at n1: pending", NO_ALARMS],
+        ANSWER: ["{0} put colour = red"],
+        r"leads term (\d+) .* marked with !": [r"n1 .*!\d+!", r"n2 .*\[{0}]", r"n3 .*\[{0}]"],
+        "Two copies of three": ["colour=green: acknowledged", "n1: unset +n2: green +n3: green"],
+        "red is gone": [logs_end_with("]", 3), r"(?s)\A(?!.*!\d+!)", "red at n1: refused"],
     },
     "two-leaders": {
-        r"have elected (n\d)": ["{0} LEADER", "n1 PAUSED"],
-        r"Two leaders: n1 and (n\d)": ["n1 LEADER", "{0} LEADER"],
-        ANSWER: [r"n1 LEADER\?? +{0} "],
-        r"red at index (\d+).* stuck at (\d+)": [" {0} t.*red.*only on n1", "n1 LEADER.* {1}/{0} ", "green.*committed"],
-        "is struck out": ["n1 follower", "colour = red.*overwritten"],
+        r"have elected (n\d)": ["{0} leads", "‖ n1 .*paused"],
+        r"Two leaders: n1 and (n\d)": ["◆ n1 ", "◆ {0} ", "(◆ LEADER .*){{2}}"],
+        ANSWER: ["━ term {0} ━"],
+        "The ! marks": [r"n1 .*!\d+!", "red at n1: pending", "green at n.: acknowledged"],
+        "Red was overwritten": [logs_end_with("]", 5), "(n[1-5]: green +){{5}}"],
     },
     "split-vote": {
-        "waiting for their timers": ["NO LEADER", "n2 follower .*▮", "n3 follower .*▮"],
+        "waiting for their timers": ["NO LEADER", "(follower.*){{2}}", "(timer ▮.*){{2}}", "TIMERS STOPPED"],
         "each refusing the other": ["refused.*voted for n2", "refused.*voted for n3"],
-        ANSWER: ["n2 candidate +{0} ", "n3 candidate +{0} "],
-        r"(n\d) timed out first and won term (\d+). Term (\d+)": ["{0} LEADER +{1} ", " t{1} ", r"(?s)\A(?!.* t{2} )"],
+        ANSWER: ["(▲ candidate.*){{2}}", "(═ term {0} .*){{2}}"],
+        r"(n\d) timed out first and won term (\d+). Term (\d+)": [
+            "{0} leads term {1}",
+            r"\[{1}]",
+            r"(?s)\A(?!.*\[{2}])",
+        ],
     },
     "drain": {
         "one each": ["n1 +● running", "n2 +● running", "n3 +● running"],
-        "stopped gracefully": ["n3 +○ shutdown", "n3 follower .*drained", "3 of 3 up"],
-        "does not replace a healthy task": ["n3 follower .*▮.* – "],
+        "stopped gracefully": ["n3 +○ shutdown", "(follower.*){{2}}", "drained", "3 of 3"],
+        "does not replace a healthy task": ["web×2", r"(?s)\A(?!.*(drained|n3 +● running))"],
         "n3 has a task again": ["web.4 +n3 +● running"],
         "n3 was gone": ["web.4 +n[12] +● running", LAST_MAJORITY],
         ANSWER: ["(?s)(n1 +● running.*){{{0}}}"],
@@ -78,36 +84,36 @@ CLAIMS = {
     "rolling-update": {
         r"their settings: (\w+)": [r"(?s)(running +\w+ +{0}.*){{3}}"],
         r"shown as (\w+)": [r"(?s)(running +\w+ +{0}.*){{3}}"],
-        r"rolled back to VERSION=2 \((\w+)\)": ["web: rollback completed, back on version {0}"],
+        r"rolled back to VERSION=2 \((\w+)\)": [r"(?s)(running +\w+ +{0}.*){{3}}"],
         ANSWER: ["(?s)(✗ failed.*){{{0}}}"],
         "both updates and the rollback": ["web update completed", "web rolling back", "web rollback completed"],
     },
     "catch-up": {
-        "matchIndex lagged": ["count = 10 .*committed 3/3"],
-        r"ends at (\d+). The others are at (\d+)": ["n3 KILLED.*/{0} ", "n1 LEADER.* {1}/"],
+        "matchIndex lagged": ["count = 10", logs_end_with("]", 3)],
+        r"ends at (\d+). The others are at (\d+)": ["✗ n3 .*] +· .*killed", "index .* {0} ", "newest: {1} ", NO_ALARMS],
         r"a snapshot at (\d+)": ["n1 .*snapshot at {0}"],
         ANSWER: ["n3 .*snapshot {0} installed"],
     },
     "one-write": {
-        "The row colour": ["(n[1-5]: blue +){{5}}", "put colour=blue: acknowledged"],
-        r"added entry (\d+)": [" {0} t.*green.*waiting 1/5", "n1: blue ", r"n2: blue\?", "green at n1: pending"],
-        "Replicate:": ["green.*waiting 2/5", "n1: blue +n2: blue ", "green at n1: pending"],
-        ANSWER: ["n1 LEADER.* {0}/"],
-        "Commit:": ["green.*committed 3/5", "n1: green", "green at n1: acknowledged"],
+        "the row colour": ["(n[1-5]: blue +){{5}}", "put colour=blue: acknowledged"],
+        r"added entry (\d+)": ["{0} put colour = green", r"n1 .*] \(", r"n2: blue\?", "at n1: pending", NO_ALARMS],
+        "Replicate:": [r"n2 .*] \(", "n1: blue +n2: blue ", "green at n1: pending", "n1 leads", NO_ALARMS],
+        ANSWER: [r"index .* {0} +\d+ +│", NO_ALARMS],
+        "Commit:": ["n1 .*] +leader", "n1: green", "green at n1: acknowledged", NO_ALARMS],
         "even a heartbeat": ["(n[1-5]: green +){{5}}"],
     },
     "reads": {
         "and answered blue": ["get colour at n1: blue"],
-        ANSWER: ["n1 LEADER.* {0}/", "n1: blue ", "n[23]: green", "put colour=green: acknowledged"],
-        "answered blue at once": ["green: acknowledged.*get --stale colour at n1: blue"],
+        ANSWER: ["◆ n1 .*] +· ", "n1: blue ", "n[23]: green", "put colour=green: acknowledged", NO_ALARMS],
+        "answered blue at once": ["green: acknowledged.*get --stale colour at n1: blue, stale"],
         "The read is pending": ["get colour at n1: pending"],
-        "The result: green": ["n1 follower", "get colour at n1: green"],
+        "The result: green": ["(follower.*){{2}}", "get colour at n1: green"],
     },
     "membership": {
         "That took two entries": ["voters n1 n2 n3 learners n4", "voters n1 n2 n3 n4 .*committed 4/4"],
-        "The answer is 3": ["4 of 4 up"],
-        "still a voter": ["AT RISK.*3 of 4 up", "colour = blue.*committed 3/4"],
-        "The voters are": ["voters n1 n2 n4 .*committed 3/3", "3 of 3 up"],
+        "The answer is 3": ["4 of 4"],
+        "still a voter": ["AT RISK.*3 of 4", "✗ n3 .*killed", "colour=blue: acknowledged"],
+        "The voters are": ["voters n1 n2 n4 .*committed 3/3", "3 of 3"],
         "yet green is committed": [LAST_MAJORITY, "n4: green", "put colour=green: acknowledged"],
     },
 }
@@ -115,7 +121,7 @@ CLAIMS = {
 
 class Student:
     def __init__(self, terminal: RealTerminal, heading: str = "─ Lesson ") -> None:
-        self.terminal, self._heading = terminal, heading
+        self.terminal, self._caption = terminal, re.compile(f"(?s){heading}(.*?)╰[^\n]*")
 
     def checks(self, claims: dict[str, list[str]]) -> None:
         for claim, patterns in claims.items():
@@ -133,13 +139,14 @@ class Student:
         return found.groups()
 
     def sees(self, pattern: str) -> None:
-        self._wait(repr(pattern), lambda: re.search(pattern, self.terminal.read().partition(self._heading)[0]))
+        self._wait(repr(pattern), lambda: re.search(pattern, self._caption.sub("", self.terminal.read())))
 
     def _page(self) -> str:
         """The lesson's text, or "" while a step runs or the panel is being redrawn."""
-        first, second = (self.terminal.read().partition(self._heading)[2] for _ in range(2))
-        text = re.split("runs:|type .* here|\n.*pgup", first)[0]
-        return " ".join(text.split()) if first == second and "pgup" in first else ""
+        screens = [self.terminal.read() for _ in range(2)]
+        first, second = ("".join(self._caption.findall(screen)) for screen in screens)
+        text = re.split("type .* here", first)[0].replace("│", "")
+        return " ".join(text.split()) if first == second and all("PgUp" in screen for screen in screens) else ""
 
     def _wait(self, what: str, look: Callable[[], T]) -> T:
         try:
@@ -166,9 +173,9 @@ def test_what_the_text_points_at_is_on_the_screen(cluster, name):
 
 def test_healing_too_early_stops_the_lesson_and_it_can_be_restarted(cluster):
     with student_of(cluster, "partition") as student:
-        student.read_until("in n1's column only")
+        student.read_until("in n1's row only")
         student.terminal.type(":offer n1 colour pink\r", "not acknowledged", "put colour = pink", "pink at n1: pending")
-        student.terminal.type("H", "no faults")
+        student.terminal.type("H", "LIVE")
         student.terminal.type(PAGE_DOWN, OFF_COURSE, "restart")
-        student.terminal.type(PAGE_DOWN, "A partition will separate", "committed 3/3")
+        student.terminal.type(PAGE_DOWN, "A partition will separate", "n1 leads")
         assert "put colour" not in student.terminal.read()

@@ -8,12 +8,12 @@ from tests.console.real_terminal import on_terminal
 pytestmark = pytest.mark.cluster
 
 CLAIMS = {
-    r"(n\d) won the election": ["{0} LEADER", "n1 KILLED"],
-    r"(n\d) still has blue": ["{0}: blue", "red at {0}: pending", "green at n.: acknowledged"],
-    "Red was never": ["red.*overwritten", "(n[1-5]: green +){{5}}"],
-    "keep serving": ["NO QUORUM", "black at n4: refused", "200 OK from web.* on n[456]"],
-    "colour is green": ["5 of 5 up"],
-    "That was the tour": ["n1 LEADER"],
+    r"(n\d) won the election": ["{0} leads", "✗ n1 .*killed"],
+    r"(n\d) still has blue": ["{0}: blue", r"{0} .*!\d+!", "red at {0}: pending", "green at n.: acknowledged"],
+    "Red was never": [r"(?s)\A(?!.*!\d+!)", "(n[1-5]: green +){{5}}"],
+    "keep serving": ["NO QUORUM", "black at n4: refused", r"200 OK from web\.(n[456]) on \1"],
+    "colour is green": ["5 of 5"],
+    "That was the tour": ["n1 leads"],
 }
 
 
@@ -22,7 +22,7 @@ def test_the_tour_starts_by_itself_and_continues_by_hand(cluster):
     with on_terminal(cluster, "demo", 80, 24) as terminal:
         terminal.type("", "take over")
         terminal.type("", "put colour=blue: acknowledged")
-        terminal.type("K", "pgdn")
+        terminal.type("K", "PgDn")
         student = Student(terminal, heading="─ A tour ")
         student.checks(CLAIMS)
         terminal.type("q", "deleted the tour's cluster")

@@ -6,10 +6,16 @@ import asyncio
 from pathlib import Path
 from unittest.mock import AsyncMock
 
+from hypothesis import given
+from hypothesis import strategies as st
+
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.catalogue import find_lesson
 from swarmtui.commands.teaching.player import Player
+from swarmtui.console.arrangement import NODES, STORY, WRITES, Needs
+from swarmtui.console.layouts import EVENTS, PANES, Layout
 from swarmtui.console.lesson_app import LessonApp
+from swarmtui.console.lesson_picture import arrange_lesson
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from tests.console.fake_cluster import FakeCluster
@@ -54,6 +60,31 @@ def test_a_lesson_by_its_keys():
     assert [" ".join(call.args[0]) for call in cluster.run.call_args_list] == ["pace 2", "pace 5", "pace 2"]
 
 
+@given(st.integers(7, 60), st.sampled_from(PANES), st.integers(1, 9), st.booleans(), st.booleans())
+def test_a_lessons_panes_fill_the_screen_without_the_graph(height, active, managers, lists_entries, tells_story):
+    needs = Needs(
+        layout=Layout.RAFT,
+        width=80,
+        height=height,
+        active=active,
+        lower=EVENTS,
+        is_full=False,
+        nodes=range(5, 8),
+        shows_nodes=False,
+        is_at_nodes=True,
+        managers=managers,
+        lists_entries=lists_entries,
+        services=None,
+        programs_width=25,
+        notice=0,
+    )
+    regions = arrange_lesson(needs, tells_story=tells_story)
+    assert {NODES, active} <= regions.keys()
+    assert WRITES not in regions
+    assert tells_story or STORY not in regions
+    assert sum(region.height for region in regions.values()) == height
+
+
 def test_a_failed_step_ends_the_lesson_and_offers_a_restart():
     cluster, lesson = FakeCluster(), find_lesson("kill-leader", Path())
     play = AsyncMock(side_effect=[None, CommandFailed("[b]too late")])
@@ -67,6 +98,7 @@ def test_a_failed_step_ends_the_lesson_and_offers_a_restart():
             await pilot.pause()
             for text in ("gone off course", "[b]too late", "restart"):
                 assert text in screen_text(app)
+            assert not app.cluster.writes.display
             assert (app.cluster.log_grid.size.width, app.cluster.task_list.display) == (160, False)
             await pilot.press("3")
             assert app.cluster.task_list.display

@@ -24,6 +24,22 @@ def test_a_write_is_refused_only_if_it_certainly_had_no_effect(error, outcome):
     assert f"put a=1: {outcome}" in shown(log, is_tall=True)
 
 
+def test_only_an_acknowledged_write_is_green_and_a_replaced_value_is_marked():
+    log = RequestLog()
+
+    def outcome():
+        return client_rows(list(log.requests), NodeValues(log), ["n1"], 80, is_tall=False)[-1][-1]
+
+    for value in (b"blue", b"green"):
+        with log.track("put", "colour", value):
+            pass
+    assert outcome() == ("acknowledged", "good")
+    for value, span in (("blue", ("blue, stale", "bad")), ("green", ("green", "strong"))):
+        with log.track("get", "colour", node="n1") as request:
+            request.value_read = value
+        assert outcome() == span
+
+
 def test_the_newest_outcome_is_visible_whatever_the_key_and_value():
     log = RequestLog()
     for _ in range(3):

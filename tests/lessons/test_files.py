@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.cli.lesson import check_command
-from swarmtui.commands.teaching.catalogue import find_lesson, packaged
+from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged
 from swarmtui.lessons.figures import Condition, filled
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.parsing.tables import InvalidClusterFile
@@ -34,6 +34,12 @@ def test_each_lesson_has_notes_a_reset_and_one_number_to_read():
         assert sum(bool(step.read) for step in lesson.steps) == 1
         assert lesson.notes
         assert lesson.reset.run
+
+
+def test_no_packaged_lesson_relies_on_slow_motion_which_would_end():
+    lessons = [load_tour(check_command), *(find_lesson(name, Path()) for name in packaged())]
+    commands = {command for lesson in lessons for step in (lesson.setup, *lesson.steps) for command in step.run}
+    assert {command for command in commands if command.startswith("pace")} == {"pace stop", "pace 1"}
 
 
 def test_the_example_for_teachers_is_a_lesson():

@@ -297,6 +297,7 @@ class Model:
             self.host.links if self.host is not None else {},
             now,
             is_down=self.is_down,
+            timers_run=self.host is None or not any(fault.stops_timers for fault in self.host.faults),
         )
 
     def state(self, now: float) -> ClusterState:

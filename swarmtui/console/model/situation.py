@@ -34,12 +34,14 @@ class Situation:
         now: float,
         *,
         is_down: bool = False,
+        timers_run: bool = True,
     ) -> None:
         self.nodes = nodes
         self.names = names
         self.links = links
         self.now = now
         self.is_down = is_down
+        self.timers_run = timers_run
 
     @cached_property
     def voters(self) -> tuple[str, ...]:
@@ -166,7 +168,7 @@ class Situation:
             reached=len(self.reached_by(node)),
             voters=len(self.voters),
             is_cut_off=is_cut_off,
-            elects_in_s=(min(timers), max(timers)) if timers else None,
+            elects_in_s=(min(timers), max(timers)) if timers and self.timers_run else None,
         )
 
     @cached_property

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from rich.cells import cell_len
-
 from swarmtui.commands.framework.request_log import Request, RequestState
 from swarmtui.commands.teaching.node_values import NodeValues
-from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, shorten
+from swarmtui.console.drawing.caption import client_row, labelled
+from swarmtui.console.drawing.ink import Line, one_line, shorten
 
 TALL_ROWS = 3
 KEY_LETTERS_MAX = 16
@@ -27,16 +26,17 @@ def client_rows(
     if not requests:
         return []
     rows = [_values_row(requests[-1].key, values, managers, width)]
+    lines = [_request_line(request, requests[:at]) for at, request in enumerate(requests)]
     if not is_tall:
-        return [*rows, _requests_row(requests, width)]
-    for at, request in enumerate(requests[-TALL_ROWS:]):
-        pen = _labelled("" if at else "client", width).spans(_spans(request))
+        return [*rows, client_row(lines, width)]
+    for at, (request, line) in enumerate(zip(requests[-TALL_ROWS:], lines[-TALL_ROWS:], strict=True)):
+        pen = labelled("" if at else "client", width).spans(line)
         rows.append(pen.skip(2).write(one_line(request.reason), "quiet").line())
     return rows
 
 
 def _values_row(key: str, values: NodeValues, managers: Sequence[str], width: int) -> Line:
-    pen = _labelled(shorten(one_line(key), KEY_LETTERS_MAX), width)
+    pen = labelled(shorten(one_line(key), KEY_LETTERS_MAX), width)
     for name in managers:
         value = values.get(name, key)
         text, ink = (value.text, "strong") if value.is_current else (f"{value.text}?", "quiet")
@@ -44,20 +44,18 @@ def _values_row(key: str, values: NodeValues, managers: Sequence[str], width: in
     return pen.line()
 
 
-def _requests_row(requests: Sequence[Request], width: int) -> Line:
-    """The newest request, preceded by as many earlier ones as fit."""
-    pen, spans = _labelled("client", width), _spans(requests[-1])
-    for request in reversed(requests[:-1]):
-        longer = [*_spans(request), (" · ", "faint"), *spans]
-        if sum(cell_len(text) for text, _ in longer) > pen.room:
-            break
-        spans = longer
-    return pen.spans(spans).line()
+def _request_line(request: Request, earlier: Sequence[Request]) -> Line:
+    """Only an acknowledged write is green: that a read was answered does not make the answer right."""
+    outcome = one_line(request.outcome), "strong" if request.value_read else STATE_INKS[request.state]
+    if _is_stale(request, earlier):
+        outcome = f"{outcome[0]}, stale", "bad"
+    return (f"{one_line(request.text)}: ", ""), outcome
 
 
-def _labelled(label: str, width: int) -> Pen:
-    return Pen(width).write(f" {label:6}  ", "title")
-
-
-def _spans(request: Request) -> list[Span]:
-    return [(f"{one_line(request.text)}: ", ""), (one_line(request.outcome), STATE_INKS[request.state])]
+def _is_stale(read: Request, earlier: Sequence[Request]) -> bool:
+    """Whether the value that was read had been written and then replaced, both with an acknowledgement."""
+    writes = [one for one in earlier if one.key == read.key and one.value_written]
+    sources = [at for at, write in enumerate(writes) if write.value_written == read.value_read]
+    if not sources or any(writes[at].state is not RequestState.ACKNOWLEDGED for at in sources):
+        return False
+    return any(write.state is RequestState.ACKNOWLEDGED for write in writes[sources[-1] + 1 :])

@@ -1,24 +1,25 @@
-"""Draws the current lesson page: its client, text, answer field and keys."""
+"""Draws what a lesson adds to the console: the page above the cluster, and the client and the keys below it."""
 
 from __future__ import annotations
 
-import textwrap
-
+from textual import events
 from textual.app import ComposeResult
 from textual.containers import Vertical
 from textual.widgets import Input
 
 from swarmtui.commands.teaching.player import Player
-from swarmtui.console.drawing.ink import Line, Pen, one_line, rule
+from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
+from swarmtui.console.drawing.caption import CAPTION_ROWS_MIN, caption_frame, paragraph
+from swarmtui.console.drawing.ink import Line, Span, length_of, one_line
 from swarmtui.console.layouts import TALL
 from swarmtui.console.panes.client_rows import client_rows
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 from swarmtui.lessons.course import Course
 
-TEXT_ROWS = 3  # at least, so that the cluster above does not jump from page to page
-TEXT_WIDTH_MAX = 110
 ANSWER_LETTERS_MAX = 40
+FOOTER_MARGIN = 4
+KEY_OF_SHOWN = {"PgDn": "pagedown", "PgUp": "pageup", "esc": "escape", "any key": ""}
 
 
 class _Lines(LineWidget):
@@ -33,62 +34,85 @@ class _Lines(LineWidget):
         return self._given
 
 
+class _Keys(_Lines):
+    def on_click(self, event: events.Click) -> None:
+        shown = clicked_key(self.drawn_up_to(event.x, event.y))
+        if key := KEY_OF_SHOWN.get(shown, shown):
+            self.app.simulate_key(key)
+
+
 class LessonPanel(Vertical):
-    """`is_busy`: the newest page's step is being played. `is_automatic`: pages turn by themselves."""
+    """The page. Its `client` and `keys` are mounted below the cluster.
+
+    `is_busy`: the newest page's step is being played. `is_automatic`: pages turn by themselves.
+    """
 
     def __init__(self, course: Course, player: Player, *, notes: bool) -> None:
         super().__init__()
         self.is_busy = self.is_automatic = False
-        self.text, self.keys = _Lines(), _Lines(id="lesson-keys")
+        self.text, self.client, self.keys = _Lines(), _Lines(id="lesson-client"), _Keys(id="lesson-keys")
+        for part in (self, self.client, self.keys):
+            part.add_class("lesson")
         self.answer = Input(compact=True, max_length=ANSWER_LETTERS_MAX)
         self.answer.display = self.answer.cursor_blink = False
         self._course, self._player, self._notes = course, player, notes
 
     def compose(self) -> ComposeResult:
-        yield from (self.text, self.answer, self.keys)
+        yield from (self.text, self.answer)
 
     def show(self, view: View) -> None:
         if width := self.size.width:
             requests, managers = list(self._player.request_log.requests), [node.name for node in view.picture.managers]
             client = client_rows(requests, self._player.values, managers, width, is_tall=self.app.size.height >= TALL)
-            self.text.put([*client, *self._text_lines(width)], view)
-            self.keys.put([self._keys_line(width)], view)
+            caption = self._caption(width)
+            self.styles.height = len(caption)
+            self.answer.styles.offset = (2, len(caption) - 2)
+            self.text.put(caption, view)
+            self.client.put(client, view)
+            self.keys.put([key_row(self._key_hints(), self._last_hints(), width)], view)
 
-    def _text_lines(self, width: int) -> list[Line]:
+    def _caption(self, width: int) -> list[Line]:
         lesson, page = self._course.lesson, self._course.page
-        title = f"Lesson {lesson.number}: {lesson.title}" if lesson.number else lesson.title
-        lines = [rule([(f" {title} ", "key")], width, [(f" {page.place} ", "quiet")])]
-        lines += _paragraph(page.verdict, "good" if page.is_good else "warn", page.text, width)
-        if page.plays is not None and page.plays.run and page.plays is not lesson.reset:
-            lines += _paragraph("runs:", "quiet", page.commands, width, "key")
-        lines += [()] * (1 + TEXT_ROWS - len(lines) - self.answer.display)
+        ink = "strong" if page.asks else ""
+        rows = paragraph(page.text, width, ink, (page.verdict, "good" if page.is_good else "warn"))
+        footer = self._footer()
+        if length_of(footer) + FOOTER_MARGIN > width and not self.is_busy:
+            rows, footer = rows + paragraph(page.commands, width, "key", ("runs:", "quiet")), []
         if self._notes and page.notes:
-            lines += _paragraph("notes:", "title", page.notes, width, "quiet")
-        return lines
+            rows += paragraph(page.notes, width, "quiet", ("notes:", "title"))
+        if self.answer.display:  # the field lies on the last row
+            rows += [()] * max(1, CAPTION_ROWS_MIN - len(rows))
+        title = f"Lesson {lesson.number}: {lesson.title}" if lesson.number else lesson.title
+        return caption_frame(rows, width, title, [(f" {page.place} ", "quiet")], footer)
 
-    def _keys_line(self, width: int) -> Line:
-        page, pen = self._course.page, Pen(width)
-        if self.is_automatic:
-            return pen.spans([(" any key ", "key"), ("take over ", "quiet"), (" q ", "key"), ("leave", "quiet")]).line()
+    def _footer(self) -> list[Span]:
+        """The commands of this page, or what they are waiting for."""
+        page = self._course.page
         if self.is_busy:
-            return pen.write(f" {one_line(self._player.doing)} …", "quiet").line()
-        runs = self._course.is_at_newest and page.plays is not None and page.plays.run
-        onward = "next" if not runs else "reset" if page.plays is self._course.lesson.reset else "run it"
-        keys = [("pgup", "back"), ("- +", "speed"), ("t", "theme"), ("?", "help"), ("q", "leave")]
+            return [(f" {one_line(self._player.doing)} … ", "quiet")]
+        if not page.commands or page.plays is self._course.lesson.reset:
+            return []
+        lead = "ran" if not self._course.is_at_newest else "next" if self.is_automatic else "PgDn runs"
+        return [(f" {lead}: ", "quiet"), (f"{one_line(page.commands)} ", "key")]
+
+    def _key_hints(self) -> list[KeyHint]:
+        course, page = self._course, self._course.page
+        if self.is_automatic:
+            return [("any key", "take over")]
+        if self.is_busy:
+            return []
         if self.answer.has_focus:
-            keys = [("enter", "answer"), ("pgdn", "skip"), ("pgup", "back"), ("esc", "look around first")]
-        elif page.is_off_course:
-            keys.insert(0, ("pgdn or .", "restart"))
-        elif not page.is_last:
-            keys.insert(0, ("pgdn or .", "answer" if self.answer.display else onward))
-        for shown, word in keys:
-            pen.write(f" {shown} ", "key").write(word, "quiet").skip()
-        return pen.line()
+            return [("enter", "answer"), ("PgDn", "skip"), ("PgUp", "back"), ("esc", "look around first")]
+        if page.is_off_course:
+            return [("PgDn", "restart"), ("PgUp", "back")]
+        if page.is_last:
+            return [("K", "kill"), ("X", "partition"), ("H", "heal"), (":", "command"), ("PgUp", "back")]
+        onward = "answer" if self.answer.display else "next"
+        if course.is_at_newest and page.commands:
+            onward = "reset" if page.plays is course.lesson.reset else "run it"
+        return [("PgDn", onward), ("PgUp", "back")]
 
-
-def _paragraph(lead: str, lead_ink: str, text: str, width: int, ink: str = "") -> list[Line]:
-    lines, left = [], len(lead)
-    for row in textwrap.wrap(one_line(f"{lead} {text}").strip(), max(1, min(width - 2, TEXT_WIDTH_MAX))):
-        lines.append(Pen(width).skip().write(row[:left], lead_ink).write(row[left:], ink).line())
-        left = max(0, left - len(row) - 1)
-    return lines
+    def _last_hints(self) -> list[KeyHint]:
+        if self.answer.has_focus:
+            return []
+        return [("q", "quit")] if self.is_automatic else [("?", "help"), ("q", "quit")]

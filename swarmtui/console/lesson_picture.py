@@ -1,0 +1,54 @@
+"""Reduces the console's picture to what a lesson is about."""
+
+from __future__ import annotations
+
+import attrs
+from textual.geometry import Region
+
+from swarmtui.console.arrangement import (
+    LIST_ROWS_MIN,
+    NODES,
+    STORY,
+    STORY_ROWS,
+    STORY_ROWS_MIN,
+    TABLE_EDGES,
+    Needs,
+    Regions,
+    arrange,
+    stacked,
+)
+from swarmtui.console.layouts import RAFT, Layout
+from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.picture import Leadership, Picture
+
+
+def arrange_lesson(needs: Needs, *, tells_story: bool) -> Regions:
+    """The cards and the lesson's pane. The log and what happened are added if there is room; the graph never is."""
+    if needs.is_full or needs.layout is not Layout.RAFT:
+        return arrange(needs)
+    log = needs.managers + TABLE_EDGES
+    is_figure = needs.active == RAFT and not needs.lists_entries
+    pane = log if is_figure else LIST_ROWS_MIN
+    nodes = min(needs.nodes[-1], needs.height - pane)
+    nodes = nodes if nodes >= needs.nodes[0] else 1
+    spare = needs.height - nodes - pane
+    story = min(spare, STORY_ROWS) if tells_story and spare >= (STORY_ROWS_MIN if is_figure else STORY_ROWS) else 0
+    spaced_log = log + needs.managers - 1
+    if is_figure and story:
+        heights = [(RAFT, spaced_log if spaced_log - log <= spare - story else log), (STORY, needs.height)]
+    else:
+        above = [(RAFT, spaced_log)] if needs.active != RAFT and spaced_log <= spare - story else []
+        heights = [*above, (STORY, story), (needs.active, needs.height)]
+    return stacked(Region(0, 0, needs.width, needs.height), [(NODES, nodes), *heights])[0]
+
+
+def without_alarms(picture: Picture) -> Picture:
+    """Each manager in the role that it reports, with no verdict on the cluster's health."""
+    nodes = tuple(
+        attrs.evolve(node, condition=NodeCondition.LEADER) if node.condition is NodeCondition.DOUBTED else node
+        for node in picture.nodes
+    )
+    leadership = picture.leadership
+    if not leadership.name and leadership.claims:
+        leadership = Leadership(*max(leadership.claims, key=lambda claim: claim[1]))
+    return attrs.evolve(picture, nodes=nodes, leadership=leadership, quorum=attrs.evolve(picture.quorum, known=False))
