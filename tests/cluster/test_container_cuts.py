@@ -84,6 +84,7 @@ def running_shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shop]:
         try:
             shop.up()
             yield shop
+            shop.run("cut", "web", "db")  # `down` must leave nothing even then
         finally:
             ended(shop.cluster)
         assert engine.names() == []

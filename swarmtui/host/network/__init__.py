@@ -9,6 +9,7 @@ Without a network fault no caller is looked up, and the relay only copies bytes.
     callers        which task opened a connection
     task_index     the tasks at one moment, and which of them a process belongs to
     containers     the tasks' containers and their addresses
+    container_cuts the cuts between containers, whose traffic passes no proxy
     coverage       which faults cannot be applied, and which traffic a fault misses
     bypasses       the search for direct connections
 """

@@ -82,11 +82,11 @@ class World:
 
 
 @pytest.fixture
-def world(monkeypatch: pytest.MonkeyPatch, autojump_clock) -> World:
+def world(monkeypatch: pytest.MonkeyPatch) -> World:
     return World(monkeypatch)
 
 
-async def test_a_stopped_containers_address_stays_blocked_until_another_gets_it(world: World) -> None:
+async def test_a_stopped_containers_address_stays_blocked_until_another_gets_it(world: World, autojump_clock) -> None:
     async with world.running():
         await world.set_rules(cut("web", "db"))
         assert world.blocked == {"web1": {".3"}, "db1": {".2"}}
@@ -102,14 +102,14 @@ async def test_a_stopped_containers_address_stays_blocked_until_another_gets_it(
         assert world.blocked == {}
 
 
-async def test_a_one_way_cut_blocks_only_the_sender_and_only_on_its_networks(world: World) -> None:
+async def test_a_one_way_cut_blocks_only_the_sender_and_only_on_its_networks(world: World, autojump_clock) -> None:
     world.start("db2", ".9", network="other")
     async with world.running():
         await world.set_rules(cut("web", "db", one_way=True), cut("web", "third", delay=Delay(5)))
         assert world.blocked == {"web1": {".3"}}
 
 
-async def test_a_cut_that_fails_on_one_side_is_refused_and_taken_back(world: World) -> None:
+async def test_a_cut_that_fails_on_one_side_is_refused_and_taken_back(world: World, autojump_clock) -> None:
     world.broken = {"db1"}
     async with world.running():
         with pytest.raises(InvalidFault, match="operation not permitted"):
@@ -117,7 +117,7 @@ async def test_a_cut_that_fails_on_one_side_is_refused_and_taken_back(world: Wor
         assert (world.blocked, world.cuts.failure) == ({}, "")
 
 
-async def test_a_heal_while_the_helpers_run_is_not_lost(world: World) -> None:
+async def test_a_heal_while_the_helpers_run_is_not_lost(world: World, autojump_clock) -> None:
     async with world.running():
         world.cuts.set_rules([cut("web", "db")])
         await trio.sleep(0.05)
@@ -126,7 +126,7 @@ async def test_a_heal_while_the_helpers_run_is_not_lost(world: World) -> None:
         assert world.blocked == {}
 
 
-async def test_a_missing_helper_is_pulled_once_and_used_when_it_appears(world: World) -> None:
+async def test_a_missing_helper_is_pulled_once_and_used_when_it_appears(world: World, autojump_clock) -> None:
     world.has_image = False
     async with world.running():
         await world.set_rules(cut("web", "db"))
