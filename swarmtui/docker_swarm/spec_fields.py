@@ -34,11 +34,15 @@ def field_name(field: Field) -> str:
 
 
 def value_text(field: Field, value: Any) -> str:
+    """Returns one line. Characters that would be invisible there are escaped."""
     if value is None:
         return "(none)"
     if field[-1] in DURATIONS and isinstance(value, int):
         return f"{value / SECOND_NS:g}s"
     if field[-1] in ("Command", "Args") and isinstance(value, list) and value:
-        return shlex.join(value)
-    is_plain = isinstance(value, str) and value and value.isprintable() and value == value.strip()
-    return value if is_plain else json.dumps(value, ensure_ascii=False)
+        text = shlex.join(value)
+    elif isinstance(value, str) and value and value == value.strip():
+        text = value
+    else:
+        text = json.dumps(value, ensure_ascii=False)
+    return text if text.isprintable() else json.dumps(value)

@@ -84,10 +84,19 @@ class StoredForm:
             is_object = isinstance(value, dict) and key not in (*TEXT_TABLES, "BindOptions")
             if (value or is_object or (name, key) in ZERO_IS_A_VALUE) and value != IMPLIED_VALUES.get((name, key)):
                 stored[key] = value
+        return self._completed(name, stored, fields)
+
+    def _completed(self, name: str, stored: dict[str, Any], fields: Mapping[str, Any]) -> dict[str, Any]:
+        """Adds the values that depend on others, and replaces IDs by names."""
         if name == "ReplicatedJob":
             stored.setdefault("TotalCompletions", stored["MaxConcurrent"])
         if name == "Networks" and "Target" in stored:
             stored["Target"] = self._network_names.get(stored["Target"], stored["Target"])
+        if name == "ContainerSpec" and (credential := stored.get("Privileges", {}).get("CredentialSpec", {})).get(
+            "Config"
+        ):
+            names = {config.get("ConfigID"): config.get("ConfigName") for config in fields.get("Configs") or ()}
+            credential["Config"] = names.get(credential["Config"], credential["Config"])
         return stored
 
     def _value(self, name: str, value: Any) -> Any:

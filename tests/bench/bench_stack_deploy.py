@@ -1,7 +1,7 @@
 """`python -m tests.bench.bench_stack_deploy`: `stack deploy --dry-run` of 50 services, beside `docker stack deploy -d`.
 
-Both use their default options, on a real one-node swarm. Each service runs one task of an image from a local registry. Before
-each run a variable is changed in every service, so the dry run has a diff to show and Docker has an update to begin.
+Both use their default options, on a real one-node swarm. Each service runs one task of an image from a local registry.
+They are timed with a changed variable in every service, and with an unchanged file, for which Docker has the least to do.
 """
 
 from __future__ import annotations
@@ -9,7 +9,9 @@ from __future__ import annotations
 import json
 import statistics
 import time
+from collections import defaultdict
 from collections.abc import Callable
+from functools import partial
 
 from tests.container_engine import IMAGE
 from tests.docker_swarm.real_swarm import RealSwarm, real_swarm, wait_until
@@ -46,18 +48,19 @@ def measure(project: Project) -> dict[str, list[float]]:
     def deploy() -> None:
         swarm.docker("stack", "deploy", "--detach", "--with-registry-auth", "-c", file, "app")
 
-    def dry_run() -> None:
+    def dry_run(effect: str) -> None:
         diff = project.run("--docker", swarm.context, "stack", "deploy", "--dry-run", "app").stdout
-        assert diff.count("every task is replaced") == SERVICES, diff
+        assert diff.count(effect) == SERVICES, diff
 
     write(project, 0)
     deploy()
-    figures: dict[str, list[float]] = {"swarmtui stack deploy --dry-run": [], "docker stack deploy -d": []}
+    figures = defaultdict(list)
     for version in range(1, RUNS + 1):
-        wait_until("the services", lambda: is_settled(swarm), START_LIMIT_S)
         write(project, version)
-        for times, run in zip(figures.values(), (dry_run, deploy), strict=True):
-            times.append(seconds(run))
+        for case, effect in (("changed", "every task is replaced"), ("unchanged", "no task is replaced")):
+            wait_until("the services", lambda: is_settled(swarm), START_LIMIT_S)
+            figures[f"{case}: swarmtui stack deploy --dry-run"].append(seconds(partial(dry_run, effect)))
+            figures[f"{case}: docker stack deploy -d"].append(seconds(deploy))
     return figures
 
 

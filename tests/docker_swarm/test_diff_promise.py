@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 import json
-from contextlib import closing
 
-import docker
 import pytest
 
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.docker_swarm.spec_diff import changed_fields
 from tests.commands.docker_swarm.conftest import Shell
 from tests.container_engine import busybox_archive, why_none
+from tests.docker_swarm import test_same_as_docker
 from tests.docker_swarm.real_swarm import wait_until
+from tests.docker_swarm.test_same_as_docker import external as external
 from tests.docker_swarm.test_stack_deploy import PASSWORD, REGISTRY, box, private_registry
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
@@ -59,9 +59,9 @@ RICH = {
 class Stack:
     """The stack `app`, deployed in this process so that the tags of hidden values can be compared."""
 
-    def __init__(self, swarm, api, directory, monkeypatch):
+    def __init__(self, swarm, directory, monkeypatch):
         monkeypatch.chdir(directory)
-        self.swarm, self.api, self.file = swarm, api, directory / "compose.yaml"
+        self.swarm, self.file = swarm, directory / "compose.yaml"
         self.shell = Shell(swarm.context, monkeypatch, machine=ThisMachine())
 
     def write(self, services, **tables):
@@ -69,10 +69,10 @@ class Stack:
         self.file.write_text(json.dumps({"version": "3.9", "services": services, "networks": networks} | tables))
 
     def services(self):
-        return {one["Spec"]["Name"]: one for one in self.api.services()}
+        return {one["Spec"]["Name"]: one for one in self.swarm.get("/services")}
 
     def running(self):
-        tasks = self.api.tasks()
+        tasks = self.swarm.get("/tasks")
         return {
             name: {
                 task["ID"]
@@ -99,14 +99,17 @@ class Stack:
             stored = {one.name: (one.old, one.new) for one in changed_fields(old, self.named(after[name]["Spec"]))}
             assert significant(promised, name in before) == significant(stored, name in before), name
             if name in before and service["Replaces"] != "job":
-                assert service["Replaces"] == ("all" if tasks[name] - kept[name] else "none"), name
+                replaced = "none" if tasks[name] <= kept[name] else "some" if tasks[name] & kept[name] else "all"
+                assert service["Replaces"] == replaced, name
         return {service["Name"].removeprefix("app_"): service["Replaces"] for service in diff["Services"]}
 
     def named(self, spec):
         """The diff shows names where Docker stores IDs, and leaves out what every service has."""
         template = (spec := json.loads(json.dumps(spec)))["TaskTemplate"]
         for network in template.get("Networks", ()):
-            network["Target"] = self.swarm.inspect("network", network["Target"])["Name"]
+            network["Target"] = self.swarm.get(f"/networks/{network['Target']}")["Name"]
+        if (credential := template["ContainerSpec"]["Privileges"]["CredentialSpec"] or {}).get("Config"):
+            credential["Config"] = self.swarm.get(f"/configs/{credential['Config']}")["Spec"]["Name"]
         for kind in ("Secret", "Config"):
             for reference in template["ContainerSpec"].get(f"{kind}s", ()):
                 del reference[f"{kind}ID"]
@@ -128,9 +131,8 @@ def significant(fields, is_update):
 
 @pytest.fixture
 def stack(one_node_swarm, tmp_path, monkeypatch):
-    with closing(docker.APIClient(one_node_swarm.nodes[0].address, version="auto")) as api:
-        yield Stack(one_node_swarm, api, tmp_path, monkeypatch)
-    one_node_swarm.nodes[0].run("stack", "rm", "app")
+    yield Stack(one_node_swarm, tmp_path, monkeypatch)
+    test_same_as_docker.Stack(one_node_swarm, tmp_path, monkeypatch).remove()
 
 
 def push(swarm, version):
@@ -182,3 +184,26 @@ def test_the_diff_holds_for_fields_that_docker_rewrites(stack, monkeypatch):
     stack.write(second | {"secret": box(secrets=["token"])}, **tables)
     said = stack.deploy("--resolve-image=never")
     assert said == {"gains": "none", "loses": "none", "job": "job", "port": "all", "secret": "all"}
+
+
+@pytest.mark.usefixtures("external")
+def test_the_diff_holds_for_every_key_of_dockers_schema(stack, tmp_path, monkeypatch):
+    test_same_as_docker.Stack(stack.swarm, tmp_path, monkeypatch).use("every_key")
+    words = ("--detach", "--resolve-image=never", "-c", "stack.yml")
+    assert stack.deploy(*words)
+    (again,) = stack.shell(f"stack deploy --dry-run --format json {' '.join(words)} app").json
+    assert [service["Fields"] for service in again["Services"] if service["Fields"]] == []
+
+
+def test_the_diff_holds_in_the_middle_of_an_update_of_ports(stack):
+    def write(delay, **keys):
+        stack.write({"web": box(deploy={"replicas": 2, "update_config": {"monitor": "1s", "delay": delay}}, **keys)})
+
+    write("1h")
+    stack.deploy("--resolve-image=never")
+    old, ports = stack.running()["app_web"], [{"target": 80, "mode": "host"}]
+    write("1h", ports=ports)
+    stack.shell("--write stack deploy --detach --resolve-image=never app")
+    wait_until("the first new task", lambda: stack.running()["app_web"] - old)
+    write("0s", ports=ports)
+    assert stack.deploy("--resolve-image=never") == {"web": "some"}

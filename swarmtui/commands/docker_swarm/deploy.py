@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -32,7 +32,7 @@ from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.stacks import check_stack_name
 from swarmtui.project.export.cluster_toml import escaped, unescaped
 from swarmtui.project.export.earlier_readings import keep_earlier_readings
-from swarmtui.project.export.stack_file import SwarmFile, as_yaml
+from swarmtui.project.export.stack_file import SwarmFile
 
 DEFAULT_TIMEOUT_S = 600.0
 
@@ -41,6 +41,7 @@ _REDUNDANT_WARNINGS = re.compile(
     r"Since --detach=false was not specified.*\n.*default\.\s*"
     r"|image \S+ could not be accessed on a registry(?s:.*?)versions of the image\.\s*"
 )
+_UNSAFE_IN_YAML = re.compile(r"[\x7f-\x9f\u2028\u2029\ud800-\udfff\ufeff\ufffe\uffff]")
 
 
 @attrs.frozen
@@ -106,7 +107,7 @@ async def _prepare(context: Context, arguments: Arguments, project: Translated, 
     plan, values = await _make_plan(context, arguments, project.file, services, registries)
     try:
         if not plan.errors:
-            file = as_yaml(escaped(plan.tables)).encode()
+            file = _file_for_docker(plan)
             preview = await preview_deploy(swarm, plan, values.new, registries, _docker_words(arguments, plan), file)
             plan.warnings += _docker_warnings(preview)
             report = await _report(context, project, plan, preview, services)
@@ -169,7 +170,7 @@ async def _report(
     conversions = defaultdict[str, list[str]](list)
     for one in plan.conversions:
         (conversions[plan.name_of(one.service)] if one.service else changes).append(one.text)
-    files = list(map(partial(_file_name, context.place.start), project.paths))
+    files = [_file_name(context.place.start, path) for path in project.paths]
     return Report(plan.stack, files, changes, diffs, conversions)
 
 
@@ -177,6 +178,12 @@ def _file_name(start: Path, path: Path) -> str:
     if path.name == PIPED_NAME:
         return "standard input"
     return str(path.relative_to(start) if path.is_relative_to(start) else path)
+
+
+def _file_for_docker(plan: Plan) -> bytes:
+    """JSON is YAML, and far quicker to write. Docker's parser reads no surrogate pairs, so only what must be is escaped."""
+    text = json.dumps(escaped(plan.tables), ensure_ascii=False)
+    return _UNSAFE_IN_YAML.sub(lambda found: f"\\u{ord(found[0]):04x}", text).encode()
 
 
 def _docker_words(arguments: Arguments, plan: Plan, *options: str) -> tuple[str, ...]:

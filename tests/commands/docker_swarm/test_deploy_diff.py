@@ -94,6 +94,32 @@ def test_a_task_that_an_update_has_not_reached_is_replaced_without_a_change(shel
     assert "  update service shop_web: some tasks are replaced\n  every update" in shell(DRY_RUN).out
 
 
+def test_a_task_that_has_ended_is_replaced_only_by_a_change(shell, fake_swarm):
+    for task in fake_swarm.tasks_of("shop_web"):
+        fake_swarm.set_task(task, "failed")
+    assert "no task is replaced" in shell(DRY_RUN).out
+    write({"web": WEB | {"user": "nobody"}})
+    assert "every task is replaced" in shell(DRY_RUN).out
+
+
+def test_any_text_reaches_docker_unchanged_and_takes_one_line_of_the_diff(shell, monkeypatch):
+    monkeypatch.setenv("TEXT", text := 'a\n\t"\\ é\U0001f600\x1b[2J\x7f\x85\u2028\ufeff #: $x')
+    write({"web": WEB | {"labels": {"text": "${TEXT}"}, "command": ["${TEXT}"]}})
+    shown = json.dumps(text)
+    assert (
+        f"    Args: sleep 100000 -> [{shown}]\n    ContainerSpec.Labels.text: (none) -> {shown}\n" in shell(DRY_RUN).out
+    )
+
+
+def test_a_secret_with_a_driver_and_a_field_that_the_engine_lacks(shell):
+    health = {"test": "true", "start_period": "9s", "start_interval": "1s"}
+    write({"web": WEB | {"secrets": ["key"], "healthcheck": health}}, secrets={"key": {"driver": "vault"}})
+    result = shell(DRY_RUN)
+    assert "  create secret shop_key\n" in result.out
+    assert "StartInterval" not in result.out
+    assert "Docker Engine 20.10.24 is too old for Healthcheck.StartInterval" in result.err
+
+
 def test_an_override_is_named_and_warned_of_unless_it_was_asked_for(shell, monkeypatch):
     write({"web": {"command": ["--no-auth"]}}, "compose.override.yaml")
     warning = "compose.override.yaml is merged although it was not asked for; to leave it out, use: -c compose.yaml"
