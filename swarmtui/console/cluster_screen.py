@@ -73,6 +73,7 @@ class ClusterScreen(Screen[None]):
         self.is_full = False  # the active pane has the whole screen
         self.hides_services = False  # in the Raft layout, until one of their panes is chosen
         self._place_panes: Callable[[Needs], Regions] = arrange
+        self._offers_panes = True
         self.active = RAFT
         self._turned_to = ""  # the service whose tasks were brought into sight
         self._banner_since = 0.0
@@ -199,9 +200,9 @@ class ClusterScreen(Screen[None]):
         self.active, self._lower = (RAFT, EVENTS) if layout is Layout.RAFT else (SERVICES, OUTPUT)
         self.pick(0 if layout is Layout.RAFT else SERVICES)
 
-    def use_arrangement(self, place_panes: Callable[[Needs], Regions]) -> None:
-        """Place the panes by another function than `arrange`, as a lesson does."""
-        self._place_panes, self._arranged = place_panes, None
+    def use_arrangement(self, place_panes: Callable[[Needs], Regions], *, offers_panes: bool) -> None:
+        """Place the panes by another function than `arrange`, as a lesson does. `offers_panes` names those out of sight."""
+        self._place_panes, self._offers_panes, self._arranged = place_panes, offers_panes, None
 
     def on_resize(self, event: events.Resize) -> None:
         self.set_class(event.size.width < WIDTH_MIN or event.size.height < HEIGHT_MIN, "-tiny")
@@ -215,7 +216,7 @@ class ClusterScreen(Screen[None]):
         if self._view is None or (needs := self._needs(self._view)) == self._arranged:
             return
         self._arranged, regions = needs, self._place_panes(needs)
-        offered = [number for number in self.panes if number not in regions and not self.is_full]
+        offered = [number for number in self.panes if number not in regions and self._offers_panes and not self.is_full]
         behind = tuple((at, self.panes[at].TITLE) for at in offered if at != RAFT or self.pane_layout is Layout.RAFT)
         framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]
         corner = max(framed, key=lambda number: (regions[number].bottom, regions[number].x), default=None)

@@ -63,7 +63,7 @@ class LessonApp(ConsoleApp):
         self._is_filtered = False
         self.cluster.hides_services = not lesson.cluster.services
         self._player, self._play = player, play
-        self._show_alarms(lesson.alarms)
+        self._reduce_screen()
 
     @classmethod
     def for_cluster(cls, directory: Path, lesson: Lesson, player: Player, **options: Any) -> Self:
@@ -86,9 +86,11 @@ class LessonApp(ConsoleApp):
         view = super().view()
         return view if self.cluster.status.tells_health else attrs.evolve(view, picture=without_alarms(view.picture))
 
-    def _show_alarms(self, are_shown: bool) -> None:
-        self.cluster.status.tells_health = are_shown
-        self.cluster.use_arrangement(partial(arrange_lesson, tells_story=are_shown))
+    def _reduce_screen(self) -> None:
+        """Leave out what is not the lesson's subject, until its last page invites the student to experiment."""
+        is_over = self.course.page.is_last
+        alarms = self.cluster.status.tells_health = self.course.lesson.alarms or is_over
+        self.cluster.use_arrangement(partial(arrange_lesson, tells_story=alarms), offers_panes=is_over)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in ("leaf", "step_back") and self.focused is self.panel.answer:
@@ -148,7 +150,7 @@ class LessonApp(ConsoleApp):
     def _turn(self, failure: str = "") -> None:
         self.course.turn(Turn(self._player.figures, self.panel.answer.value.strip(" ."), failure))
         self.panel.answer.value = ""
-        self._show_alarms(self.course.lesson.alarms or self.course.page.is_last)  # the student experiments from here on
+        self._reduce_screen()
         self._show_pane()
 
     def _show_pane(self) -> None:

@@ -51,9 +51,7 @@ def describe(message: AnyMessage) -> tuple[str, str]:
         case AppendReply():
             name = "AppendEntries reply"
             fields = (
-                f"success=true matchIndex={message.match}"
-                if message.accepted
-                else f"success=false{_hint(message, ' hint=')}"
+                f"success=true matchIndex={message.match}" if message.accepted else f"success=false{_hint(message)}"
             )
         case ReadReply():
             name, fields = "ReadIndex reply", f"readIndex={message.index}" if message.index else "refused"
@@ -69,17 +67,19 @@ def summary(message: AnyMessage) -> str:
         case VoteReply():
             return "vote granted" if message.granted else "vote refused"
         case Append(entries=(entry,)):
-            return f"AppendEntries {entry.index}/t{entry.term}"
+            return f"append entry {entry.index}"
         case Append():
             return "heartbeat"
         case AppendReply():
-            return f"ok, matchIndex {message.match}" if message.accepted else f"rejected{_hint(message, ', hint ')}"
+            if message.accepted:
+                return f"ok, matchIndex {message.match}"
+            return f"rejected, try after {message.conflict_index}" if message.conflict_index else "rejected, old term"
     return describe(message)[0]
 
 
-def _hint(reply: AppendReply, label: str) -> str:
+def _hint(reply: AppendReply) -> str:
     """The follower's last entry that may still match the leader's log. A reply to an older term has none."""
-    return f"{label}{reply.conflict_index}/t{reply.conflict_term}" if reply.conflict_index else ""
+    return f" hint={reply.conflict_index}/t{reply.conflict_term}" if reply.conflict_index else ""
 
 
 def entry_text(entry: Entry) -> str:

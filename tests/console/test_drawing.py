@@ -60,7 +60,7 @@ def test_boxes_differ_by_shape_and_left_out_entries_are_marked() -> None:
     ]
     assert text_of(log_boxes([4, 5, 90], rows, 40)) == [
         "index  4   5     90",
-        "n1    [1] [3] …▸(3)  leader",
+        "n1    [1] [3] …*(3)  leader",
         "n2    [1] !2! …  ·",
         "n3     ▤  [3] …  ?",
     ]

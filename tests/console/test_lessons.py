@@ -47,7 +47,7 @@ def test_a_lesson_by_its_keys():
             assert "delete the lesson's cluster" in app.screen.text
             assert "by page" not in app.screen.text
             await after("escape")
-            assert "runs: kv put colour blue" in await after("pagedown", "K", "q", "enter")
+            assert "next: kv put colour blue" in await after("pagedown", "K", "q", "enter")
             assert not any(call.args[0].run for call in play.call_args_list)
             assert "n4 sent RequestVote" in await after(".", "pageup", ".", ".", ".")
             assert "Right: 3." in await after(".", "3", "enter")

@@ -136,8 +136,17 @@ def test_what_a_page_changed_is_marked():
     for _ in range(2):
         run.next_page()
     screen = "\n".join(drawn(run, 80, 24, is_stepping=False))
-    assert re.findall(r"▸ (\w+)", screen) == ["crashed", "new", "new", "new", "elected", "changed"]
-    assert re.findall(r"(n\d) .*▸(\(\d\))", screen) == [("n5", "(3)")]
+    assert re.findall(r"\* (\w+)", screen) == ["crashed", "new", "new", "new", "elected", "changed"]
+    assert re.findall(r"(n\d) .*\*(\(\d\))", screen) == [("n5", "(3)")]
+
+
+def test_a_scene_shows_the_newest_leaders_view_and_marks_the_replaced_one():
+    run = scene("stale-read")
+    for _ in range(3):
+        run.next_page()
+    screen = "\n".join(drawn(run, 80, 24, is_stepping=False))
+    assert re.findall(r"LEADER\??", screen) == ["LEADER", "LEADER?"]
+    assert re.search("n3 .* match 5", screen)
 
 
 def test_candidates_stay_candidates_after_a_split_vote():

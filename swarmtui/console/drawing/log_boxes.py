@@ -15,6 +15,7 @@ from swarmtui.console.drawing.ink import CHANGED, Line, Pen, Span, last_digits, 
 TERM_DIGITS_MAX = 4  # in a new epoch terms have many digits, of which the last ones tell them apart
 INDEX_DIGITS_MAX = 9
 ELISION = "… "
+CHANGE_MARK = "*"
 LEGEND: tuple[Span, ...] = ((" [n] term n, committed ", "quiet"), (" (n) not yet ", "quiet"))
 
 
@@ -36,7 +37,7 @@ SIGNS = {Entry.MISSING: ("·", "frame"), Entry.UNKNOWN: ("?", "quiet"), Entry.CO
 class Box:
     entry: Entry
     term: int = 0
-    is_changed: bool = False  # marked with an arrow
+    is_changed: bool = False
 
 
 @attrs.frozen
@@ -69,7 +70,7 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
         for box, skip in zip(row.boxes, skips, strict=True):
             if skip:
                 pen.write(ELISION[::-1], "quiet")
-            pen.write(*(("▸", CHANGED) if box.is_changed else (" ", "")))
+            pen.write(*((CHANGE_MARK, CHANGED) if box.is_changed else (" ", "")))
             pen.write(*box_span(box, cell - 1, is_faded=row.is_faded, is_solid=spaced))
         if spaced and len(lines) > 1:
             lines.append((("╳" * pen.column, "error"),) if row.is_behind_wall else ())

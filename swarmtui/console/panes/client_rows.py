@@ -41,7 +41,8 @@ def _values_row(key: str, values: NodeValues, managers: Sequence[str], width: in
         value = values.get(name, key)
         text, ink = (value.text, "strong") if value.is_current else (f"{value.text}?", "quiet")
         pen.write(f"{name}: ", "quiet").write(one_line(text), ink).skip(2)
-    return pen.line()
+    is_current = all(values.get(name, key).is_current for name in managers)
+    return pen.right([] if is_current else [("? = last seen ", "quiet")]).line()
 
 
 def _request_line(request: Request, earlier: Sequence[Request]) -> Line:

@@ -92,7 +92,7 @@ class LessonPanel(Vertical):
             return [(f" {one_line(self._player.doing)} … ", "quiet")]
         if not page.commands or page.plays is self._course.lesson.reset:
             return []
-        lead = "ran" if not self._course.is_at_newest else "next" if self.is_automatic else "PgDn runs"
+        lead = "next" if self._course.is_at_newest else "ran"
         return [(f" {lead}: ", "quiet"), (f"{one_line(page.commands)} ", "key")]
 
     def _key_hints(self) -> list[KeyHint]:

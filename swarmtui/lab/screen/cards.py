@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from swarmtui.console.drawing.cluster import card_places, cluster_rows
 from swarmtui.console.drawing.ink import CHANGED, PLAIN, Span
+from swarmtui.console.drawing.log_boxes import CHANGE_MARK
 from swarmtui.console.drawing.node_card import Card, Standing
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.lab.cluster import Cluster
@@ -15,6 +16,7 @@ from swarmtui.raft.candidate import Candidate
 ONE_ROW_WIDTH_MIN = 22  # of a card that has room for its value beside what changed
 STANDINGS = {
     NodeCondition.LEADER: Standing.LEADER,
+    NodeCondition.DOUBTED: Standing.CANDIDATE,
     NodeCondition.FOLLOWER: Standing.FOLLOWER,
     NodeCondition.CANDIDATE: Standing.CANDIDATE,
     NodeCondition.DOWN: Standing.DEAD,
@@ -35,8 +37,12 @@ def draw_cards(view: View, changes: Changes, width: int) -> Block:
 
 def _card(view: View, node: Node, change: Change) -> Card:
     cluster, now = view.run.cluster, change.now
-    look, standing = LOOKS[now.condition], STANDINGS[now.condition]
+    leaders = (other.running.term for other in cluster.nodes.values() if other.is_leader)
+    is_replaced = node.is_leader and now.term < max(leaders)  # which it cannot know
+    condition = NodeCondition.DOUBTED if is_replaced else now.condition
+    look, standing = LOOKS[condition], STANDINGS[condition]
     votes = _votes(node)
+    vote = (f"voted {now.vote}", PLAIN) if now.vote else ("no vote", "quiet")
     source = _linked_to(node, cluster)
     return Card(
         name=node.id,
@@ -44,10 +50,10 @@ def _card(view: View, node: Node, change: Change) -> Card:
         role=look.word if standing is Standing.FOLLOWER else f"{look.glyph} {look.word}",
         term=now.term,
         votes=tuple(id in votes for id in cluster.nodes),
-        note=None if votes else (f"voted {now.vote}", PLAIN) if now.vote else ("no vote", "quiet"),
+        note=("old term", "warn") if is_replaced else None if votes else vote,
         tasks=_words(node, change, has_value=bool(cluster.client.requests)),
         follows=source.id if source else "",
-        is_selected=node.id == view.node and not view.is_paging,
+        is_selected=node.id == view.selected_node,
     )
 
 
@@ -74,7 +80,7 @@ def _words(node: Node, change: Change, *, has_value: bool) -> tuple[Span, ...]:
     if node.is_stalled:
         words.append(("disk stalls", "warn"))
     elif text := _what_changed(change):
-        words.append((f"▸ {text}", CHANGED))
+        words.append((f"{CHANGE_MARK} {text}", CHANGED))
     return tuple(words)
 
 

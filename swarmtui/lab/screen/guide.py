@@ -33,15 +33,17 @@ def _title(run: Run) -> str:
     if not run.page_starts or run.followed < run.position:
         return "Your moves"
     page = sum(start < run.position for start in run.page_starts)
-    return f"Page {page} of {len(run.page_starts)}" if page else "Scene"
+    return f"Page {page}/{len(run.page_starts)}" if page else "Scene"
 
 
 def _rule(run: Run) -> list[Span]:
     script = run.script
     if not (name := script.without or script.rule):
         return []
-    state = (" rule OFF ", "warn-fill") if script.without else (" rule ON:", "good")
-    return [state, (f" {RULES[name].summary} ", PLAIN)]
+    state, ink = ((" rule OFF ", "warn-fill"), "quiet") if script.without else ((" rule ON ", "good-fill"), PLAIN)
+    if run.caption.endswith("?"):  # the rule would give the answer away
+        return [state]
+    return [state, (" ", PLAIN), (RULES[name].summary, ink), (" ", PLAIN)]
 
 
 def _next_key(view: View) -> list[Span]:

@@ -52,7 +52,7 @@ KEYS = (
 KEY_OF_SHOWN = {key.shown: key.keys.split(",")[0] for key in KEYS}
 
 HELP = (*(f"{sign:7}{meaning}" for sign, _, meaning in SIGNS), "", *(f"{key.shown:7}{key.help}" for key in KEYS))
-ALWAYS = (("?", "all keys"), ("q", "quit"))
+ALWAYS = (("?", "help"), ("q", "quit"))
 
 
 def draw_keys(view: View, width: int) -> Line:
@@ -84,11 +84,12 @@ def _move_keys(view: View) -> Iterator[KeyHint]:
         yield "PgDn", "next"
     if run.position < len(run.steps):
         yield "→", "forward"
+    network = ("h", "heal") if run.cluster.separated else ("p", "partition")
     if run.cluster.in_flight:
         yield from (("enter", "deliver"), ("a", "all"), ("d", "drop"), ("↓", "select"))
     elif node.core is None:
-        yield from (("c", f"restart {node.id}"), ("tab", "node"))
+        yield from (("c", f"restart {node.id}"), ("tab", "node"), network)
     else:
         yield from (("w", f"write to {node.id}"), ("r", "read")) if node.is_leader else [("t", f"timeout {node.id}")]
-        yield from (("tab", "node"), ("c", "crash"), ("p", "partition"))
+        yield from (("tab", "node"), ("c", "crash"), network)
     yield ("←", "back") if run.position else ("m", "scenes")

@@ -53,7 +53,7 @@ def _panes(view: View, changes: Changes, width: int, height: int) -> Block:
     left = width - right
     below = Block(left)
     if left >= VARIABLES_WIDTH and height >= 2 * (count + TABLE_EDGES):
-        below.above(draw_variables(changes, shown_leader(cluster, view.node), left))
+        below.above(draw_variables(changes, shown_leader(cluster, view.selected_node), left))
         if height - below.height - LEGEND_ROWS >= 2 * (count + TABLE_EDGES):
             below.above(draw_legend(left))
     logs = draw_logs(cluster, changes, left, height - below.height)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import CHANGED, PLAIN, term_ink
+from swarmtui.console.drawing.log_boxes import CHANGE_MARK
 from swarmtui.lab.screen.view import Block
 
 SIGNS = (
     ("[2]", term_ink(2, fill=True), "An entry of term 2 that its node knows to be committed"),
     ("(2)", term_ink(2), "An entry of term 2 that its node does not know to be committed"),
-    ("▸", CHANGED, "Changed on this page, or by the last move"),
+    (CHANGE_MARK, CHANGED, "What follows it changed on this page, or by the last move"),
     ("match", PLAIN, "How much of its log the leader knows this node to have"),
     ("3/t2", PLAIN, "The entry at index 3, from term 2"),
     ("╌╌▹", "strong", "A message in flight; ──▸ has arrived, and ┄┄✗ was lost"),

@@ -6,7 +6,7 @@ from collections import Counter
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import CHANGED, PLAIN, Line, Pen, Span, length_of, term_ink
-from swarmtui.console.drawing.log_boxes import LEGEND, Box, BoxRow, Entry, box_width, log_boxes
+from swarmtui.console.drawing.log_boxes import CHANGE_MARK, LEGEND, Box, BoxRow, Entry, box_width, log_boxes
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.lab.cluster import Cluster
 from swarmtui.lab.narration import entry_text
@@ -16,6 +16,7 @@ from swarmtui.lab.screen.view import Block
 
 LABEL_WIDTH = len("index")
 WORDS_ROWS_MIN = 3  # the rows of boxes are spaced only if these are left
+SHORT_LEGEND = ((" [term] committed  (term) not yet ", "quiet"),)
 VARIABLES = {
     "currentTerm": "term",
     "votedFor": "vote",
@@ -42,8 +43,9 @@ def draw_logs(cluster: Cluster, changes: Changes, width: int, height: int) -> Bl
     ]
     lines = log_boxes(indexes, rows, room, spaced=rows_max > 2 * len(rows) + WORDS_ROWS_MIN)
     lines += [(), *_in_words(cluster, changes, indexes.start, room, rows_max - len(lines) - 1)]
-    detail = [(" ▸ changed ", CHANGED)] if any(box.is_changed for row in rows for box in row.boxes) else []
-    return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, LEGEND)
+    legend = LEGEND if length_of(LEGEND) <= room else SHORT_LEGEND
+    detail = [(f" {CHANGE_MARK} changed ", CHANGED)] if any(box.is_changed for row in rows for box in row.boxes) else []
+    return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, legend)
 
 
 def _row(id: str, change: Change, indexes: range, note: Span, *, is_behind_wall: bool) -> BoxRow:
@@ -72,24 +74,29 @@ def _note(node: Node, change: Change) -> Span:
         return "not on disk", "warn"
     if now.condition is not NodeCondition.FOLLOWER:
         return LOOKS[now.condition].word.lower(), LOOKS[now.condition].ink
-    if now.match:
-        return f"match {now.match}", "quiet" if now.match == before.match else CHANGED
+    if now.match is not None:
+        return f"match {now.match}", "quiet" if now.match == (before.match or 0) else CHANGED
     return "", PLAIN
 
 
 def _in_words(cluster: Cluster, changes: Changes, first: int, width: int, count: int) -> list[Line]:
-    """Says what some entries hold and how many nodes have them: those that changed, and then the newest."""
+    """Says what some entries hold and how many nodes have them: those that changed, those that conflict with
+    them, and then the newest."""
     shown = (entry for node in cluster.nodes.values() for entry in node.entries[first - 1 :])
     copies = Counter((entry.index, entry.term, entry_text(entry)) for entry in shown)
 
     def has_changed(index: int, term: int) -> bool:
         return any(box.is_changed and box.term == term for box in (_box(one, index) for one in changes.values()))
 
-    chosen = sorted(copies, key=lambda entry: (has_changed(*entry[:2]), entry), reverse=True)[: max(0, count)]
+    changed = {entry for entry in copies if has_changed(*entry[:2])}
+    indexes = {index for index, _, _ in changed}
+    chosen = sorted(copies, key=lambda entry: (entry in changed, entry[0] in indexes, entry), reverse=True)[
+        : max(0, count)
+    ]
     lines = []
     for index, term, text in sorted(chosen):
         pen = Pen(width).write(f"entry {index} ", "quiet").write(f"term {term} ", term_ink(term)).write(f"{text:7}")
-        ink = CHANGED if has_changed(index, term) else "quiet"
+        ink = CHANGED if (index, term, text) in changed else "quiet"
         lines.append(pen.write(f"on {copies[index, term, text]} of {len(changes)}", ink).line())
     return lines
 
@@ -103,7 +110,7 @@ def draw_variables(changes: Changes, leader: Node | None, width: int) -> Block:
             is_lost = now.condition is NodeCondition.DOWN and name == "commit"
             text = "–" if value in (None, "") or is_lost else str(value)
             is_changed = text != "–" and value != getattr(before, name)
-            span = (f"▸{text}", CHANGED) if is_changed else (f" {text}", "quiet" if text == "–" else PLAIN)
+            span = (f"{CHANGE_MARK}{text}", CHANGED) if is_changed else (f" {text}", "quiet" if text == "–" else PLAIN)
             pen.write(span[0].ljust(len(heading) + 2), span[1])
         block.add(pen.line(), f"select_node('{id}')")
     detail = [(f" nextIndex and matchIndex as {leader.id} has them ", "quiet")] if leader else []

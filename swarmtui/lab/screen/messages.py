@@ -73,8 +73,9 @@ def _row(event: Event, width: int) -> Row:
 
 
 def _message_row(message: AnyMessage, width: int) -> Row:
-    fields = describe(message)[1].split()[:DIAGRAM_FIELDS] if width >= FIELDS_FROM_WIDTH else []
-    return Row(message.source, message.target, summary(message), " ".join(fields), term_ink(message.term))
+    """A wide pane has the names of Figure 2, and a narrow one a few words."""
+    name, fields = describe(message) if width >= FIELDS_FROM_WIDTH else (summary(message), "")
+    return Row(message.source, message.target, name, " ".join(fields.split()[:DIAGRAM_FIELDS]), term_ink(message.term))
 
 
 def _flying_row(message: AnyMessage, width: int, *, is_selected: bool) -> Row:
@@ -83,7 +84,7 @@ def _flying_row(message: AnyMessage, width: int, *, is_selected: bool) -> Row:
 
 
 def _fields(message: AnyMessage, width: int, rows_max: int) -> list[Line]:
-    text = f"{message.source}→{message.target} {describe(message)[1]}"
+    text = " ".join(describe(message))
     rows = textwrap.wrap(text, width - 1, max_lines=min(FIELD_ROWS_MAX, rows_max), placeholder=" …")
     return [((f" {row}", PLAIN),) for row in rows]
 

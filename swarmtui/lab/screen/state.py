@@ -37,8 +37,8 @@ Changes = Mapping[str, Change]
 
 
 def changes_of(view: View) -> Changes:
-    before = _states(view.run.cluster_at(view.changed_since), view.node)
-    return {id: Change(before[id], now) for id, now in _states(view.run.cluster, view.node).items()}
+    before = _states(view.run.cluster_at(view.changed_since), view.selected_node)
+    return {id: Change(before[id], now) for id, now in _states(view.run.cluster, view.selected_node).items()}
 
 
 def shown_leader(cluster: Cluster, selected: str) -> Node | None:

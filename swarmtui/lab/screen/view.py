@@ -34,6 +34,10 @@ class View:
         return bool(self.run.page_starts) and not self.is_stepping
 
     @property
+    def selected_node(self) -> str:
+        return "" if self.is_paging else self.node
+
+    @property
     def changed_since(self) -> int:
         """The position from which changes are highlighted: the start of the page, or the move before."""
         run = self.run
