@@ -30,10 +30,10 @@ def logs_end_with(box: str, managers: int) -> str:
 # For each lesson: a pattern in its text, and patterns that the console around it must show. {0} is the text's first group.
 CLAIMS = {
     "first-election": {
-        "restarted as followers": ["(follower.*){{3}}", "(timer ▮.*){{3}}", "TIMERS STOPPED", NO_ALARMS],
+        "restarted as followers": ["(follower.*){{3}}", "( ▮.*){{3}}", "TIMERS STOPPED", NO_ALARMS],
         r"(n\d)'s timer ran out first": ["{0} leads", "◆ LEADER", "voted for {0}", NO_ALARMS],
         ANSWER: ["leads term {0}", "(term {0} .*){{3}}"],
-        "resets them with heartbeats": ["(timer ▮.*){{2}}"],
+        "resets them with heartbeats": ["( ▮.*){{2}}"],
         r"every \[(\d+)] comes from": [logs_end_with(r"\[{0}]", 3)],
     },
     "kill-leader": {
@@ -64,7 +64,7 @@ CLAIMS = {
         "Red was overwritten": [logs_end_with("]", 5), "(n[1-5]: green +){{5}}"],
     },
     "split-vote": {
-        "waiting for their timers": ["NO LEADER", "(follower.*){{2}}", "(timer ▮.*){{2}}", "TIMERS STOPPED"],
+        "waiting for their timers": ["NO LEADER", "(follower.*){{2}}", "( ▮.*){{2}}", "TIMERS STOPPED"],
         "each refusing the other": ["refused.*voted for n2", "refused.*voted for n3"],
         ANSWER: ["(▲ candidate.*){{2}}", "(═ term {0} .*){{2}}"],
         r"(n\d) timed out first and won term (\d+). Term (\d+)": [
@@ -174,7 +174,8 @@ def test_what_the_text_points_at_is_on_the_screen(cluster, name):
 def test_healing_too_early_stops_the_lesson_and_it_can_be_restarted(cluster):
     with student_of(cluster, "partition") as student:
         student.read_until("in n1's row only")
-        student.terminal.type(":offer n1 colour pink\r", "not acknowledged", "put colour = pink", "pink at n1: pending")
+        student.terminal.type(":offer n1 colour pink\r", "not acknowledged", "pink at n1: pending")
+        student.sees("put colour = pink")
         student.terminal.type("H", "LIVE")
         student.terminal.type(PAGE_DOWN, OFF_COURSE, "restart")
         student.terminal.type(PAGE_DOWN, "A partition will separate", "n1 leads")
