@@ -147,21 +147,6 @@ class Pen:
         return tuple(self._spans)
 
 
-def rule(title: Iterable[Span], width: int, detail: Iterable[Span] = (), *, focused: bool = False) -> Line:
-    """A rule with a title in it, and as many details as fit at its right end."""
-    stroke, ink = rule_stroke(focused)
-    pen = Pen(width).write(stroke, ink).spans(title)
-    detail = list(detail)
-    while (length := sum(cell_len(text) for text, _ in detail)) + 2 > pen.room and detail:
-        detail.pop()
-    return pen.write(stroke * (pen.room - length - 1), ink).spans(detail).write(stroke * pen.room, ink).line()
-
-
-def rule_stroke(focused: bool) -> Span:
-    """Heavy where keys act, so that the focus is seen without colours too."""
-    return ("━", "key") if focused else ("─", "faint")
-
-
 ASCII_GLYPHS = str.maketrans(
     {
         "◆": "L", "○": "f", "▲": "C", "△": "p", "◇": "n", "□": "w", "✗": "X", "■": "S", "‖": "P", "╳": "x", "●": "*",

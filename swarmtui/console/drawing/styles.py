@@ -51,7 +51,6 @@ INKS: Mapping[str, Ink] = {
     "key": Ink("primary", bold=True),
     CHANGED: Ink("warning", bold=True),
     "key-fill": Ink("alert-ink", "success", bold=True),
-    "name": Ink("foreground", "chip", bold=True),
     "leader": Ink("role-leader", bold=True),
     "leader-fill": Ink("alert-ink", "role-leader", bold=True),
     "link": Ink("role-leader"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from heapq import nlargest
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import CHANGED, PLAIN, Line, Pen, Span, length_of, term_ink
@@ -90,9 +91,7 @@ def _in_words(cluster: Cluster, changes: Changes, first: int, width: int, count:
 
     changed = {entry for entry in copies if has_changed(*entry[:2])}
     indexes = {index for index, _, _ in changed}
-    chosen = sorted(copies, key=lambda entry: (entry in changed, entry[0] in indexes, entry), reverse=True)[
-        : max(0, count)
-    ]
+    chosen = nlargest(count, copies, key=lambda entry: (entry in changed, entry[0] in indexes, entry))
     lines = []
     for index, term, text in sorted(chosen):
         pen = Pen(width).write(f"entry {index} ", "quiet").write(f"term {term} ", term_ink(term)).write(f"{text:7}")
