@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+from unittest.mock import Mock
+
 import attrs
 import pytest
 import trio
 
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, TryLater, WrongUsage
-from swarmtui.commands.framework.output import Line
+from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.operations import Advance, Create, Remove
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.wire.host_calls import Power
+from swarmtui.objects.traffic import TrafficRule
+from swarmtui.wire.host_calls import Bypass, FaultReport, Power
 from swarmtui.wire.node_calls import Done, TransferLeadership
 from swarmtui.wire.task_calls import SignalTask
-from tests.commands.fake_answers import FakeNoQuorum
+from tests.commands.fake_answers import NOW, FakeNoQuorum
 from tests.commands.fakes import FakeCluster
 
 
@@ -192,6 +195,58 @@ async def test_links(order, cluster):
     assert cluster.host.orders == ["link n1 n2 one_way=True cut=True", "link n1 n2 delay_ms=200.0 loss=0.1 for 60"]
     with pytest.raises(WrongUsage, match="a link needs two different nodes; both are n1"):
         await order("cut n1 leader")
+
+
+async def test_services_and_tasks_are_ends_of_faults(order, cluster, web):
+    assert (await order("cut web.1 web")).items == [Line("web.1 <-> web", "Text")]
+    await order("partition web.1 / web.2")
+    await order("heal n1 web")
+    assert cluster.host.orders == [
+        "link task/web.1 service/web cut=True",
+        "partition task/web.1 / task/web.2",
+        "heal n1 service/web",
+    ]
+    with pytest.raises(CommandFailed, match="n1 means a node, and one fault names either nodes, or services and tasks"):
+        await order("cut n1 web")
+    with pytest.raises(WrongUsage, match="two different services; both are web"):
+        await order("cut web service/web")
+
+
+async def test_a_word_that_meant_a_node_still_does(order, cluster, web):
+    node = cluster.manifest.nodes[1]
+    for name in ("worker", node.name, node.id[:-1]):
+        await order(f"service create -d --name {name} -- sleep 1")
+        await order(f"cut {name} n1")
+        await order(f"cut service/{name} web")
+        between_nodes, between_services = cluster.host.orders[-2:]
+        assert between_nodes == f"link {'n4' if name == 'worker' else node.name} n1 cut=True"
+        assert between_services == f"link service/{name} service/web cut=True"
+
+
+async def test_a_short_service_name_is_not_taken_for_the_start_of_a_node_id(order, cluster, web):
+    name = cluster.manifest.nodes[0].id[:3]
+    await order(f"service create -d --name {name} -- sleep 1")
+    await order(f"partition {name}")
+    assert cluster.host.orders == [f"partition service/{name}"]
+
+
+async def test_faults_between_nodes_need_no_manager(order, cluster, monkeypatch):
+    monkeypatch.setattr(cluster, "records", Mock(side_effect=AssertionError("a manager was asked")))
+    await order("partition n1 / worker")
+    assert cluster.host.orders == ["partition n1 / n4"]
+
+
+async def test_a_fault_says_what_it_holds_and_misses(order, cluster):
+    bypass = Bypass("web.1", "db.1", 5433, 5432)
+    found = FaultReport(
+        1, "cut", "", NOW, None, (), traffic=TrafficRule(()), held=2, bypasses=(bypass,), gaps=("a gap",)
+    )
+    cluster.host.faults = (found,)
+    notes = [Note("2 connections held"), Note(f"warning: {bypass.text}"), Note("warning: a gap")]
+    assert (await order("cut n1 n2")).items == [Line("n1 <-> n2", "Text"), *notes]
+
+    cluster.host.faults = (FaultReport(1, "cut", "", NOW, None, ()),)  # as 0.6.0 reports it
+    assert "whose faults do not affect tasks" in (await order("cut n1 n2")).items[-1].text
 
 
 async def test_heal_and_undo(order, cluster):

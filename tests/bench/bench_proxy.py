@@ -1,0 +1,155 @@
+"""Measures what a published port costs: `python -m tests.bench.bench_proxy [--baseline PATH]`. Needs `redis-server`.
+
+It times Redis directly, through this version's port, and through the port of the `swarmtui` at PATH. The routes take turns in
+every round, so that other load affects them alike. Then it measures the host's memory while a fault holds a task that never
+stops sending, and what looking up a caller adds to a connection.
+"""
+
+from __future__ import annotations
+
+import argparse
+import socket
+import statistics
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+import attrs
+import psutil
+
+from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.ports import free_port
+
+ROUND_TRIPS, CONNECTIONS = 5000, 500
+VALUE_BYTES, VALUES = 32 * 1024 * 1024, 8
+HOLD_S = 10.0
+MEGABYTE = 1e6
+FILE = """[cluster]
+managers = 1
+workers = 0
+[services.redis]
+command = ["redis-server", "--bind", "127.0.0.1", "--port", "{own}", "--save", ""]
+ports = ["{published}:{own}"]
+healthcheck = {{ tcp = true }}
+[services.sender]
+command = ["python", "sender.py", "{published}"]
+deploy.replicas = 0
+"""
+SENDER = r"""import socket, sys
+redis = socket.create_connection(("127.0.0.1", int(sys.argv[1])))
+redis.sendall(b"CLIENT REPLY OFF\r\n")
+while True:
+    redis.sendall(b"*3\r\n$3\r\nSET\r\n$4\r\njunk\r\n$1000000\r\n" + bytes(1000000) + b"\r\n")
+"""
+
+
+@attrs.frozen
+class Running:
+    real: RealCluster
+    host: psutil.Process
+    published_port: int
+    own_port: int
+
+
+@contextmanager
+def running(command: str = "") -> Iterator[Running]:
+    with tempfile.TemporaryDirectory() as directory:
+        real, published, own = RealCluster(Path(directory)), free_port(), free_port()
+        if command:
+            real.command = [command]
+            del real.environment["PYTHONPATH"]
+        (real.directory / "sender.py").write_text(SENDER)
+        try:
+            real.up(FILE.format(published=published, own=own))
+            with connect(own) as redis:
+                ask(redis, b"SETRANGE big %d x\r\n" % (VALUE_BYTES - 1), len(b":%d\r\n" % VALUE_BYTES))
+            yield Running(real, psutil.Process(real.host_pid()), published, own)
+        finally:
+            ended(real)
+
+
+def connect(port: int) -> socket.socket:
+    return socket.create_connection(("127.0.0.1", port))
+
+
+def ask(redis: socket.socket, request: bytes, reply_bytes: int) -> None:
+    redis.sendall(request)
+    while reply_bytes:
+        data = redis.recv(min(reply_bytes, 1024 * 1024))
+        assert data, "Redis closed the connection"
+        reply_bytes -= len(data)
+
+
+def round_trips(port: int) -> int:
+    with connect(port) as redis:
+        for _ in range(ROUND_TRIPS):
+            ask(redis, b"PING\r\n", len(b"+PONG\r\n"))
+    return ROUND_TRIPS
+
+
+def connections(port: int) -> int:
+    for _ in range(CONNECTIONS):
+        with connect(port) as redis:
+            ask(redis, b"PING\r\n", len(b"+PONG\r\n"))
+    return CONNECTIONS
+
+
+def bulk_megabytes(port: int) -> float:
+    with connect(port) as redis:
+        for _ in range(VALUES):
+            ask(redis, b"GET big\r\n", len(b"$%d\r\n\r\n" % VALUE_BYTES) + VALUE_BYTES)
+    return VALUES * VALUE_BYTES / MEGABYTE
+
+
+def cost_ms(work: Callable[[int], float], port: int, host: psutil.Process) -> tuple[float, float]:
+    """The time, and the host's CPU time, for one unit of the work."""
+    began, cpu_s = time.perf_counter(), sum(host.cpu_times()[:2])
+    units = work(port)
+    return (time.perf_counter() - began) * 1000 / units, (sum(host.cpu_times()[:2]) - cpu_s) * 1000 / units
+
+
+def compare(routes: dict[str, tuple[int, psutil.Process]], rounds: int) -> None:
+    works = {"round trip": round_trips, "new connection and round trip": connections, "1 MB in bulk": bulk_megabytes}
+    for title, work in works.items():
+        costs = [{name: cost_ms(work, *route) for name, route in routes.items()} for _ in range(rounds)]
+        print(title)
+        for name in routes:
+            took_ms, cpu_ms = (statistics.median(one[name][part] for one in costs) for part in (0, 1))
+            print(f"  {name:13} {took_ms:7.3f} ms, host CPU {cpu_ms:7.3f} ms")
+
+
+def measure_faults(ours: Running) -> None:
+    ours.real.run("service", "scale", "sender=1")
+    for fault in ("link sender redis delay=60s", "cut sender redis"):
+        wait_for("the sender's data", lambda: ours.host.cpu_percent(0.2) > 5)
+        before = most = ours.host.memory_info().rss
+        ours.real.run(*fault.split())
+        for _ in range(int(HOLD_S * 10)):
+            time.sleep(0.1)
+            most = max(most, ours.host.memory_info().rss)
+        print(f"{fault}, for {HOLD_S:g} s: host memory {before / MEGABYTE:.1f} MB, at most {most / MEGABYTE:.1f} MB")
+        if fault.startswith("link"):
+            ours.real.run("heal")
+    took_ms, cpu_ms = cost_ms(connections, ours.published_port, ours.host)
+    print(f"new connection and round trip from outside during the cut: {took_ms:.3f} ms, host CPU {cpu_ms:.3f} ms")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--baseline", metavar="PATH", help="the swarmtui command of another version")
+    parser.add_argument("--rounds", type=int, default=5)
+    arguments = parser.parse_args()
+    with ExitStack() as stack:
+        ours = stack.enter_context(running())
+        routes = {"directly": (ours.own_port, ours.host), "this version": (ours.published_port, ours.host)}
+        if arguments.baseline:
+            baseline = stack.enter_context(running(arguments.baseline))
+            routes["baseline"] = (baseline.published_port, baseline.host)
+        compare(routes, arguments.rounds)
+        measure_faults(ours)
+
+
+if __name__ == "__main__":
+    main()
