@@ -14,7 +14,7 @@ import pytest
 from tests.cluster.conftest import RealCluster, ended, wait_for
 from tests.ports import free_port
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 MEMBER = """
 [services.etcd{number}]

@@ -14,7 +14,7 @@ from swarmtui.wire.host_calls import FaultReport
 from tests.cluster.conftest import PATIENCE_S, RealCluster, ended, wait_for
 from tests.ports import free_port
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 DB = """import os, socketserver
 class Echo(socketserver.BaseRequestHandler):
