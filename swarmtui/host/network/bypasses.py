@@ -7,12 +7,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from ipaddress import ip_address
 
 import attrs
 
 from swarmtui.host.network.containers import Container
 from swarmtui.host.network.task_index import TaskIndex
 from swarmtui.host.port_targets import is_forwarded
+from swarmtui.objects.fixed_ports import is_own
 from swarmtui.objects.records import Task
 from swarmtui.objects.traffic import Place
 from swarmtui.platforms.connections import Ends, sockets_of
@@ -63,7 +65,7 @@ def _direct_connections(owners: dict[Ends, Task], containers: Sequence[Container
         port.published_port: (one.task, port.target_port)
         for one in containers
         if one.task
-        for port in one.task.status.ports
+        for port in (*one.task.status.ports, *filter(is_own, one.task.ports))
     }
     for (local, remote), task in owners.items():
         if remote is None:
@@ -73,7 +75,7 @@ def _direct_connections(owners: dict[Ends, Task], containers: Sequence[Container
                 yield caller, task, local[1]
         elif remote[0] in by_address:
             yield task, by_address[remote[0]], remote[1]
-        elif remote[0] == local[0] and remote[1] in by_engine_port:
+        elif remote[1] in by_engine_port and (remote[0] == local[0] or ip_address(remote[0]).is_loopback):
             yield task, *by_engine_port[remote[1]]
 
 

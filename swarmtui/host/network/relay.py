@@ -6,6 +6,7 @@ before it. Memory is bounded, because a relay that cannot deliver stops reading,
 
 from __future__ import annotations
 
+import os
 import random
 from collections import deque
 
@@ -78,8 +79,8 @@ class Relay:
         if self.is_cut:
             set_silent(backend.socket, True)
         async with trio.open_nursery() as deliveries, trio.open_nursery() as readers:
-            for direction in (_Direction(self.client, backend), _Direction(backend, self.client)):
-                readers.start_soon(self._read, direction, deliveries, readers.cancel_scope)
+            readers.start_soon(self._read, _Direction(backend, self.client), deliveries, readers.cancel_scope)
+            await self._read(_Direction(self.client, backend), deliveries, readers.cancel_scope)
         await self.wait_open()
 
     async def _read(self, direction: _Direction, deliveries: trio.Nursery, reading: trio.CancelScope) -> None:
@@ -129,7 +130,13 @@ class Relay:
 
 
 async def _send(stream: trio.SocketStream, data: bytes) -> None:
-    if data:
-        await stream.send_all(data)
-    else:
+    """Writes what fits at once, because `send_all` costs a pass of the scheduler even if it need not wait."""
+    if not data:
         await stream.send_eof()
+        return
+    try:
+        sent = os.write(stream.socket.fileno(), data)
+    except BlockingIOError:
+        sent = 0
+    if sent < len(data):
+        await stream.send_all(memoryview(data)[sent:])
