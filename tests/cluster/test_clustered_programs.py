@@ -22,6 +22,7 @@ command = '''etcd --name etcd{number} --data-dir etcd{number}.data --initial-clu
   --listen-client-urls http://127.0.0.1:$PORT --advertise-client-urls http://127.0.0.1:{client}
   --listen-peer-urls http://127.0.0.1:{own} --initial-advertise-peer-urls http://127.0.0.1:{peer}'''
 ports = ["{client}:auto", "{peer}:{own}"]
+stop_signal = "SIGKILL"  # or each member tries for 10 s to hand over to the others
 deploy.placement.constraints = ["node.hostname == n{number}"]
 """
 REDIS = """
