@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterable
 
 from swarmtui.objects.jobs import run_of, wanted_now
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.specs import ReplicatedMode
-from swarmtui.objects.states import NodeState, TaskState
+from swarmtui.objects.specs import ReplicatedJobMode, ReplicatedMode
+from swarmtui.objects.states import NodeState, RestartCondition, TaskState
 
 LOST = "lost"  # it ran, or was about to, on a node that is down
 STOPPING = "stopping"  # it is not wanted any more, and has not ended
@@ -37,6 +37,37 @@ def replica_counts(service: Service, own: Iterable[Task], down: Collection[str] 
     if isinstance(service.mode, ReplicatedMode):
         return running, service.mode.replicas
     return running, sum(not task.status.state.is_terminal for task in wanted_tasks)
+
+
+def listed_counts(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> tuple[int, int]:
+    """As Docker lists them: a replicated job wants as many tasks as may run at once, also when it has finished."""
+    running, wanted = replica_counts(service, own, down)
+    if isinstance(service.mode, ReplicatedJobMode) and not service.schedule and not service.stopped:
+        return running, service.mode.max_concurrent or service.mode.replicas
+    return running, wanted
+
+
+def without_removed_slots(service: Service, own: Iterable[Task]) -> list[Task]:
+    """Docker keeps the ended tasks of a slot after a scale down has removed it, and nothing marks them.
+
+    So the slots without a wanted task count only as far as the replicas leave room for them."""
+    own = list(own)
+    if not isinstance(service.mode, ReplicatedMode) or service.stopped:
+        return own
+    slots = {task.slot for task in own if task.desired_state <= TaskState.RUNNING}
+    newest = {task.slot: task for task in sorted(own, key=lambda task: task.spec_version) if task.slot not in slots}
+    ended = [task for task in newest.values() if task.desired_state is TaskState.SHUTDOWN]
+    ended.sort(key=lambda task: (may_be_final(task, service), task.spec_version), reverse=True)
+    slots.update(task.slot for task in ended[: max(0, service.mode.replicas - len(slots))])
+    return [task for task in own if task.slot in slots or not task.status.state.is_terminal]
+
+
+def may_be_final(task: Task, service: Service) -> bool:
+    """Whether the restart policy may leave this ended task as the last one of its slot."""
+    policy = service.spec.task_template.restart_policy
+    if policy.condition is RestartCondition.NONE or policy.max_attempts:
+        return True
+    return policy.condition is RestartCondition.ON_FAILURE and task.status.state is TaskState.COMPLETE
 
 
 def completed_count(own: Iterable[Task]) -> int:

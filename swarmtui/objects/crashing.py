@@ -13,6 +13,7 @@ from collections.abc import Iterable
 
 import attrs
 
+from swarmtui.objects.counting import without_removed_slots
 from swarmtui.objects.jobs import run_of
 from swarmtui.objects.matching import is_clean, is_revived
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NOT_STARTED, Service, Task, TaskStatus
@@ -95,7 +96,8 @@ def ends_of(service: Service, tasks: Iterable[Task]) -> list[End]:
         run = run_of(service, tasks)
         looping = {task.name for task in run.active if task.restarts >= ENDS_MIN}
         tasks = [task for task in tasks if task.name in looping]
-    own = (task for task in tasks if task.service_id == service.id and is_clean(task, service))
+    tasks = without_removed_slots(service, (task for task in tasks if task.service_id == service.id))
+    own = (task for task in tasks if is_clean(task, service))
     own = (task for task in own if not is_revived(task, service) and not _predates_update(task, service))
     return [end for end in map(end_of, own) if end is not None]
 

@@ -47,7 +47,7 @@ def test_the_next_leader_finishes_the_run_and_keeps_the_schedule(cluster: RealCl
     (cluster.directory / "go").touch()
     wait_for("the end of the run", lambda: job_status(cluster, "batch").ended_at)
     assert lines(cluster, "begun") == ["1", "2", "3", "4", "5"]
-    assert replicas(cluster)["batch"] == "0/0 (5/5 completed)"
+    assert replicas(cluster)["batch"] == "0/2 (5/5 completed)"
     wait_for("a run under the next leader", lambda: job_status(cluster, "tick").iteration > runs)
 
 
@@ -61,7 +61,7 @@ def test_a_job_that_up_has_left_out_runs_at_the_next_up_and_a_scheduled_one_at_i
     assert lines(cluster, "begun") == ["1", "2"]
     cluster.run("down")
     cluster.run("up", "-d", "batch")
-    wait_for("the end of the run", lambda: replicas(cluster)["batch"] == "0/0 (5/5 completed)")
+    wait_for("the end of the run", lambda: replicas(cluster)["batch"] == "0/2 (5/5 completed)")
     cluster.run("up", "-d")
     assert replicas(cluster)["tick"] != "stopped"
     assert lines(cluster, "ticks") == []

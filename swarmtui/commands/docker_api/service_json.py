@@ -9,7 +9,7 @@ from swarmtui.commands.docker_api.messages import Json
 from swarmtui.commands.docker_api.networks import networks_of
 from swarmtui.commands.docker_api.reads import versioned
 from swarmtui.commands.query.inspect_json import engine_time, service_spec_to_engine, task_spec_to_engine
-from swarmtui.objects.counting import replica_counts
+from swarmtui.objects.counting import listed_counts
 from swarmtui.objects.jobs import is_run_ordered, run_of, status_of
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS
@@ -44,7 +44,7 @@ def why_idle(service: Service) -> str:
 
 
 def counts_json(service: Service, tasks: Sequence[Task], down: Collection[str]) -> Json:
-    running, desired = replica_counts(service, tasks, down)
+    running, desired = listed_counts(service, tasks, down)
     completed = run_of(service, tasks).completed if service.is_job else 0
     return {"RunningTasks": running, "DesiredTasks": desired, "CompletedTasks": completed}
 

@@ -86,7 +86,8 @@ def _count(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Count:
     activity = [task.state for task in live if not task.is_unplaceable and not task.state == task.desired == "running"]
     activity += ["stopping" for task in tasks if task.state == "running" and not task.is_live]
     obstacles = [task.error for task in current if task.is_unplaceable]
-    given_up = [task for task in ended if task.desired == "shutdown" and task not in completed]
+    is_short = len({task.slot for task in (*live, *completed)}) < wanted  # or else the other slots have been removed
+    given_up = [task for task in ended if is_short and task.desired == "shutdown" and task not in completed]
     obstacles += [f"not restarted after: {task.error or 'exit code 0'}" for task in given_up]
     has_old_tasks = any(task.state == "running" and not task.is_current for task in tasks)
     has_no_node = mode.startswith("Global") and not wanted

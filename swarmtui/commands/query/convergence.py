@@ -11,7 +11,7 @@ import attrs
 
 from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.constraints import satisfies
-from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.counting import down_nodes, may_be_final, without_removed_slots
 from swarmtui.objects.crashing import where_to_look
 from swarmtui.objects.jobs import run_of
 from swarmtui.objects.matching import is_clean, is_revived
@@ -82,6 +82,7 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
     down = down_nodes(nodes)
     by_id = {node.id: node for node in nodes}
     own = [_with_loss(task, by_id.get(task.node_id)) for task in tasks if task.service_id == service.id]
+    own = without_removed_slots(service, own)
     own = [task for task in own if task.node_id not in down or _is_over(task, service, by_id.get(task.node_id))]
     by_slot: dict[str, list[Task]] = {}
     for task in own:
@@ -98,7 +99,7 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
         if not wanted_here:
             newest = max(by_slot[name], key=lambda task: task.spec_version)  # the log's order, not a clock's
             is_over = _is_over(newest, service, by_id.get(newest.node_id))
-            if is_over and is_revived(newest, service):
+            if is_over and _gets_successor(newest, service):
                 progress.append(SlotProgress(name, SlotMark.WAITING, "new"))
             elif is_over:
                 ended.append(newest)
@@ -179,6 +180,11 @@ def _is_over(task: Task, service: Service, node: Node | None) -> bool:
     """It ended, and stays in its slot as the last one until an update replaces it: the managers restart no other there."""
     stays = task.status.state.is_terminal and task.desired_state is TaskState.SHUTDOWN
     return stays and is_clean(task, service, node) and bool(task.slot or _takes_global_task(node, service))
+
+
+def _gets_successor(task: Task, service: Service) -> bool:
+    """Its service was told to start again, or was scaled up into a slot whose old tasks Docker had kept."""
+    return is_revived(task, service) or (0 < task.version < service.version and not may_be_final(task, service))
 
 
 def _takes_global_task(node: Node | None, service: Service) -> bool:

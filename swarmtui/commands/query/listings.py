@@ -16,7 +16,7 @@ from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.container_state import container_state
 from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports
-from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
+from swarmtui.objects.counting import completed_count, down_nodes, listed_counts, without_removed_slots
 from swarmtui.objects.jobs import job_words, run_of
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec, replicas_of
@@ -128,12 +128,12 @@ def service_listing(services: Iterable[Service], tasks: Sequence[Task], nodes: I
 def replicas_words(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> str:
     """`3/5`, `3/5 (max 2 per node)`, `0/5 (stopped)`, `0/1 (1/1 completed)`."""
     own = list(own)
-    running, wanted = replica_counts(service, own, down)
+    running, wanted = listed_counts(service, own, down)
     if service.stopped:
         return f"{running}/{replicas_of(service.mode) or 0} (stopped)"
     if service.is_job:
         return f"{running}/{wanted} ({job_words(service, run_of(service, own))})"
-    if completed := completed_count(own):
+    if completed := completed_count(without_removed_slots(service, own)):
         return f"{running}/{wanted} ({completed}/{max(wanted, completed)} completed)"
     most = service.spec.task_template.placement.max_replicas
     return f"{running}/{wanted}" + (f" (max {most} per node)" if most else "")

@@ -257,3 +257,26 @@ def test_a_task_that_is_still_starting_must_stop_before_a_scale_down_is_over():
         task(3, TaskState.STARTING, desired=TaskState.REMOVE),
     ]
     assert not convergence_of(WEB, tasks, NODES).is_reached
+
+
+def crashed(slot: int, **changes) -> Task:
+    status = TaskStatus(TaskState.FAILED, timestamp=100.0, error=f"slot {slot}")
+    return task(slot, TaskState.FAILED, desired=TaskState.SHUTDOWN, status=status, **changes)
+
+
+def test_failed_tasks_of_removed_slots_are_no_trouble():
+    tasks = [task(1, TaskState.RUNNING), task(2, TaskState.RUNNING), crashed(3), crashed(4), crashed(5)]
+    standing = convergence_of(WEB, tasks, NODES)
+    assert (standing.is_reached, len(standing.slots), trouble_of(WEB, tasks, standing, 101.0)) == (True, 2, None)
+
+
+def test_a_removed_slot_has_not_failed_before_a_scale_up_fills_it():
+    standing = convergence_of(attrs.evolve(WEB, version=8), [task(1, TaskState.RUNNING), crashed(2, version=7)], NODES)
+    assert (standing.is_settled, standing.failures) == (False, ())
+
+
+def test_no_more_slots_are_given_up_than_are_missing():
+    template = attrs.evolve(TEMPLATE, restart_policy=RestartPolicy(max_attempts=1))
+    service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, task_template=template))
+    ended = [crashed(slot, spec=template, spec_version=created) for slot, created in ((2, 9), (3, 5))]
+    assert convergence_of(service, [task(1, TaskState.RUNNING, spec=template), *ended], NODES).failures == ("slot 2",)
