@@ -56,6 +56,9 @@ EXCEPTIONS = {
 """For `stacks/exceptions`: each value that a deploy must name, as `SERVICE: KEY`, and the stored field that differs for it."""
 
 
+WITH_OWN_TEST = {Reason.LINKED_FILE, Reason.KEPT, Reason.DIGEST, Reason.WIDER_ACCESS}
+
+
 class Stack:
     """A copy of one directory of `stacks/`, reached through a symbolic link, as the stack `app`."""
 
@@ -170,7 +173,7 @@ def test_the_specs_are_dockers_after_a_takeover_and_after_a_first_deploy(stack, 
 
 
 def test_each_exception_changes_only_the_values_that_the_diff_names(stack):
-    assert {*Reason} - {*EXCEPTIONS} == {Reason.KEPT, Reason.DIGEST, Reason.WIDER_ACCESS}  # each has a test below
+    assert {*Reason} - {*EXCEPTIONS} == WITH_OWN_TEST
     stack.use("exceptions")
     dockers = stack.deploy_with_docker()
     stack.remove()
@@ -195,6 +198,14 @@ def test_keys_that_the_tests_engine_cannot_store_are_read_as_docker_reads_them(s
     command = [sys.executable, "-m", "swarmtui", "stack", "config", "-c", path]
     exported = subprocess.run(command, capture_output=True, check=True).stdout
     assert_same(read_by_docker(path.read_bytes()), read_by_docker(exported))
+
+
+def test_the_diff_says_where_the_paths_of_a_linked_file_start(stack):
+    stack.use("merged")
+    link = stack.directory / "link.yml"
+    link.symlink_to("release/stack.yml")
+    said = stack.shell(f"stack deploy --dry-run --resolve-image=never -c {link} app").out
+    assert f"directory is {stack.directory}/release instead of Docker's {stack.directory}: {Reason.LINKED_FILE}" in said
 
 
 def newest_schema():

@@ -34,6 +34,7 @@ from swarmtui.objects.project_paths import from_directory
 from swarmtui.objects.stacks import STACK_LABEL, in_stack, prefix_of
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile
 from swarmtui.project.compose.secrets import in_namespace
+from swarmtui.project.export.conversions import Conversion, Reason
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, swarm_file
 from swarmtui.project.export.translation import Shell
 
@@ -128,6 +129,8 @@ def show_for_docker(context: Context, arguments: Arguments) -> None:
 def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> Translated:
     paths, choice = _chosen(context, arguments, context.place.project.paths)
     directory, texts = paths[0].parent, project_texts(paths, choice, context.place.start, context.place.environment)
+    typed = _dockers_directory(context, arguments)
+    is_same = Path(os.path.realpath(typed)) == directory
     try:
         made = swarm_file(
             texts.files,
@@ -136,10 +139,13 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
             directory=str(directory),
             profiles=texts.profiles,
             to_deploy=to_deploy,
-            shell=Shell(context.place.environment, _as_typed(directory, arguments, context.place.environment)),
+            shell=Shell(context.place.environment, typed if is_same else str(directory)),
         )
     except InvalidClusterFile as error:
         raise texts.refusal(error) from None
+    if not is_same and any(os.path.islink(context.place.start / name) for name in arguments.texts("compose_file")[:1]):
+        moved = Conversion("", "directory", Reason.LINKED_FILE, typed, str(directory))
+        made = attrs.evolve(made, conversions=(moved, *made.conversions))
     variables = texts.surroundings.environment
     asked = [*(arguments.texts("compose_file") or context.place.project.files), variables.get(COMPOSE_FILE, "")]
     notes = (*_unasked_overrides(paths, asked), *texts.notes, *made.notes)
@@ -147,11 +153,12 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     return Translated(attrs.evolve(made, notes=notes), tuple(dict.fromkeys([*paths, *texts.read, *values])), variables)
 
 
-def _as_typed(directory: Path, arguments: Arguments, environment: Mapping[str, str]) -> str:
-    """Returns the project's directory with the symbolic links that led to it, which Docker keeps in a bind mount."""
+def _dockers_directory(context: Context, arguments: Arguments) -> str:
+    """Returns the directory of the first file as it was typed. Docker keeps its symbolic links in a bind mount."""
+    start, linked = context.place.start, context.place.environment.get("PWD", "")
+    is_current = os.path.isabs(linked) and os.path.realpath(linked) == os.path.realpath(start)
     first = next(iter(arguments.texts("compose_file")), "")
-    typed = os.path.normpath(os.path.join(environment.get("PWD", ""), os.path.dirname(first)))
-    return typed if os.path.isabs(typed) and Path(os.path.realpath(typed)) == directory else str(directory)
+    return os.path.normpath(os.path.join(linked if is_current else start, os.path.dirname(first)))
 
 
 def _unasked_overrides(paths: Sequence[Path], asked: Sequence[str]) -> Iterator[str]:

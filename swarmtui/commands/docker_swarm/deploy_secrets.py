@@ -26,6 +26,7 @@ from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import Refused
 from swarmtui.objects.secret_references import BYTES_MAX, CONFIG, KINDS
 from swarmtui.objects.stacks import STACK_LABEL
+from swarmtui.parsing.tables import as_pairs
 from swarmtui.project.compose.secrets import ValueSource
 
 DIGEST_LABEL = "swarmtui.digest"
@@ -96,7 +97,10 @@ def plan_values(plan: Plan, sources: Sequence[ValueSource], cluster_id: str, *, 
         declared = plan.tables[f"{source.kind}s"]
         base = source.name if source.is_named else plan.name_of(source.key)
         with noting(plan.errors):
-            labels, driver = {**source.labels, STACK_LABEL: plan.stack}, declared[source.key].get("template_driver", "")
+            labels, driver = (
+                {**as_pairs(declared[source.key].get("labels", {})), STACK_LABEL: plan.stack},
+                declared[source.key].get("template_driver", ""),
+            )
             wanted = _Wanted(source.kind, base, _read(source), labels, driver, cluster_id)
             if stored := next(filter(wanted.may_equal, _versions(plan, wanted)), None):
                 name = stored["Spec"]["Name"]

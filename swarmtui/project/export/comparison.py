@@ -53,12 +53,13 @@ def with_dockers_merge(tables: dict[str, Any], root: Written, how: Translation) 
                 )
                 how.conversions.extend(Conversion(name, key, Reason.MERGE) for key in changed_keys(dockers, ours))
                 services[name] = in_dockers_order(dockers, ours)
-    for kind in DECLARED:
+    for kind, shape in DECLARED.items():
         for name in tables.get(kind, ()):
             if len(parts := _definitions(documents, kind, name)) > 1:  # Docker takes the last one as it is
-                dockers, ours = (one.plain() or {} for one in (parts[-1], root.table()[kind].table()[name]))
-                keys = changed_keys(dockers, ours)
-                how.conversions.extend(Conversion("", f"{kind}.{name}.{key}", Reason.MERGE) for key in keys)
+                both = (supported(one, shape, "", scratch) for one in (parts[-1], root.table()[kind].table()[name]))
+                with suppress(InvalidClusterFile):
+                    keys = changed_keys(*both)
+                    how.conversions.extend(Conversion("", f"{kind}.{name}.{key}", Reason.MERGE) for key in keys)
     return tables | {"services": services}
 
 

@@ -14,6 +14,7 @@ class Reason(enum.StrEnum):
     ENV_FILE = "env files follow Compose's rules for quotes, # and $"
     VARIABLES = "variables follow Compose's rules, and also come from .env"
     MERGE = "several files are merged by Compose's rules"
+    LINKED_FILE = "a symbolic link to a file stands for its target"
     RESTART = "a service that must not restart is not restarted"
     TMPFS = "Docker ignores the key, so it becomes a mount"
     BOUND_PORT = "Docker would publish the port on every address"

@@ -9,8 +9,7 @@ from contextlib import suppress
 from datetime import datetime
 from decimal import Decimal
 
-from swarmtui.parsing.tables import DIGITS_MAX
-
+_INTEGER_LENGTH_MAX = len(bin(-(2**64)))
 _INTEGERS = {2: r"0b[01]+", 8: r"0o?[0-7]+", 16: r"0x[0-9a-fA-F]+", 10: r"0|[1-9][0-9]*"}
 _TIME = re.compile(r"(\d{4}-\d\d-\d\d)(?:[Tt](?=.*[Z+-])| (?!.*[Z+-])|$)([\d:]{8})?(\.\d{1,9})?(Z|[+-]\d\d:\d\d)?")
 _PLAIN_EXPONENTS = range(-4, 6)
@@ -24,21 +23,23 @@ _TOKEN = re.compile(rf"[ \t\r\n]+|#[^\n]*|((?:{_WORD_PART})++)|(.)", re.DOTALL)
 class Unquoted(str):
     """A number or date of a YAML file as it was written, such as `1.10`. Docker parses it, and prints it again for a text."""
 
-    def integer(self) -> int | None:
+    def number(self) -> int | float | None:
+        """None for a date, and for what is too large for a number."""
         digits = self.replace("_", "")
         for base, pattern in _INTEGERS.items():
-            if len(digits) <= 2 * DIGITS_MAX and re.fullmatch(rf"[-+]?(?:{pattern})", digits):
-                return number if -(2**63) <= (number := int(digits, base)) < 2**64 else None
+            is_integer = len(digits) <= _INTEGER_LENGTH_MAX and re.fullmatch(rf"[-+]?(?:{pattern})", digits)
+            if is_integer and -(2**63) <= int(digits, base) < 2**64:
+                return int(digits, base)
+        with suppress(ValueError):
+            return float(digits) if math.isfinite(float(digits)) else None
         return None
 
     def reprinted(self) -> str:
-        if (number := self.integer()) is not None:
-            return str(number)
+        if (number := self.number()) is not None:
+            return str(number) if isinstance(number, int) else _float_text(number)
         with suppress(ValueError):
             if time := _TIME.fullmatch(self):
                 return _time_text(*time.groups(""))
-            if math.isfinite(fraction := float(self.replace("_", ""))):
-                return _float_text(fraction)
         return str(self)
 
 

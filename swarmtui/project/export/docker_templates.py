@@ -10,7 +10,7 @@ import re
 
 from swarmtui.objects.templates import TEMPLATE_FIELDS
 
-_LITERAL = r""""(?:\\.|[^"\\\n])*"|`[^`]*`|'(?:\\.|[^'\\\n])+'|/\*.*?\*/"""
+_LITERAL = r""""(?:\\.|[^"\\\n])*"|`[^`]*`|'(?:\\.|[^'\\\n])+'|/\*(?:(?!/\*).)*?\*/"""
 _ACTION = re.compile(rf"\{{\{{(?:-\s)?((?:{_LITERAL}|[^\"'`{{}}])*+)\}}\}}", re.DOTALL)
 _WORD = re.compile(r":=|[()|,=]|[^\s()|,=:]+|:")
 _OPERAND = re.compile(r":=|[()|,=]|-|\"\"|[-+]?\d+(?:\.\d+)?|true|false|nil|\$\w*")
@@ -43,7 +43,7 @@ def is_docker_template(text: str) -> bool:
 
 
 def has_field(text: str) -> bool:
-    return bool(re.search(r"\{\{.*\.(Service|Node|Task)\b", text, re.DOTALL))
+    return bool(re.search(r"\.(Service|Node|Task)\b", text))
 
 
 def _is_known(word: str, is_nested: bool) -> bool:

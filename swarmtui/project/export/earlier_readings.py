@@ -38,7 +38,9 @@ def keep_earlier_readings(
     for reading in readings:
         kind, name, *rest = reading.path
         service = str(name) if kind == "services" else ""
-        specs = [spec for key, spec in deployed.items() if service in ("", key)]
+        # A new service must get the same password as the database that it connects to.
+        is_shared = not service or (service not in deployed and rest[0] == "environment" and reading.value is not None)
+        specs = [spec for key, spec in deployed.items() if is_shared or key == service]
         if not any(_has(spec, reading) for spec in specs):
             continue
         _put(tables, reading)

@@ -52,8 +52,9 @@ def _from_files(name: str, table: Table, own: Written, how: Translation) -> dict
         if key in how.secret_variables:
             how.notes.append(f"{name}: {key} from env_file is left out: it contains a secret")
             del variables[key]
-        elif key not in own.table() and key not in how.surroundings.for_all and dockers.get(key) != value:
-            how.conversions.append(Conversion(name, f"environment.{key}", Reason.ENV_FILE))
+        elif key not in own.table() and dockers.get(key) != value:
+            reason = Reason.VARIABLES if how.surroundings.for_all.get(key) == value else Reason.ENV_FILE
+            how.conversions.append(Conversion(name, f"environment.{key}", reason))
     return variables
 
 

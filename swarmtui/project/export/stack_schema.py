@@ -33,8 +33,13 @@ MEANT_WHEN_EMPTY = (
 """Keys that give another spec when they are empty than when they are missing."""
 
 
+def _number(value: Any) -> Any:
+    number = value.number() if isinstance(value, Unquoted) else None
+    return value if number is None else number
+
+
 def integer(value: Any) -> int:
-    return as_integer(value.reprinted() if isinstance(value, Unquoted) else value, -(2**63), 2**63 - 1)
+    return as_integer(_number(value), -(2**63), 2**63 - 1)
 
 
 def flag(value: Any) -> bool:
@@ -49,7 +54,7 @@ def duration(value: Any) -> str:
 
 
 def size(value: Any) -> str:
-    mebibytes, rest = divmod(count := parse_size_bytes(value), 2**20)
+    mebibytes, rest = divmod(count := parse_size_bytes(_number(value)), 2**20)
     return str(count) if rest else f"{mebibytes}M"
 
 
@@ -132,7 +137,7 @@ _MOUNT = {
     "read_only": flag,
     "bind": {"propagation": text},
     "volume": {"nocopy": flag, "subpath": text},
-    "tmpfs": {"size": lambda value: integer(value) if isinstance(value, Unquoted) else parse_size_bytes(value)},
+    "tmpfs": {"size": lambda value: parse_size_bytes(_number(value))},
 }
 SERVICE: dict[str, Any] = {
     **dict.fromkeys(("image", "hostname", "isolation", "stop_signal", "user", "working_dir"), text),

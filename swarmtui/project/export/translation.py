@@ -36,7 +36,7 @@ class ComparingReader(ProjectReader):
 
     def filled_text(self, one: Written, key: str, environment: Mapping[str, str]) -> Written:
         filled = super().filled_text(one, key, environment)
-        if isinstance(one.value, str) and "$" in one.value and is_yaml(one.source.name):
+        if filled is not one and "$" in one.value and is_yaml(one.source.name):
             is_octal_mode = key.endswith(".mode") and filled.value.startswith("0")  # Docker reads it as decimal
             if is_octal_mode or filled.value != fill_variables(one.value, self.shell):
                 is_entry = key.endswith(".environment")

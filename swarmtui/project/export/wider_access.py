@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
@@ -15,11 +16,14 @@ Rules = Mapping[str, Callable[[Any], bool]]
 
 UNSUPPORTED = f"is not supported by Docker Swarm, and {Reason.WIDER_ACCESS}"
 
+_OPEN_MODES = (0o1777, 0o777)
 _LOOSER_OPTIONS = ("unconfined", "disable", "false")
 _IGNORED: Rules = {
     "network_mode": lambda mode: str(mode).startswith(("none", "service:", "container:")),
     "security_opt": lambda option: not str(option).endswith(_LOOSER_OPTIONS),
     "userns_mode": lambda mode: mode not in ("", "host"),
+    "tmpfs": lambda mount: any(map(_is_private, re.findall(r"[:,]mode=(\w+)", str(mount)))),
+    "volumes": lambda mount: isinstance(mount, dict) and _has_private_tmpfs(mount),
 }
 _OF_SERVICE: Rules = dict.fromkeys(("runtime", "oci_runtime"), lambda name: name not in ("", "runc", "crun", "nvidia"))
 _OF_MOUNT: Rules = {
@@ -36,8 +40,18 @@ _OF_BRIDGE: Rules = {
 
 
 def ignored_restrictions(service: Written) -> list[str]:
-    """Returns the keys that `docker stack deploy` accepts and ignores, so that a service may already run without them."""
-    return list(dict.fromkeys(key for key, _ in _restrictions(service, _IGNORED)))
+    """Returns the restrictions that a service may already run without, because earlier deploys have ignored them."""
+    keys = (key for key, _ in _restrictions(service, _IGNORED))
+    return list(dict.fromkeys("the mode of a tmpfs" if key in ("tmpfs", "volumes") else key for key in keys))
+
+
+def _has_private_tmpfs(mount: Mapping[str, Any]) -> bool:
+    options = mount.get("tmpfs")
+    return isinstance(options, dict) and _is_private(options.get("mode", _OPEN_MODES[0]))
+
+
+def _is_private(mode: object) -> bool:
+    return not str(mode).endswith("777") and mode not in _OPEN_MODES
 
 
 def service_refusals(service: Written, path: str) -> Iterator[InvalidClusterFile]:

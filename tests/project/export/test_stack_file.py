@@ -124,6 +124,27 @@ def test_a_bare_port_keeps_its_own_number_only_if_the_service_has_just_that(publ
     assert made.tables["services"]["web"]["ports"] == ports
 
 
+def test_a_new_service_gets_the_password_that_the_stack_already_has():
+    made = to_deploy("environment: {PASSWORD: 0123, UNSET: }")
+    database = {"TaskTemplate": {"ContainerSpec": {"Env": ["PASSWORD=0123"]}}}
+    keep_earlier_readings(made.tables, made.earlier_readings, {"db": database})
+    assert made.tables["services"]["web"]["environment"] == {"PASSWORD": "0123", "UNSET": None}
+
+
+@pytest.mark.parametrize(
+    ("keys", "count"),
+    [
+        ("tmpfs: ['/a:size=1m,mode=700']", 1),
+        ("volumes: [{type: tmpfs, target: /a, tmpfs: {mode: 0700}}]", 1),
+        ("tmpfs: '/a:mode=1777', volumes: [{type: tmpfs, target: /b, tmpfs: {mode: 1023}}]", 0),
+        ("network_mode: 'service:vpn', userns_mode: auto, security_opt: [apparmor=strict]", 3),
+        ("network_mode: host, userns_mode: host, security_opt: ['label:disable']", 0),
+    ],
+)
+def test_only_a_value_that_restricts_counts_as_a_restriction(keys, count):
+    assert len(to_deploy(keys).ignored_restrictions) == count
+
+
 def test_a_deploy_warns_of_what_docker_rewrites_without_showing_it():
     made = to_deploy("environment: {PIN: 0123}, command: 'serve #hunter2'")
     assert made.tables["services"]["web"] == {"image": "box", "command": ["serve"], "environment": {"PIN": "83"}}

@@ -116,7 +116,7 @@ volumes:
   remote: {name: own_name, driver: local, driver_opts: {type: nfs, o: "addr=10.0.0.3", device: ":/export"}, labels: [backup=daily]}
 secrets:
   token: {file: value.txt}
-  named: {file: ./value.txt, name: own_name, labels: {owner: shop}, template_driver: golang}
+  named: {file: ./value.txt, name: own_name, labels: {owner: shop, version: 1.10, empty: }, template_driver: golang}
   shared: {external: true}
   old: {external: {name: older}}
 configs:
