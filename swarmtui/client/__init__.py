@@ -9,6 +9,7 @@ Each part builds on the ones above it:
     connections       the nodes (roster), a connection to each (links), the leader and unresponsive managers (suspects)
     hedged_requests   queries several managers and uses the first acceptable response
     status, quorum    query all nodes and determine the leader and the fault tolerance
+    targets           what a word such as leader, web or web.2 means
     writes            retries a write until its outcome is known, using sessions, leader_finder and write_watchdog
     replicated_state  reads, writes and watches records through any manager
     lookups           reads keys, confirmed by quorum_reads and batched by coalescing

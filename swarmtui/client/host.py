@@ -91,11 +91,10 @@ class HostClient:
         with the same `order` as one incident."""
         if self._are_nodes([node]):
             return await self._order(PowerNode(node, action, for_s, order))
-        names = await self.read_names()
+        names = await self._names()
         try:
             target = resolve(node, names)
         except NoSuchTarget as error:
-            self._info()  # raises NoHost if that is why
             raise Refused("host", str(error)) from None
         if isinstance(target, NodeTarget):
             return await self._order(PowerNode(target.name, action, for_s, order))
@@ -139,7 +138,11 @@ class HostClient:
     async def _sides(self, sides: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
         if self._are_nodes([word for side in sides for word in side]):
             return tuple(tuple(End(EndKind.NODE, word) for word in side) for side in sides)
-        return resolve_sides(sides, await self.read_names())
+        return resolve_sides(sides, await self._names())
+
+    async def _names(self) -> Names:
+        self._info()  # raises NoHost, which says more than that no service is known
+        return await self.read_names()
 
     def _are_nodes(self, words: Sequence[str]) -> bool:
         """Names of nodes need no lookup, which takes a second while some nodes are silent."""
@@ -193,7 +196,7 @@ class HostClient:
         words = as_names("nodes", nodes)
         if self._are_nodes(words):
             return await self._order(Heal(words))
-        names = await self.read_names()
+        names = await self._names()
         ends = [resolve_end(word, names) for word in words]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
         return await self._order(Heal(tuple(end.name for end in ends if end.kind is EndKind.NODE), services))

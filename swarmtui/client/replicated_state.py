@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Awaitable, Coroutine
+from contextlib import suppress
 from typing import Any
 
 from swarmtui.client.connections import Connections
@@ -115,6 +116,9 @@ class ReplicatedState:
     async def names(self) -> Names:
         """What `targets.resolve` needs. While no manager answers, only the nodes are known."""
         status, records, _ = await self.status_with_sources()
+        if records is None and status.quorum.reachable:  # `status` has little patience with a busy manager
+            with suppress(NoLeader, NoQuorum, NotReached):
+                records = await self.records("node", "service", "task")
         found = () if records is None else records.records
         services = tuple(record for record in found if isinstance(record, Service))
         nodes = tuple(record for record in found if isinstance(record, Node))

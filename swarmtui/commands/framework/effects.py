@@ -12,8 +12,7 @@ from typing import TYPE_CHECKING
 
 import attrs
 
-from swarmtui.client.targets import LIVE_MANAGER_STATES as LIVE_MANAGER_STATES
-from swarmtui.client.targets import Names
+from swarmtui.client.targets import LIVE_MANAGER_STATES, Names
 from swarmtui.commands.framework.quorum import Health, quorum_of
 from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.membership import majority

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
+from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.docker_text import ago, port_words, short_id
-from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.container_state import container_state
 from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports

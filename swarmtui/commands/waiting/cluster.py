@@ -19,9 +19,9 @@ import trio
 
 from swarmtui.client.silent_tasks import LISTEN_PATIENCE_S, silent_tasks
 from swarmtui.client.status import ClusterStatus, NodeStatus
+from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.commands.framework.effects import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.errors import TryLater, exit_code_of
 from swarmtui.commands.framework.output import Note, ProgressLine
 from swarmtui.commands.framework.slot_progress import SlotMark
