@@ -74,6 +74,8 @@ def _narrow_raft(needs: Needs, area: Region) -> Regions:
         story = max(0, min(spare, STORY_ROWS if spare > 2 * STORY_ROWS else STORY_ROWS_MIN))
         return stacked(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
     writes = 5 if spare >= 2 * STORY_ROWS + 1 else int(spare > STORY_ROWS)
+    if needs.height + 2 < TALL and nodes == needs.nodes[-1] and spare - writes > max(STORY_ROWS - 1, needs.notice):
+        nodes, spare = nodes + 1, spare - 1  # a margin below the header, which tall screens have anyway
     if spare - writes >= 2 * STORY_ROWS + needs.managers:
         pane += needs.managers - 1
     return stacked(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]

@@ -229,7 +229,7 @@ class ClusterScreen(Screen[None]):
     def _needs(self, view: View) -> Needs:
         picture, screen = view.picture, self.app.size
         width, height = self._body.size if self._body.size else (screen.width, screen.height - 2)
-        is_raft = self.pane_layout is Layout.RAFT
+        has_notice = self.pane_layout is not Layout.RAFT or picture.has_warnings
         return Needs(
             layout=self.pane_layout,
             width=width,
@@ -244,7 +244,7 @@ class ClusterScreen(Screen[None]):
             lists_entries=self.log_grid.shows_list,
             services=None if self.hides_services else len(picture.services),
             programs_width=programs_width(picture, width),
-            notice=0 if is_raft else self.story.notice_height(view, width),
+            notice=self.story.notice_height(view, width) if has_notice else 0,
         )
 
     def pick(self, number: int, *, focus: bool = True) -> None:

@@ -29,7 +29,7 @@ LEGEND = (
     "  ╔═╗ ▲ candidate asks for votes; a △ pre-vote asks whether it would win",
     "      ◆ LEADER?   claims to lead, but has no quorum or a stale term",
     "  ╭╌╮ ✗ KILLED  ■ STOPPED  ‖ PAUSED  ? silent (may still be running)",
-    "  ╳   a partition     web×2  two tasks     may run: its node is cut off",
+    "  ╳   a partition     web×2  two tasks     last seen: may still run",
     "",
     "REPLICATED LOG: a row per manager, a box per entry, a colour per term",
     "  [3] committed, from term 3     (3) stored, not yet known committed",

@@ -104,7 +104,7 @@ def story_on_screen(app: ConsoleApp) -> Story | None:
     screen = screen_text(app)
     head = re.search(r" agree +\S (.+?)  +.*?(\d) of 3 managers", screen)
     leader = re.search(r"(n\d) leads term (\d+) · ", screen)
-    halted = re.findall(r"(?m)^│ \S (n\d) .{,70}?  (killed|paused|stopped)  ", screen)
+    halted = re.findall(r"(?m)^┃?│ \S (n\d) .{,70}?  (killed|paused|stopped)  ", screen)
     rows = re.findall(r"│[│┃].(\S) ([a-z]+) +(\d+/\d+) (.*)", screen)
     return head and Story(
         head[1],

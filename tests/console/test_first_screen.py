@@ -26,7 +26,7 @@ from swarmtui.wire.host_calls import FaultReport, Power
 from tests.console.fake_cluster import FakeCluster
 from tests.console.fake_nodes import fake_manifest
 from tests.console.raft_rules import forbidden_statements, frame_of
-from tests.console.scenes import go_on
+from tests.console.scenes import go_on, troubled
 from tests.console.test_keys import asked, settle, shown
 
 
@@ -55,7 +55,8 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
         lines = await after(app, cluster, pilot)
         assert "n1 leads term 7 · writes work · 5 of 5 managers up" in lines[0]
         assert lines[3].count("follower") == 4
-        assert lines[5].count("agent, web") == 5
+        assert not lines[1].strip()
+        assert (lines[5].count("runs agent,"), lines[6].count("web")) == (5, 5)
         assert sum("[7] [7] [7]" in line for line in lines) == 5
         assert "press K to kill the leader" in shown(app)
         assert [ink for _, ink in app.cluster.key_bar._lines[0]].count("key") == 8
@@ -65,7 +66,7 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
         assert "╳ 96 ms gap" in shown(app)
         assert "◐ DEGRADED" in lines[0]
         assert "won 4 votes" in shown(app)
-        assert lines[7].count("voted") == 3
+        assert lines[8].count("voted") == 3
         assert lines[-1].split()[:5] == ["H", "heal", "all", "R", "start"]
 
     ui(scene)
@@ -107,6 +108,16 @@ def test_panes_that_a_wider_window_reveals_are_current(ui) -> None:
         assert re.search(r"web +5/9", shown(app))
 
     ui(scene, size=(160, 48))
+
+
+def test_a_service_in_trouble_is_told_beside_a_fault_at_80x24(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await troubled(app, cluster, pilot)
+        await after(app, cluster, pilot)
+        assert "n5 paused → " in shown(app)
+        assert "✗ web: no node fits" in shown(app)
+
+    ui(scene)
 
 
 def test_earlier_faults_stay_in_the_timeline_of_a_large_screen(ui) -> None:
@@ -206,9 +217,17 @@ def test_tasks_that_may_run_or_are_lost_are_named_so(observed) -> None:
         cluster.order("kill", name)
     picture = observed.picture()
     words = {node.name: " ".join(text for text, _ in task_words(node, picture)) for node in picture.nodes}
-    assert words["n2"].startswith("may run agent, web")
+    assert words["n2"].startswith("last seen agent, web")
     assert words["n1"].startswith("lost agent, web")
     assert words["n5"].startswith("agent, web")
+
+
+def test_a_task_that_does_not_run_yet_is_not_said_to_run(observed) -> None:
+    observed.cluster.place("flaky", 2, "n2", observed.now, TaskState.READY)
+    observed.cluster.say_records()
+    picture = observed.picture()
+    words = [word for word, _ in task_words(picture.node("n2"), picture, says_runs=True)]
+    assert words == ["runs", "agent,", "web", "starting", "flaky"]
 
 
 def test_tables_are_sorted_by_keys(ui) -> None:

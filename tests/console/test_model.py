@@ -89,7 +89,7 @@ def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
     assert picture.banner.parts == (
         "n1 killed → n3 leads term 8 after 83 ms",
         "writes stopped for 96 ms",
-        "1 of 2 tasks replaced in 0.6 s, agent returns with n1",
+        "1 task replaced in 0.6 s, agent waits for n1",
     )
     assert picture.banner.settled
     assert [fault.text for fault in picture.faults] == ["n1 killed"]
@@ -108,7 +108,7 @@ def test_a_follower_that_dies_stops_no_writes(observed) -> None:
     assert observed.picture().banner.parts == (
         "n4 killed → n1 still leads term 7",
         "writes continued",
-        "1 of 2 tasks replaced in 0.6 s, agent returns with n4",
+        "1 task replaced in 0.6 s, agent waits for n4",
     )
 
 

@@ -132,7 +132,7 @@ class OrderDispatch:
         is_help = "--help" in order.words
         if typed and len(lines) > 1 and (is_help or not is_deployment):
             app.push_screen(TextPage(order.line, [*lines, *answer.error.splitlines()], ascii_only=app.speaks_ascii))
-        elif answer.error:
+        elif answer.error and (typed or order.words[0] != "partition"):  # What happened shows what it misses
             self._say(order, " · ".join([*lines, *answer.error.splitlines()]), "warning")
         elif lines and (typed or is_deployment):
             banner = app.live_picture().banner

@@ -16,7 +16,7 @@ TERM_DIGITS_MAX = 4  # in a new epoch terms have many digits, of which the last 
 INDEX_DIGITS_MAX = 9
 ELISION = "… "
 CHANGE_MARK = "*"
-LEGEND: tuple[Span, ...] = ((" [n] term n, committed ", "quiet"), (" (n) not yet ", "quiet"))
+LEGEND: tuple[Span, ...] = ((" [2] term 2, committed ", "quiet"), (" (2) not yet ", "quiet"))
 
 
 class Entry(enum.Enum):
@@ -79,9 +79,9 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
 
 
 def _index_row(pen: Pen, indexes: Sequence[int], skips: Sequence[bool], cell: int) -> Line:
-    """Numbers that are as wide as a box are written above every second or fourth box."""
+    """Numbers that are wider than a box are written above every second or fourth box."""
     digits = min(INDEX_DIGITS_MAX, len(str(max(indexes, default=0))))
-    every, column = 1 if digits < cell - 1 else 2 if digits < 2 * cell else 4, pen.column
+    every, column = 1 if digits < cell else 2 if digits < 2 * cell else 4, pen.column
     for index, skip in zip(indexes, skips, strict=True):
         column += len(ELISION) * skip
         if index % every == 0 and pen.column <= column:

@@ -16,7 +16,7 @@ from swarmtui.console.drawing.ink import Line, Pen, Span, fit, length_of, shorte
 CARD_WIDTH_MIN = 11
 CARD_ROWS = 4  # without tasks
 PADDED_WIDTH_MIN = 14
-ROOMY_TEXT_WIDTH = 15
+ROOMY_TEXT_WIDTH = 20
 GAUGE_CELLS_MAX = 10
 
 
@@ -86,7 +86,7 @@ def _second_row(card: Card, room: int) -> Line:
         return pen.write(next((text for text in texts if len(text) <= room), texts[-1])).line()
     if card.timer is None:
         return ()
-    cells = min(GAUGE_CELLS_MAX, pen.write("election in " if room >= ROOMY_TEXT_WIDTH else "timer ", "quiet").room)
+    cells = min(GAUGE_CELLS_MAX, pen.write("election timer " if room >= ROOMY_TEXT_WIDTH else "timer ", "quiet").room)
     full = max(0, min(cells, round(card.timer * cells)))
     return pen.write("▮" * full, "follower").write("▯" * (cells - full), "frame").line()
 

@@ -153,8 +153,9 @@ class Incident:
             return f"{replaced}, {left} {waiting}" if moved else f"{total} {noun} {waiting}"
         services = {name.rpartition(".")[0] for name in self.bound}
         nodes = " ".join(dict.fromkeys(name.rpartition(".")[2] for name in self.bound))
-        bound = f"{min(services)} returns" if len(services) == 1 else f"{len(self.bound)} tasks return"
-        return f"{replaced}, {bound} with {nodes}" if moved else f"{bound} with {nodes}"
+        bound = f"{min(services)} waits" if len(services) == 1 else f"{len(self.bound)} tasks wait"
+        done = f"{moved} task{'s' * (moved > 1)} replaced{took}, " if moved else ""
+        return f"{done}{bound} for {nodes}"
 
     def _waits(self, quorum: Quorum) -> bool:
         if self.closed:

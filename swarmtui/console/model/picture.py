@@ -158,6 +158,10 @@ class Picture:
         )
 
     @property
+    def has_warnings(self) -> bool:
+        return any(fault.warnings for fault in self.faults)
+
+    @property
     def managers(self) -> tuple[NodeRow, ...]:
         return tuple(node for node in self.nodes if node.is_manager)
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from textual import events
 
+from swarmtui.commands.query.service_health import Kind
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.ink import Line, one_line, shorten
 from swarmtui.console.keys.commands import Target
@@ -70,7 +71,14 @@ class KeyBar(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         last = [entry for key in ALWAYS if all(entry := self._entry(key, key.bar, view))]
         entries = [entry for entry in dict.fromkeys(self._entries(view)) if all(entry)]
-        return [key_row(entries, last, width, self._entry(HEAL, HEAL.bar, view))]
+        return [key_row(entries, last, width, self._advised(entries, view))]
+
+    def _advised(self, entries: Sequence[KeyHint], view: View) -> KeyHint | None:
+        """The key that repairs what is broken: heal after a fault, or restart on a service that has failed."""
+        service = view.picture.service(self.target.name) if self.target and self.target.kind == "service" else None
+        has_failed = service is not None and service.trouble is not None and service.trouble.kind is Kind.FAILED
+        key = HEAL if view.picture.faults else KEY_BY_ID["target.restart"] if has_failed else None
+        return next((entry for entry in entries if key and entry[0] == shown_key(key, self.own_keys)), None)
 
     def on_click(self, event: events.Click) -> None:
         """A click on a key or on its word presses the key."""
@@ -118,7 +126,7 @@ def key_word(key_id: str, word: str, target: Target | None, view: View) -> str:
         if key_id == "service.browse" and not service.address:
             return ""
     if target.kind != "node":
-        return "cut" if key_id == "node.partition" else word
+        return word
     node = view.picture.node(target.name)
     if node is None:
         return word

@@ -7,10 +7,10 @@ from collections.abc import Sequence
 
 from swarmtui.commands.framework.quorum import Health
 from swarmtui.console.drawing.ink import Span, one_line, service_ink
-from swarmtui.console.drawing.node_card import ROOMY_TEXT_WIDTH, Card, Standing, text_width
+from swarmtui.console.drawing.node_card import Card, Standing, word_rows
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
-from swarmtui.console.model.services import TaskRow
+from swarmtui.console.model.services import Override, TaskRow
 from swarmtui.objects.states import Availability
 from swarmtui.util.durations import elapsed
 
@@ -22,10 +22,12 @@ STANDINGS = {
     NodeCondition.CANDIDATE: Standing.CANDIDATE,
     NodeCondition.PRE_CANDIDATE: Standing.CANDIDATE,
 }
+NOT_RUNNING = {Override.PAUSED: "paused", Override.STOPPED: "stopped"}
 AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
 
 
-def card_of(node: NodeRow, picture: Picture, width: int, *, is_selected: bool) -> Card:
+def card_of(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_selected: bool) -> Card:
+    """`room` is the width and the number of rows for its tasks."""
     condition, look = node.condition, LOOKS[node.condition]
     if condition.answers:
         standing = STANDINGS.get(condition, Standing.FOLLOWER)
@@ -44,7 +46,7 @@ def card_of(node: NodeRow, picture: Picture, width: int, *, is_selected: bool) -
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
         votes=tuple(name in node.votes for name in picture.voters) if node.votes else (),
         note=_note(node, picture),
-        tasks=(*availability_words(node), *task_words(node, picture, says_runs=text_width(width) >= ROOMY_TEXT_WIDTH)),
+        tasks=_card_words(node, picture, *room),
         follows="" if source is None else one_line(source.name),
         link_label=f"voted for {one_line(source.name)}"
         if is_recent and source is not None and node.name in source.votes
@@ -90,12 +92,20 @@ def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
     return next((text for text in texts if len(text) <= width and voters), texts[-1])
 
 
+def _card_words(node: NodeRow, picture: Picture, width: int, rows: int) -> tuple[Span, ...]:
+    """The word `runs` gives way to the tasks."""
+    words = *availability_words(node), *task_words(node, picture, says_runs=True)
+    if len(word_rows(words, width, rows + 1)) <= rows:
+        return words
+    return *availability_words(node), *task_words(node, picture)
+
+
 def availability_words(node: NodeRow) -> list[Span]:
     return [(AVAILABILITIES[node.availability], "paused")] if node.availability in AVAILABILITIES else []
 
 
 def task_words(node: NodeRow, picture: Picture, *, says_runs: bool = False) -> list[Span]:
-    """Lists the node's services: `runs db, web`, `lost web`, `may run web`, `cut web`."""
+    """Lists the node's services: `runs db, web`, `lost web`, `last seen web`, `cut web`."""
     counts = Counter((*_task_look(task, picture), task.service) for task in node.tasks)
     words: list[Span] = []
     for heading in sorted({heading for heading, _, _ in counts}):
@@ -114,6 +124,8 @@ def _task_look(task: TaskRow, picture: Picture) -> tuple[Span, str]:
     if task.lost:
         return ("lost", "error"), "quiet"
     if task.is_unknown:
-        return ("may run", "quiet"), "quiet"
-    mark, ink = picture.traffic_marks.get(task.id), service_ink(task.ink) if task.is_running else "quiet"
-    return ("", "") if mark is None or mark.is_between_nodes else (mark.word, "warn"), ink
+        return ("last seen", "quiet"), "quiet"
+    if not task.is_running:
+        return (NOT_RUNNING.get(task.override, "starting"), "quiet"), "quiet"
+    mark = picture.traffic_marks.get(task.id)
+    return ("", "") if mark is None or mark.is_between_nodes else (mark.word, "warn"), service_ink(task.ink)

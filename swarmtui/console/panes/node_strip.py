@@ -84,14 +84,12 @@ class NodeStrip(FramedPane, can_focus=True):
         workers = [node for node in picture.nodes if node.name not in names]
         self._names = (*names, *(node.name for node in workers))
         card_width, columns = card_places(list(map(len, sides)), width)
-        cards = [
-            [card_of(node, picture, card_width, is_selected=node.name == self._selected) for node in side]
-            for side in sides
-        ]
         spare = max(0, height - CARD_ROWS - 1 - bool(workers))
-        wrapped = (
-            word_rows(card.tasks, text_width(card_width), TASK_ROWS) for side in cards for card in side if card.tasks
-        )
+        room = text_width(card_width), min(spare, TASK_ROWS)
+        cards = [
+            [card_of(node, picture, room, is_selected=node.name == self._selected) for node in side] for side in sides
+        ]
+        wrapped = (word_rows(card.tasks, *room) for side in cards for card in side if card.tasks)
         task_rows = min(spare, max(map(len, wrapped), default=0))
         top = int(spare > task_rows)
         self._places = {

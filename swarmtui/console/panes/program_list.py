@@ -10,7 +10,7 @@ from swarmtui.console.panes.columns import usage_values
 NAME_WIDTH_MAX = 24
 STATE_WIDTH = 10
 USAGE_WIDTH = len(" 100% 999 MB")
-EDGES = 7  # the frame, the cursor, the glyph and the spaces between
+EDGES = 8  # the frame, the cursor, the glyph and the spaces between
 USAGE_FROM_WIDTH = 120
 
 
@@ -21,8 +21,8 @@ def programs_width(picture: Picture, screen_width: int) -> int:
 
 def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *, with_usage: bool) -> Line:
     glyph, ink = look
-    names = pen.room - STATE_WIDTH - USAGE_WIDTH * with_usage - 3
-    pen.write(f"{glyph} ", ink).write(fit(one_line(service.name), names), service_ink(service.ink)).skip()
+    names = pen.room - STATE_WIDTH - USAGE_WIDTH * with_usage - 4
+    pen.write(f" {glyph} ", ink).write(fit(one_line(service.name), names), service_ink(service.ink)).skip()
     if service.state is ServiceState.RUNNING and (marks := picture.marks_of(picture.tasks_by_service[service.name])):
         pen.field(marks, STATE_WIDTH, "warn")
     else:

@@ -51,8 +51,8 @@ class Story(FramedPane):
             return _paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
         faults = _standing_faults(picture, banner)
-        is_news = bool(faults) and (banner is None or faults[0].since > banner.since)
-        least = 0 if banner is None or is_news else 1 if any(fault.warnings for fault in faults) else NOTICE_ROWS_MAX
+        is_news = banner is None or any(fault.since > banner.since for fault in faults)
+        least = 0 if is_news else 1  # rows for the banner
         trouble = self._trouble(picture, width, room - least - bool(faults))
         standing = _fault_rows(faults, view, width, room - least - len(trouble))
         left = room - len(trouble) - len(standing)
@@ -61,7 +61,7 @@ class Story(FramedPane):
 
     def notice_height(self, view: View, width: int) -> int:
         """The rows that it needs above other panes. Warnings are long, and get a frame."""
-        if any(fault.warnings for fault in view.picture.faults):
+        if view.picture.has_warnings:
             return max(FRAMED_ROWS_MIN, len(self.rows(view, width - FRAME_CELLS, WARNING_ROWS_MAX)) + FRAME_CELLS)
         return len(self.rows(view, width, NOTICE_ROWS_MAX))
 
@@ -73,9 +73,8 @@ class Story(FramedPane):
         if not troubled:
             return []
         service = min(troubled, key=lambda service: service.name != self.service)
-        return _paragraph(
-            "✗", [one_line(f"{service.name}: {service.text}")], "error", width, max(0, min(room, NOTICE_ROWS_MAX))
-        )
+        text = one_line(f"{service.name}: {service.text}")
+        return _paragraph("✗", [text], "error", width, min(room, NOTICE_ROWS_MAX)) if room > 0 else []
 
     def dismiss(self) -> None:
         """Clears what has happened so far."""
@@ -141,7 +140,10 @@ def _fault_row(fault: FaultRow, view: View, width: int, unshown_warnings: int) -
 def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: bool = False) -> list[Line]:
     """The cause with its first step, and the other steps below. What does not fit is left out whole, from the end."""
     ink, text_width = "quiet" if is_over else BANNER_INKS[banner.ink], width - TIME_WIDTH - 1
-    cause, steps = one_line(banner.cause), [(one_line(step), ink) for step in banner.steps]
+    cause, steps = (
+        one_line(banner.cause),
+        [(one_line(step), ink if is_over or not at else "") for at, step in enumerate(banner.steps)],
+    )
     steps += [(one_line(reason), "quiet") for reason in banner.why if not is_over]
     head = Pen(width).write(f" {clock_text(banner.since, utc=view.utc)}  ", "quiet")
     head.write(cause, "" if is_over else "strong")
