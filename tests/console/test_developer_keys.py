@@ -41,7 +41,7 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
         cluster.say(UsageSeen(tuple(TaskUsage(task.id, 3.0, 20 * 2**20) for task in web)))
         await pilot.press("v", "end")
         screen = await see(app, pilot, "GET / 200")
-        assert re.search(r"▸● web +:8080 ×5 +15% 100 MB", screen)
+        assert re.search(r"▸ ● web +:8080 ×5 +15% 100 MB", screen)
         await pilot.press("f")
         screen = await see(app, pilot, "127.0.0.1:8080")
         row = next(line for line in screen.splitlines() if "127.0.0.1:8080" in line)

@@ -222,6 +222,17 @@ def test_tasks_that_may_run_or_are_lost_are_named_so(observed) -> None:
     assert words["n5"].startswith("agent, web")
 
 
+def test_nothing_is_said_to_run_on_a_node_that_cannot_be_heard(observed) -> None:
+    observed.cluster.silent.add("n2")
+    observed.cluster.step(10.0)
+    picture = observed.picture()
+    assert [word for word, _ in task_words(picture.node("n2"), picture, says_runs=True)] == [
+        "last seen",
+        "agent,",
+        "web",
+    ]
+
+
 def test_a_task_that_does_not_run_yet_is_not_said_to_run(observed) -> None:
     observed.cluster.place("flaky", 2, "n2", observed.now, TaskState.READY)
     observed.cluster.say_records()

@@ -78,7 +78,7 @@ def _note(node: NodeRow, picture: Picture) -> Span | None:
         return "cut off", "bad"
     if node.condition is NodeCondition.LEADER and len(node.votes) < picture.quorum.needed:
         return f"hears {len(node.reached)}/{len(picture.voters)}", "quiet"
-    return ("does not vote", "quiet") if node.condition is NodeCondition.WORKER else None
+    return ("has no vote", "quiet") if node.condition is NodeCondition.WORKER else None
 
 
 def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
@@ -106,7 +106,7 @@ def availability_words(node: NodeRow) -> list[Span]:
 
 def task_words(node: NodeRow, picture: Picture, *, says_runs: bool = False) -> list[Span]:
     """Lists the node's services: `runs db, web`, `lost web`, `last seen web`, `cut web`."""
-    counts = Counter((*_task_look(task, picture), task.service) for task in node.tasks)
+    counts = Counter((*_task_look(task, node, picture), task.service) for task in node.tasks)
     words: list[Span] = []
     for heading in sorted({heading for heading, _, _ in counts}):
         group = [
@@ -119,11 +119,11 @@ def task_words(node: NodeRow, picture: Picture, *, says_runs: bool = False) -> l
     return words
 
 
-def _task_look(task: TaskRow, picture: Picture) -> tuple[Span, str]:
+def _task_look(task: TaskRow, node: NodeRow, picture: Picture) -> tuple[Span, str]:
     """The task's heading and ink."""
     if task.lost:
         return ("lost", "error"), "quiet"
-    if task.is_unknown:
+    if task.is_unknown or (picture.can.is_local and node.condition in (NodeCondition.SILENT, NodeCondition.ASKING)):
         return ("last seen", "quiet"), "quiet"
     if not task.is_running:
         return (NOT_RUNNING.get(task.override, "starting"), "quiet"), "quiet"
