@@ -34,7 +34,8 @@ LOCK_NAME = "ports.lock"
 RETRY_S = 0.1
 LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]")
 ENGINE_HOSTS = ("host.docker.internal", "host.containers.internal")
-_ADDRESS = re.compile(r"(?<![\w.-])(\[::1\]|[\w.-]+):(\d+)(?!\w)")
+_ADDRESS = re.compile(r"(?<![\w.-])(\[::1\]|[\w.-]+):(\d{1,5})(?!\w)")
+_PORT_VARIABLE = re.compile(r"(\w+PORT)=(\d{1,5})")  # such as PGPORT, whose host is taken to be this machine
 
 Take = Callable[[int], int]
 """Reserves this many consecutive free ports, and returns the first."""
@@ -160,6 +161,8 @@ def _with_new_addresses(spec: ServiceSpec, moves: list[_Move], inherited: Mappin
 
 
 def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], text: str) -> str:
+    if variable := _PORT_VARIABLE.fullmatch(text):
+        return f"{variable[1]}={new_ports.get((LOOPBACK, int(variable[2])), variable[2])}"
     return _ADDRESS.sub(lambda found: f"{found[1]}:{new_ports.get((found[1], int(found[2])), found[2])}", text)
 
 

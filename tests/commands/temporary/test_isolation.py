@@ -78,12 +78,14 @@ services:
   db: {image: x, ports: ["5432:5432"]}
   web:
     command: [serve, "--db=127.0.0.1:5432,db:5432", "example.com:5432", "mydb:5432", "localhost:54321"]
-    environment: {OWN: "postgres://me:5432@localhost:5432/shop"}
+    environment: {OWN: "postgres://me:5432@localhost:5432/shop", PGPORT: "5432", MAIL_PORT: "25"}
 """)
     web = container(moved(file, {"FROM_DOT_ENV": "[::1]:5432", "OWN": "localhost:5432", "OTHER": "5432"}), "web")
     assert web.args == ("serve", "--db=127.0.0.1:100,db:100", "example.com:5432", "mydb:5432", "localhost:54321")
     assert dict(entry.split("=") for entry in web.env) == {
         "FROM_DOT_ENV": "[::1]:100",
+        "PGPORT": "100",
+        "MAIL_PORT": "25",
         "OWN": "postgres://me:5432@localhost:100/shop",
     }
 
