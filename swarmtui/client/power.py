@@ -8,8 +8,8 @@ from typing import get_args
 from swarmtui.client.changes import change_service
 from swarmtui.client.errors import Refused
 from swarmtui.client.replicated_state import ReplicatedState
-from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_tasks, has_process
-from swarmtui.client.tasks import signal_target
+from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_tasks, has_process, live_tasks
+from swarmtui.client.tasks import signal_target, until_ended
 from swarmtui.objects.matching import revived
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
@@ -22,10 +22,13 @@ async def switch(state: ReplicatedState, names: Names, target: ServiceTarget | T
     match target, action:
         case ServiceTarget(service), "stop":
             await change_service(state, service, stopped)
+            if tasks := live_tasks(names, target):
+                await until_ended(state, tasks, with_grace=True)
         case ServiceTarget(service), "start" if not service.stopped and current_tasks(names, service):
             await _start_ended(state, service)
         case ServiceTarget(service), "start" | "restart":
-            if not service.restarted and phase_of(service) in (Phase.PAUSED, Phase.ROLLBACK_PAUSED):
+            is_paused = not service.restarted and phase_of(service) in (Phase.PAUSED, Phase.ROLLBACK_PAUSED)
+            if is_paused and current_tasks(names, service):  # they would get the version that failed
                 raise Refused("update", f"the update of {service.name} is paused; roll it back or resume it first")
             await change_service(state, service, started)
         case TaskTarget(task), "start":

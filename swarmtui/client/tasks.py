@@ -103,8 +103,7 @@ async def signal_target(
     for task in tasks:
         await _signal(state.connections, task, action)
     if action in ("kill", "stop"):
-        grace_ns = max(task.spec.container_spec.stop_grace_period_ns for task in tasks) if action == "stop" else 0
-        await _until_ended(state, tasks, grace_ns / SECOND_NS + REPORTED_WITHIN_S)
+        await until_ended(state, tasks, with_grace=action == "stop")
 
 
 async def _signal(connections: Connections, task: Task, action: SignalAction) -> None:
@@ -116,13 +115,14 @@ async def _signal(connections: Connections, task: Task, action: SignalAction) ->
         raise Refused("task", refused)
 
 
-async def _until_ended(state: ReplicatedState, tasks: Sequence[Task], limit_s: float) -> None:
-    """The signal was delivered, so it is no error if the managers cannot record its effect."""
+async def until_ended(state: ReplicatedState, tasks: Sequence[Task], *, with_grace: bool) -> None:
+    """Waits for tasks of one service that were told to end. It is no error if the managers cannot record that."""
     ids = {task.id for task in tasks}
-    with trio.move_on_after(limit_s), suppress(ClientError):
+    grace_ns = max(task.spec.container_spec.stop_grace_period_ns for task in tasks) if with_grace else 0
+    with trio.move_on_after(grace_ns / SECOND_NS + REPORTED_WITHIN_S), suppress(ClientError):
         while not (read := await state.records(Task.TABLE, service_id=tasks[0].service_id)).stale:
             own = [one for one in read.records if isinstance(one, Task) and one.id in ids]
-            if all(task.desired_state > TaskState.RUNNING for task in own):
+            if all(task.status.state.is_terminal and task.desired_state > TaskState.RUNNING for task in own):
                 return
             await trio.sleep(LOOK_S)
 

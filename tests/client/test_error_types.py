@@ -6,7 +6,7 @@ import pytest
 import trio
 
 import swarmtui.client
-from swarmtui.client import NoHost
+from swarmtui.client import NoHost, TryAgain
 from tests.client.conftest import connected
 
 
@@ -33,6 +33,11 @@ async def test_the_callers_own_exception_leaves_a_lock_and_a_connection_unchange
         async with connected(world) as cluster, cluster.kv.lock("deploy"):
             raise error
     assert raised.value is error
+
+
+def test_try_again_catches_exactly_the_errors_with_its_exit_code():
+    errors = [one for name in swarmtui.client.__all__ if hasattr(one := getattr(swarmtui.client, name), "exit_code")]
+    assert {one for one in errors if issubclass(one, TryAgain)} == {one for one in errors if one.exit_code == 4}
 
 
 def test_the_client_opens_only_nurseries_that_unwrap_errors():

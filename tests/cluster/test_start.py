@@ -247,6 +247,7 @@ def test_faults_on_services_and_the_wait_for_health(project: RealCluster) -> Non
         (task,) = [task for task in cluster.services.tasks("web") if task.status.state is TaskState.RUNNING]
         return task.status.pid
 
+    Path("compose.override.yaml").write_text("services: {once: {command: sleep 100, scale: 2}}")
     with swarmtui.start() as cluster:
         address, pids = cluster.services.address("web"), {pid()}
         for count, fault in enumerate(
@@ -262,7 +263,16 @@ def test_faults_on_services_and_the_wait_for_health(project: RealCluster) -> Non
             cluster.services.wait_healthy("web")
             pids.add(pid())
             assert (len(pids), page(address)) == (count, "hello")
+        cluster.host.power("once", "start")  # its tasks died with the node, and it has no restart policy
+        cluster.services.wait_healthy("once")
+        cluster.host.power("once.1", "restart")
+        cluster.services.wait_healthy("once")
+        cluster.host.power("once.2", "kill")
+        with pytest.raises(NotHealthy, match="once has 1 of 2 healthy tasks"):
+            cluster.services.wait_healthy(timeout_s=1)
+        cluster.host.power("once", "start")
         cluster.host.power("web", "stop")
+        assert all(task.status.state.is_terminal for task in cluster.services.tasks("web"))
         cluster.services.wait_healthy()
         with pytest.raises(NotHealthy, match=r"(?s)^not healthy after 1 s: web is stopped\nlast output.*GET /word"):
             cluster.services.wait_healthy("web", timeout_s=1)
@@ -271,6 +281,10 @@ def test_faults_on_services_and_the_wait_for_health(project: RealCluster) -> Non
         assert page(address) == "hello"
         with pytest.raises(Refused, match="no such service: wbe"):
             cluster.services.wait_healthy("wbe")
+        with pytest.raises(Refused, match="for_s applies only to nodes; web is a service"):
+            cluster.host.power("web", "pause", for_s=1)
+        with pytest.raises(Refused, match="unknown action 'kil'"):
+            cluster.host.power("web", "kil")
         with pytest.raises(Refused, match="web does not publish port 99"):
             cluster.services.address("web", 99)
 

@@ -69,7 +69,8 @@ def choose_ports(
                 choice = next(usable, _at(port, port.published_port))
                 taken.add(_key(choice))
                 if choice.published_range or not port.target_port:
-                    notes.append(f"{name}: port {port.target_port or 'auto'} is published at {choice.published_port}")
+                    target = f"port {port.target_port}" if port.target_port else "$PORT"
+                    notes.append(f"{name}: {target} is published at {choice.published_port}")
             elif not _is_privileged(port) or probe(port) != errno.EACCES:
                 choice = port
             elif runs_alone(spec):
