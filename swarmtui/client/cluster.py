@@ -71,7 +71,7 @@ class Cluster:
         self.clock = self._connections.clock
         self.suspects = self._connections.suspects
         self.host = self._connections.host
-        self.host.switch_tasks = partial(switch, self._state)
+        self.host._switch_tasks = partial(switch, self._state)
         self.kv = Keys(self._state)
         self.services = Services(self._state)
         self.nodes = Nodes(self)

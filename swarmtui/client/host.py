@@ -58,8 +58,8 @@ class HostClient:
     """`cluster.host`: control node processes and inject faults. Commands return a one-line message, and raise NoHost if
     the cluster is not running."""
 
-    read_names: Callable[[], Awaitable[Names]]  # set by `ReplicatedState`, whose status needs this client first
-    switch_tasks: Callable[[Names, ServiceTarget | TaskTarget, PowerAction], Awaitable[None]]  # set by `Cluster`
+    _read_names: Callable[[], Awaitable[Names]]  # set by `ReplicatedState`, whose status needs this client first
+    _switch_tasks: Callable[[Names, ServiceTarget | TaskTarget, PowerAction], Awaitable[None]]  # set by `Cluster`
 
     def __init__(
         self, directory: Path, credentials: Credentials, nursery: trio.Nursery, manifest: Callable[[], Manifest]
@@ -100,7 +100,7 @@ class HostClient:
             return await self._order(PowerNode(target.name, action, for_s, order))
         if for_s is not None:
             raise Refused("host", f"for_s applies only to nodes; {target.name} is a {target.kind}")
-        await self.switch_tasks(names, target, action)
+        await self._switch_tasks(names, target, action)
         return f"{action} {target.name}"
 
     async def partition(self, groups: Sequence[Sequence[str]], for_s: float | None = None) -> str:
@@ -142,7 +142,7 @@ class HostClient:
 
     async def _names(self) -> Names:
         self._info()  # raises NoHost, which says more than that no service is known
-        return await self.read_names()
+        return await self._read_names()
 
     def _are_nodes(self, words: Sequence[str]) -> bool:
         """Names of nodes need no lookup, which takes a second while some nodes are silent."""

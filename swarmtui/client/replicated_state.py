@@ -42,7 +42,7 @@ class ReplicatedState:
 
     def __init__(self, connections: Connections) -> None:
         self.connections = connections
-        connections.host.read_names = self.names
+        connections.host._read_names = self.names
         self._writes = Writes(self.connections, LeaderFinder(self.connections))
 
     async def propose(self, *transactions: Transaction, timeout_s: float = PROPOSE_TIMEOUT_S) -> tuple[Outcome, ...]:
