@@ -19,13 +19,14 @@ VALUES_MAX = 100_000  # with what aliases repeat: a few that name one another wo
 
 _TAG = "tag:yaml.org,2002:"
 _AFTER_INDENTATION = re.compile(r"\S.*")
+_NUMBER_LIKE = re.compile(r"[-+.\d][-+.\w]*", re.ASCII)  # parsers disagree on some, such as 0X1F
 _MERGES = {"!reset": Merge.REMOVE, "!override": Merge.REPLACE}
 
 
 def read_yaml(text: str, source: Source, unquoted: Callable[[str], str] | None = None) -> list[Written]:
     """Returns a file's documents that are not empty, or else one empty table. Raises InvalidClusterFile.
 
-    `unquoted` makes the value of a date, or of a number other than a plain integer, from its text."""
+    `unquoted` makes the value of a date, or of what may be a number but is no plain integer, from its text."""
     from ruamel.yaml import YAML
     from ruamel.yaml.error import MarkedYAMLError, YAMLError
 
@@ -155,7 +156,8 @@ def _scalar(node: Any, unquoted: Callable[[str], str] | None) -> str | int | flo
         return text.lower() == "true"
     if kind == "int" and len(text) <= DIGITS_MAX and text.removeprefix("-").isdecimal() and str(int(text)) == text:
         return int(text)
-    if unquoted and kind in ("int", "float", "timestamp"):
+    is_bare = node.end_mark.index - node.start_mark.index == len(text)  # without quotes or a tag
+    if unquoted and (kind in ("int", "float", "timestamp") or (is_bare and _NUMBER_LIKE.fullmatch(text))):
         return unquoted(text)
     if kind == "float":
         try:

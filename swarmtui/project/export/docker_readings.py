@@ -10,7 +10,7 @@ from datetime import datetime
 from decimal import Decimal
 
 _INTEGER_LENGTH_MAX = len(bin(-(2**64)))
-_INTEGERS = {2: r"0b[01]+", 8: r"0o?[0-7]+", 16: r"0x[0-9a-fA-F]+", 10: r"0|[1-9][0-9]*"}
+_INTEGERS = {2: r"0b[01]+", 8: r"0o?[0-7]+", 16: r"0x[0-9a-f]+", 10: r"0|[1-9][0-9]*"}
 _TIME = re.compile(r"(\d{4}-\d\d-\d\d)(?:[Tt](?=.*[Z+-])| (?!.*[Z+-])|$)([\d:]{8})?(\.\d{1,9})?(Z|[+-]\d\d:\d\d)?")
 _PLAIN_EXPONENTS = range(-4, 6)
 
@@ -25,9 +25,9 @@ class Unquoted(str):
 
     def number(self) -> int | float | None:
         """None for a date, and for what is too large for a number."""
-        digits = self.replace("_", "")
+        digits = self if self.startswith(".") else self.replace("_", "")
         for base, pattern in _INTEGERS.items():
-            is_integer = len(digits) <= _INTEGER_LENGTH_MAX and re.fullmatch(rf"[-+]?(?:{pattern})", digits)
+            is_integer = len(digits) <= _INTEGER_LENGTH_MAX and re.fullmatch(rf"(?i)[-+]?(?:{pattern})", digits)
             if is_integer and -(2**63) <= int(digits, base) < 2**64:
                 return int(digits, base)
         with suppress(ValueError):

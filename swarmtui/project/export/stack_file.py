@@ -150,7 +150,7 @@ def _version(services: Mapping[str, Any]) -> str:
 def _as_texts(value: Any, path: Path, how: Translation) -> Any:
     """Replaces each `Unquoted` by the text that it stands for."""
     if isinstance(value, dict):
-        return {key: _as_texts(item, (*path, key), how) for key, item in value.items()}
+        return {str(key): _as_texts(item, (*path, key), how) for key, item in value.items()}
     if isinstance(value, list):
         return [_as_texts(item, (*path, index), how) for index, item in enumerate(value)]
     if isinstance(value, Unquoted) and len(path) > 3 and path[-2] in TEXT_TABLES:
