@@ -93,25 +93,28 @@ class _Wanted:
 def plan_values(plan: Plan, sources: Sequence[ValueSource], cluster_id: str, *, prune: bool) -> Values:
     """Makes the plan's file refer to each value as an external one. Returns what the swarm lacks."""
     missing, relabelled = [], []
+    names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same one
     for source in sources:
-        declared = plan.tables[f"{source.kind}s"]
-        base = source.name if source.is_named else plan.name_of(source.key)
         with noting(plan.errors):
-            labels, driver = (
-                {**as_pairs(declared[source.key].get("labels", {})), STACK_LABEL: plan.stack},
-                declared[source.key].get("template_driver", ""),
-            )
-            wanted = _Wanted(source.kind, base, _read(source), labels, driver, cluster_id)
-            if stored := next(filter(wanted.may_equal, _versions(plan, wanted)), None):
-                name = stored["Spec"]["Name"]
-                relabelled += _reuse(plan, wanted, stored)
-            else:
-                missing.append(_create(plan, wanted))
-                name = missing[-1].name
-            _refer_to(plan, source, name)
+            wanted = _wanted(plan, source, cluster_id)
+            identity = (wanted.kind, wanted.base, wanted.data)
+            if identity not in names:
+                if stored := next(filter(wanted.may_equal, _versions(plan, wanted)), None):
+                    relabelled += _reuse(plan, wanted, stored)
+                else:
+                    missing.append(_create(plan, wanted))
+                names[identity] = stored["Spec"]["Name"] if stored else missing[-1].name
+            _refer_to(plan, source, names[identity])
     if prune:
         _prune(plan)
     return Values(missing, relabelled)
+
+
+def _wanted(plan: Plan, source: ValueSource, cluster_id: str) -> _Wanted:
+    declared = plan.tables[f"{source.kind}s"][source.key]
+    base = source.name if source.is_named else plan.name_of(source.key)
+    labels = {**as_pairs(declared.get("labels", {})), STACK_LABEL: plan.stack}
+    return _Wanted(source.kind, base, _read(source), labels, declared.get("template_driver", ""), cluster_id)
 
 
 def _versions(plan: Plan, wanted: _Wanted) -> list[Mapping[str, Any]]:
@@ -165,10 +168,8 @@ async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
     different = []
     for change in changes:
         spec = change.stored["Spec"]
-        path, version = (
-            f"/{change.kind}s/{change.stored['ID']}/update",
-            {"version": str(change.stored["Version"]["Index"])},
-        )
+        path = f"/{change.kind}s/{change.stored['ID']}/update"
+        version = {"version": str(change.stored["Version"]["Index"])}
         data = {} if change.data is None else {"Data": base64.b64encode(change.data).decode()}
         try:
             await swarm.post(path, version, spec | {"Labels": change.labels} | data)

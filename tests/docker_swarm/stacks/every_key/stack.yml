@@ -61,7 +61,7 @@ services:
     <<: *idle
     healthcheck: {disable: true}
     restart: on-failure:3
-    secrets: [named, shared, old, {source: token, target: password, uid: "103", gid: "104", mode: 0440}]
+    secrets: [named, twice, shared, old, {source: token, target: password, uid: "103", gid: "104", mode: 0440}]
     configs: [page, shared, old, {source: motd, target: /etc/motd, uid: "1", gid: "2", mode: 256}]
     volumes:
       - data:/data:ro,nocopy
@@ -72,7 +72,7 @@ services:
       - {type: volume, source: remote, target: /remote, read_only: true, volume: {nocopy: true}}
       - {type: bind, source: /var/log, target: /log, consistency: cached, bind: {propagation: rslave}}
       - {type: tmpfs, target: /scratch, tmpfs: {size: 1048576}}
-  from_file: {<<: *idle, credential_spec: {file: account.json}}
+  from_file: {<<: *idle, secrets: [again], credential_spec: {file: account.json}}
   from_registry: {<<: *idle, credential_spec: {registry: account}}
   from_config: {<<: *idle, credential_spec: {config: account}}
   connected:
@@ -116,6 +116,8 @@ volumes:
   remote: {name: own_name, driver: local, driver_opts: {type: nfs, o: "addr=10.0.0.3", device: ":/export"}, labels: [backup=daily]}
 secrets:
   token: {file: value.txt}
+  twice: {file: value.txt, name: twice}
+  again: {file: value.txt, name: twice}
   named: {file: ./value.txt, name: own_name, labels: {owner: shop, version: 1.10, empty: }, template_driver: golang}
   shared: {external: true}
   old: {external: {name: older}}
