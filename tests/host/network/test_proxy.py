@@ -39,7 +39,10 @@ class Program:
 
     async def do(self, expression: str) -> str:
         await self.process.stdin.send_all(f"{expression}\n".encode())
-        return (await self.process.stdout.receive_some()).decode().strip()
+        line = b""
+        while not line.endswith(b"\n"):
+            line += await self.process.stdout.receive_some() or pytest.fail("the program has exited")
+        return line.decode().strip()
 
 
 @attrs.define
