@@ -92,7 +92,7 @@ def test_a_task_does_not_show_its_internal_port(api):
     port = PortConfig(published_port=free_port(), target_port=0)
     template = TaskSpec(container_spec=ContainerSpec(command=("sleep", "1000")))
     spec = ServiceSpec(name="ported", task_template=template, endpoint_spec=EndpointSpec((port,)))
-    api.cluster.ask(lambda cluster: cluster.services.create(spec))
+    api.cluster.ask(lambda cluster: cluster.services.create("ported", spec=spec))
     api.docker("service", "scale", "ported=1")
     assert api.docker("service", "ps", "ported", "--format", "{{.Name}} {{.Ports}}") == "ported.1"
     api.docker("service", "rm", "ported")
