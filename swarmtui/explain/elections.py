@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 
 from swarmtui.explain import rules
+from swarmtui.explain.event_fields import reason_in
 from swarmtui.explain.explanation import Explanation, in_order, listed
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import absence
@@ -55,7 +56,7 @@ def because(event: Event, other: str = "") -> str:
         spans = {key[:-3]: measured(_seconds(event, key)) for key in operands if key.endswith("_ms")}
         return BECAUSE[name].format_map({**operands, **spans, "other": other})
     except (KeyError, TypeError):  # another version may send different operands
-        return event.text.partition(": ")[2] or event.text
+        return reason_in(event)
 
 
 def _seconds(event: Event, operand: str) -> float:

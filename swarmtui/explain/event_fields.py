@@ -38,6 +38,11 @@ def sides_of(partition: Event) -> list[set[str]]:
     return [set(side.split()) for side in partition.text.partition(",")[0].split("/")]
 
 
+def reason_in(event: Event) -> str:
+    """Returns the reason in the sender's own words."""
+    return event.text.partition(": ")[2] or event.text
+
+
 def pace_in(fault_text: str) -> float:
     return float(fault_text.removeprefix("pace "))
 
