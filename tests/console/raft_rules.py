@@ -87,7 +87,7 @@ def _of_votes(cards: dict[str, str]) -> Iterator[str]:
 
 def _of_boxes(log: str, voters: Sequence[str]) -> Iterator[str]:
     labelled = (line[2:].partition(" ") for line in log.splitlines()[1:])
-    rows = {name: BOX.findall(boxes) for name, _, boxes in labelled if name}
+    rows = {name: BOX.findall(boxes) for name, _, boxes in labelled if name.isalnum()}
     for column in zip(*rows.values(), strict=True):
         terms = {box[1:-1] for box in column if box.startswith("[")}
         if len(terms) > 1:

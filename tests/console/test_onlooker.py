@@ -21,6 +21,7 @@ from tests.tiers import slow
 CALM_S = 60.0  # by then every service of a healed cluster has all its tasks
 FIRST = int(os.environ.get("SWARMTUI_ONLOOKER_SEED", "1"))
 SEEDS = int(os.environ.get("SWARMTUI_ONLOOKER_SEEDS", "6"))
+VOTER_REMOVED = 15  # one of those that elected the leader
 BROKEN_CONNECTION = (
     3092  # a leader's connection breaks and comes back within 15 ms, and it misses its majority for as long
 )
@@ -54,7 +55,9 @@ def parameters(seed: int) -> Parameters:
     )
 
 
-@pytest.mark.parametrize("seed", [FIRST, FIRST + 1, *slow(*range(FIRST + 2, FIRST + SEEDS)), BROKEN_CONNECTION])
+@pytest.mark.parametrize(
+    "seed", [FIRST, FIRST + 1, *slow(*range(FIRST + 2, FIRST + SEEDS)), BROKEN_CONNECTION, *slow(VOTER_REMOVED)]
+)
 def test_the_console_says_nothing_that_is_not_so(seed: int) -> None:
     cluster = SimulatedCluster(seed, parameters(seed))
     onlooker = Onlooker(cluster, has_host=seed % 2 == 0, late_s=[0.005, 0.15][seed // 2 % 2])
