@@ -89,11 +89,8 @@ def test_the_swarm_is_described_to_the_sdk(api):
 
 
 def test_a_task_does_not_show_its_internal_port(api):
-    port = PortConfig(published_port=free_port(), target_port=0)
-    template = TaskSpec(container_spec=ContainerSpec(command=("sleep", "1000")))
-    spec = ServiceSpec(name="ported", task_template=template, endpoint_spec=EndpointSpec((port,)))
-    api.cluster.ask(lambda cluster: cluster.services.create("ported", spec=spec))
-    api.docker("service", "scale", "ported=1")
+    api.docker(*PROCESS, "--name", "ported", "--publish", f"{free_port()}:80", "app:1", "sleep", "1000")
+    assert any(task.status.port for task in api.cluster.ask(lambda cluster: cluster.services.tasks("ported")))
     assert api.docker("service", "ps", "ported", "--format", "{{.Name}} {{.Ports}}") == "ported.1"
     api.docker("service", "rm", "ported")
 
