@@ -9,11 +9,11 @@ say, and only where the host is silent as well a refused dial says that a node i
 from __future__ import annotations
 
 from collections.abc import Collection
+from typing import TYPE_CHECKING
 
 import attrs
 import trio
 
-from swarmtui.client.connections import Connections
 from swarmtui.client.errors import ClientError, NoQuorum, NotReached
 from swarmtui.client.quorum import Judgement, judge
 from swarmtui.client.quorum import Quorum as Quorum  # by its old name, too
@@ -24,6 +24,9 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.host_calls import HostReport, NodePower, Power, PublishedPort
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
+
+if TYPE_CHECKING:  # it loads TLS and cryptography, which commands on a Docker swarm do not need
+    from swarmtui.client.connections import Connections
 
 STATUS_TIMEOUT_S = 0.3  # everybody, side by side
 PATIENCE_S = 1.3  # while nobody can tell who leads
