@@ -23,6 +23,7 @@ class TextPage(Dialog[None]):
     """Scrolls with the arrows; esc, q, enter or space put it away. Lines that come from a function are asked
     for again and again while it is open."""
 
+    AUTO_FOCUS: ClassVar[str | None] = ""  # `on_mount` sets the focus, which saves restyling the page
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("escape,q,enter,space,question_mark", "leave", "close", show=False, priority=True),
         Binding("colon", "command", "the next command", show=False, priority=True),
