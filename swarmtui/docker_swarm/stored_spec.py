@@ -6,6 +6,7 @@ when one appears or disappears.
 
 from __future__ import annotations
 
+import ipaddress
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -15,6 +16,8 @@ TEXT_TABLES = ("Labels", "Options", "DriverOpts", "Sysctls")  # their keys are t
 ZERO_IS_A_VALUE = {
     ("ContainerSpec", "Init"),
     ("ContainerSpec", "StopGracePeriod"),
+    ("Resources", "MemorySwappiness"),
+    ("Resources", "SwapBytes"),
     ("RestartPolicy", "Delay"),
     ("RestartPolicy", "Window"),
     ("Replicated", "Replicas"),
@@ -51,6 +54,7 @@ FIRST_API_VERSIONS = {
     ("Resources", "MemorySwappiness"): (1, 52),
     ("Resources", "SwapBytes"): (1, 52),
 }
+PARSES_ADDRESSES = (1, 52)  # the first API version whose engine stores a name server as an address, not as text
 
 
 class StoredForm:
@@ -58,6 +62,7 @@ class StoredForm:
 
     def __init__(self, api_version: tuple[int, ...], network_names: Mapping[str, str]) -> None:
         self._unknown = {field for field, first in FIRST_API_VERSIONS.items() if api_version < first}
+        self._parses_addresses = api_version >= PARSES_ADDRESSES
         self._network_names = network_names
 
     def of_service(self, spec: Mapping[str, Any]) -> dict[str, Any]:
@@ -104,4 +109,14 @@ class StoredForm:
             return [self._value(name, item) for item in value]
         if isinstance(value, dict):
             return value if name in TEXT_TABLES else self._object(name, value)
+        if name == "Nameservers" and value and self._parses_addresses:
+            return _shortest_form(value)
         return value.lower() if isinstance(value, str) and name in LOWER_CASE else value
+
+
+def _shortest_form(text: str) -> str:
+    try:
+        address = ipaddress.IPv6Address(text)
+    except ValueError:
+        return text
+    return f"::ffff:{address.ipv4_mapped}" if address.ipv4_mapped else str(address)

@@ -12,6 +12,7 @@ import msgspec
 
 API_VERSION = "1.44"
 API_VERSION_MIN = "1.41"  # older clients drop fields such as CapabilityAdd from the specs that they update
+VERSION_PREFIX = re.compile(r"^/v([0-9]{1,3}\.[0-9]{1,3})(?=/)")  # of a path
 
 Json = dict[str, Any]
 Send = Callable[[bytes], Awaitable[None]]

@@ -12,7 +12,7 @@ import attrs
 
 from swarmtui.client.errors import TRY_LATER, UNKNOWN, Refused
 from swarmtui.commands.docker_api import events, logs, networks, nodes, secrets, services, system, tasks
-from swarmtui.commands.docker_api.messages import API_VERSION_MIN, ApiError, Request, Response, Stream
+from swarmtui.commands.docker_api.messages import API_VERSION_MIN, VERSION_PREFIX, ApiError, Request, Response, Stream
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Note
@@ -62,7 +62,6 @@ ROUTES: dict[str, Handler] = {
     **_value_routes("config"),
 }
 
-_VERSION_PREFIX = re.compile(r"/v([0-9]{1,3}\.[0-9]{1,3})(?=/)")
 _STATUS_OF_RULE: dict[str, int] = {
     Verdict.ABSENT: HTTPStatus.NOT_FOUND,
     Verdict.EXISTS: HTTPStatus.CONFLICT,
@@ -85,7 +84,7 @@ async def answer(context: Context, request: Request) -> Response | Stream:
 
 
 def _without_version(path: str) -> str:
-    if (found := _VERSION_PREFIX.match(path)) is None:
+    if (found := VERSION_PREFIX.match(path)) is None:
         return path
     if rank(found[1]) < rank(API_VERSION_MIN):
         raise ApiError(f"client version {found[1]} is too old; the minimum supported API version is {API_VERSION_MIN}")

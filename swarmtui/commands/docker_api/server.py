@@ -21,7 +21,7 @@ REQUEST_TIMEOUT_S = 3.0  # from a request's first byte to its last
 IDLE_TIMEOUT_S = 300.0
 LINGER_S = 1.0
 
-HEADERS = (("Api-Version", API_VERSION), ("Ostype", "linux"), ("Server", f"swarmtui/{__version__}"))
+HEADERS = (("Ostype", "linux"), ("Server", f"swarmtui/{__version__}"))
 
 Answer = Callable[[Request], Awaitable[Response | Stream]]
 Explain = Callable[[BaseException], ApiError]
@@ -32,10 +32,12 @@ class _Disconnected(Exception):
 
 
 class Connection:
-    """`answer` handles each request, and `explain` converts what it raises."""
+    """`answer` handles each request, and `explain` converts what it raises. Clients use at most `api_version`."""
 
-    def __init__(self, stream: trio.SocketStream, answer: Answer, explain: Explain) -> None:
-        self._stream, self._answer, self._explain = stream, answer, explain
+    def __init__(
+        self, stream: trio.SocketStream, answer: Answer, explain: Explain, api_version: str = API_VERSION
+    ) -> None:
+        self._stream, self._answer, self._explain, self._api_version = stream, answer, explain, api_version
         self._http = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
         self._is_head = False
 
@@ -111,13 +113,13 @@ class Connection:
         body, content_type = response.body, "text/plain"
         if not isinstance(body, bytes):
             body, content_type = msgspec.json.encode(body) + b"\n", "application/json"
-        head = _head(response.status, content_type, ("Content-Length", str(len(body))), *headers)
+        head = self._head(response.status, content_type, ("Content-Length", str(len(body))), *headers)
         await self._send(head, h11.Data(b"" if self._is_head else body), h11.EndOfMessage())
 
     async def _send_stream(self, response: Stream) -> None:
         async def send(data: bytes) -> None:
             if self._http.our_state is h11.SEND_RESPONSE:
-                await self._send(_head(HTTPStatus.OK, response.content_type, ("Connection", "close")))
+                await self._send(self._head(HTTPStatus.OK, response.content_type, ("Connection", "close")))
             if data:
                 await self._send(h11.Data(data))
 
@@ -139,12 +141,11 @@ class Connection:
         except trio.BrokenResourceError:
             raise _Disconnected from None
 
+    def _head(self, status: int, content_type: str, *headers: tuple[str, str]) -> h11.Response:
+        fields = [("Api-Version", self._api_version), *HEADERS, ("Content-Type", content_type), *headers]
+        return h11.Response(status_code=status, reason=HTTPStatus(status).phrase, headers=fields)
+
 
 def _check_size(size: int) -> None:
     if size > BODY_BYTES_MAX:
         raise ApiError(f"a request can be at most {BODY_BYTES_MAX} bytes", HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
-
-
-def _head(status: int, content_type: str, *headers: tuple[str, str]) -> h11.Response:
-    fields = [*HEADERS, ("Content-Type", content_type), *headers]
-    return h11.Response(status_code=status, reason=HTTPStatus(status).phrase, headers=fields)

@@ -16,7 +16,7 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.commands.docker_api.messages import ApiError, Request, Response
+from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, Request, Response
 from swarmtui.commands.docker_api.server import Connection
 from swarmtui.commands.docker_swarm.deploy_images import Registries
 from swarmtui.commands.docker_swarm.deploy_plan import Plan
@@ -51,10 +51,9 @@ async def preview_deploy(
 ) -> Preview:
     """`words` are those of the deploy, which reads `file`. Raises CommandFailed if the docker command rejects the file."""
     recorder = _Recorder(swarm, plan, values, registries)
-    environment = docker_environment() | {"DOCKER_API_VERSION": swarm.api_version}
-    async with _serving(recorder) as address:
+    async with _serving(recorder, swarm.api_version) as address:
         command = ("docker", "--host", address, *words)
-        done = await run_docker(environment, command, stdin=file, capture_stdout=True, capture_stderr=True)
+        done = await run_docker(docker_environment(), command, stdin=file, capture_stdout=True, capture_stderr=True)
     if recorder.failure:
         raise recorder.failure
     preview = recorder.preview
@@ -77,7 +76,7 @@ class _Recorder:
         self.failure: SwarmError | None = None
 
     async def answer(self, request: Request) -> Response:
-        match request.method, *request.path.removeprefix(f"/v{self._swarm.api_version}").split("/")[1:]:
+        match request.method, *VERSION_PREFIX.sub("", request.path).split("/")[1:]:
             case _, "_ping":
                 return Response(b"OK")
             case "GET", "info":
@@ -126,11 +125,13 @@ def _explain(error: BaseException) -> ApiError:
 
 
 @asynccontextmanager
-async def _serving(recorder: _Recorder) -> AsyncIterator[str]:
-    """Yields the address. Only this user can enter the socket's directory."""
+async def _serving(recorder: _Recorder, api_version: str) -> AsyncIterator[str]:
+    """Yields the address. Only this user can enter the socket's directory.
+
+    With the engine's `api_version`, the docker command negotiates the same version as in the deploy."""
 
     async def serve(stream: trio.SocketStream) -> None:
-        await Connection(stream, recorder.answer, _explain).serve()
+        await Connection(stream, recorder.answer, _explain, api_version).serve()
 
     # TMPDIR may be too long for the path of a socket.
     with tempfile.TemporaryDirectory(prefix="swarmtui-", dir="/tmp") as directory, socket.socket(socket.AF_UNIX) as raw:

@@ -3,9 +3,12 @@
 import copy
 import json
 import re
+import shutil
+import subprocess
 
 import pytest
 
+from swarmtui.commands.docker_swarm.deploy_preview import _Recorder
 from swarmtui.commands.machine.machine import ThisMachine
 from tests.commands.docker_swarm.conftest import Shell, writes
 
@@ -20,11 +23,16 @@ def shell(fake_swarm, monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path / "shop")
     service = fake_swarm.add_service("shop_web", 3, stack="shop")
     service["Spec"]["Labels"]["com.docker.stack.image"] = "box:1"
-    for template in (service["Spec"]["TaskTemplate"], *(task["Spec"] for task in fake_swarm.tasks.values())):
+    for template in templates(fake_swarm):
         template["ContainerSpec"]["Privileges"] = {"CredentialSpec": None, "SELinuxContext": None}
         template |= {"Resources": {}, "Networks": [{"Target": "shop_default", "Aliases": ["web"]}]}
     write({"web": WEB})
     return Shell(fake_swarm.context, monkeypatch, machine=ThisMachine())
+
+
+def templates(swarm):
+    services = (service["Spec"]["TaskTemplate"] for service in swarm.services.values())
+    return [*services, *(task["Spec"] for task in swarm.tasks.values())]
 
 
 def write(services, name="compose.yaml", **tables):
@@ -176,3 +184,32 @@ def test_a_dry_run_fails_if_the_swarm_loses_its_leader_halfway(shell, fake_swarm
     fake_swarm.intercept = lambda request: fake_swarm.lose_leader() if "label" in str(request.query) else None
     result = shell(DRY_RUN, expect=4)
     assert (result.out, "has no leader" in result.err) == ("", True)
+
+
+@pytest.mark.parametrize("version", ["1.41", "1.47", "1.99"])
+def test_a_dry_run_lets_docker_negotiate_the_engines_version(shell, fake_swarm, monkeypatch, tmp_path, version):
+    """Since version 29, the docker command negotiates even if DOCKER_API_VERSION is set."""
+    text_of(tmp_path / "docker", f'#!/bin/sh\nunset DOCKER_API_VERSION\nexec {shutil.which("docker")} "$@"\n')
+    (tmp_path / "docker").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    paths, answer = [], _Recorder.answer
+    monkeypatch.setattr(_Recorder, "answer", lambda self, request: paths.append(request.path) or answer(self, request))
+    fake_swarm.api_version = version
+    assert "keep service shop_web: no task is replaced" in shell(DRY_RUN).out
+    ask = ["docker", "--context", fake_swarm.context, "version", "--format", "{{.Client.APIVersion}}"]
+    assert f"/v{subprocess.check_output(ask, text=True).strip()}/info" in paths
+
+
+def test_a_swappiness_of_zero_is_a_setting(shell, fake_swarm):
+    fake_swarm.api_version = "1.52"
+    for template in templates(fake_swarm):
+        template["Resources"] = {"MemorySwappiness": 0}
+    assert "every task is replaced\n    Resources.MemorySwappiness: 0 -> (none)" in shell(DRY_RUN).out
+
+
+def test_engine_29_stores_a_name_server_in_its_shortest_form(shell, fake_swarm):
+    fake_swarm.api_version = "1.52"
+    for template in templates(fake_swarm):
+        template["ContainerSpec"]["DNSConfig"] = {"Nameservers": ["2001:db8::53", "::ffff:192.0.2.1", "192.0.2.2"]}
+    write({"web": WEB | {"dns": ["2001:DB8:0::0053", "::ffff:c000:201", "192.0.2.2"]}})
+    assert "keep service shop_web: no task is replaced" in shell(DRY_RUN).out
