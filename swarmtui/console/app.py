@@ -32,7 +32,7 @@ from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.terminal.screen_files import free_names, save_screen
-from swarmtui.console.terminal.textual_internals import has_notifications, rebind
+from swarmtui.console.terminal.textual_internals import has_notifications, rebind, wait_until_mounted
 from swarmtui.objects.manifest import Manifest
 
 DETAIL_LINES = 10  # of output, on the page of a task
@@ -88,6 +88,7 @@ class ConsoleApp(ClusterApp):
 
     async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
         """Every key comes through here, including aliases and custom keys."""
+        await wait_until_mounted(self.cluster)  # which sets the focus
         if action in unavailable_actions(self.model.can) and self.check_action("order", ()):
             self.notify("this key is not available on a Docker swarm; ? lists the keys")
             return True
@@ -103,8 +104,11 @@ class ConsoleApp(ClusterApp):
         order = order_for(action, target, self.live_picture())
         if isinstance(order, NoOrder):
             self.notify(order.reason or self.cluster.why_no_target)
-        else:
-            self.orders.carry_out(order)
+            return
+        self.orders.carry_out(order)
+        task = self.live_picture().task(target.id) if target is not None and target == self.cluster.listened else None
+        if action == "restart" and task is not None:  # the output continues in another task
+            self.open_output(Target("service", task.service))
 
     def action_work(self, name: str) -> None:
         getattr(self.developer_keys, name)()
@@ -325,6 +329,12 @@ class ConsoleApp(ClusterApp):
     def action_filter(self) -> None:
         self._typed_from = self.cluster.place
         self.cluster.command_line.open("/", self.cluster.active_pane.filter, f"filter by {PATTERN_HINT}")
+
+    def on_descendant_focus(self) -> None:
+        """After a click on a pane, keys are orders again, so the input line must not look as if it took them."""
+        if isinstance(self.cluster.focused, ListPane | NodeStrip) and self.cluster.command_line.display:
+            self._typed_from = self.cluster.focused
+            self.cluster.command_line.close()
 
     def on_command_line_typed(self, message: CommandLine.Typed) -> None:
         if self.cluster.command_line.display:

@@ -1,11 +1,15 @@
 """A developer's day: layouts, columns, output, keys for services, own keys, answers."""
 
 import asyncio
+import io
 import re
+from itertools import product
 
 import attrs
 import pytest
 
+from swarmtui.commands.framework.output import ProgressLine, ProjectProgress
+from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.console.actions import programs
 from swarmtui.console.actions.answers import sentences
@@ -18,6 +22,7 @@ from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.grammar import parse
+from swarmtui.interpreter.progress import PlainProgress
 from swarmtui.objects.image_label import image_label
 from swarmtui.objects.specs import ContainerSpec, Runtime, TaskSpec
 from swarmtui.objects.states import TaskState
@@ -68,6 +73,34 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
     assert first_layout(fake_manifest(), tmp_path) is Layout.SERVICES
     assert first_layout(fake_manifest(), tmp_path / "another") is Layout.RAFT
     assert first_layout(attrs.evolve(fake_manifest(), cluster_file="Procfile"), None) is Layout.SERVICES
+
+
+def test_a_crashed_program_is_started_from_its_last_output_which_then_follows_it(ui):
+    async def scene(app, cluster, pilot):
+        flaky = next(task for task in cluster.tasks.values() if task.service_name == "flaky")
+        cluster.change(flaky, TaskState.FAILED, "task: non-zero exit (1): KeyError")
+        cluster.say_records()
+        app.run_words(["logs", "flaky"])
+        await pilot.press("p", "K")
+        await see(app, pilot, "flaky.1 has exited: R starts it")
+        await pilot.press("R")
+        await app.workers.wait_for_complete()
+        assert cluster.ran == [("start", "flaky")]
+        assert app.listener.target.kind == "service"
+
+    ui(scene, toasts=True)
+
+
+def test_the_answer_of_up_has_its_notes_without_its_progress():
+    states = ("starting", "ready", "waiting", "pulling", "updating", "running", "healthy", "completed", "no tasks")
+    stream = io.StringIO()
+    progress = PlainProgress(stream)
+    for name, state, detail in product(("cluster shop", "web"), states, ("", "1 of 2 tasks")):
+        progress.show(ProjectProgress("up", (ProgressLine(name, SlotMark.MOVING, state, detail),)))
+        progress.show(ProjectProgress("up", (ProgressLine(name, SlotMark.MOVING, "starting", detail),)))
+    notes = "web: update paused\nassigned PORT: web 5000"
+    answer = asyncio.run(programs.run_behind(["sh", "-c", 'echo "$0" >&2', stream.getvalue() + notes]))
+    assert answer.error == notes
 
 
 def test_output_wraps_fills_the_screen_and_stays_where_it_is_read(ui):

@@ -6,10 +6,12 @@ import asyncio
 
 import pytest
 
+from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.model.observations import OutputSeen
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.wire.task_calls import OutputLine, OutputLines
+from tests.console.scenes import scripted
 from tests.console.test_past import press
 
 
@@ -93,5 +95,37 @@ def test_output_keeps_its_colours_also_where_it_wraps(ui) -> None:
         for word in ("first", "ERROR", "wrapped", "[b]plain", "absurd"):
             style = app.screen.get_style_at(*place_of(app, word))
             assert (style.color.triplet == (1, 2, 3)) == (word in ("ERROR", "wrapped")), word
+
+    ui(scene)
+
+
+def test_a_colon_typed_while_the_console_starts_keeps_the_keys_after_it(monkeypatch) -> None:
+    app, _ = scripted()
+    typing, mount = [], ClusterScreen.on_mount
+
+    async def on_mount(screen) -> None:
+        typing.append(asyncio.create_task(app.run_action("command")))
+        await asyncio.sleep(0)
+        mount(screen)
+
+    monkeypatch.setattr(ClusterScreen, "on_mount", on_mount)
+
+    async def main() -> None:
+        async with app.run_test() as pilot:
+            await asyncio.gather(*typing)
+            assert ": K" in await press(app, pilot, "K")
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("sign", [":", "/"])
+def test_a_click_on_a_pane_closes_the_input_line(ui, sign) -> None:
+    async def scene(app, cluster, pilot):
+        await press(app, pilot, sign, "k")
+        await pilot.click(app.cluster.nodes, offset=(20, 2))
+        assert "q quit" in await press(app, pilot)
+        assert not app.cluster.command_line.display
+        assert not app.cluster.menu.display
+        assert app.focused is app.cluster.nodes
 
     ui(scene)

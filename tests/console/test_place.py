@@ -215,7 +215,7 @@ def test_an_attempt_that_is_over_does_not_stand_for_the_one_after_it(observed) -
     observed.cluster.place("flaky", 1, "n3", observed.now)
     observed.cluster.say_records()
     refused = order_for("kill", Target("task", "flaky.1", flaky.id), observed.picture())
-    assert refused.reason == "this attempt of flaky.1 has exited; the current one is listed above it"
+    assert refused.reason == "this attempt of flaky.1 has exited; select the current one in Tasks (3)"
 
 
 def test_nothing_is_asked_where_nothing_is_at_stake(observed) -> None:

@@ -22,7 +22,10 @@ POLL_S = 0.05
 OUTPUT_BYTES_MAX = 64 * 1024  # of what a program behind the console printed, the end is kept
 BROWSER_PATIENCE_S = 3.0  # a browser that has not failed by then has opened
 _WAIT = 'printf "\\nenter returns to the console "; read -r _'
-_PROGRESS = re.compile(r"\S+: \d+ of \d+ ")  # how far it was at some time
+# The lines of `PlainProgress` that report no trouble. They say how far a command was at some time.
+_PROGRESS = re.compile(
+    r"(cluster )?\S+: (\d+ of \d+ |(starting|ready|waiting|pulling|updating|running|healthy|completed|no tasks)( \(|$))"
+)
 _OPEN = "import sys, webbrowser; sys.exit(not webbrowser.open(sys.argv[1]))"
 
 

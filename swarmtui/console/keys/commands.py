@@ -14,7 +14,7 @@ import attrs
 from swarmtui.console.model.faults import sides_of
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
-from swarmtui.console.model.services import ServiceState
+from swarmtui.console.model.services import ServiceState, TaskRow
 from swarmtui.objects.states import Availability
 
 if TYPE_CHECKING:
@@ -96,8 +96,17 @@ def order_for(action: str, target: Target | None, picture: Picture) -> Order | N
         return Order(("start", word))
     task = picture.task(target.id) if target.kind == "task" else None
     if task is not None and task.state.is_terminal:
-        return NoOrder(f"this attempt of {task.name} has exited; the current one is listed above it")
+        return _exited_task_order(action, task, picture)
     return Order((action, word))
+
+
+def _exited_task_order(action: str, task: TaskRow, picture: Picture) -> Order | NoOrder:
+    if any(other.name == task.name and not other.past for other in picture.tasks):
+        return NoOrder(f"this attempt of {task.name} has exited; select the current one in Tasks (3)")
+    service = word_for(Target("service", task.service), picture)
+    if service is None or not picture.can.injects_faults:
+        return NoOrder(f"{task.name} has exited")
+    return Order(("start", service)) if action == "restart" else NoOrder(f"{task.name} has exited: R starts it")
 
 
 def word_for(target: Target, picture: Picture) -> str | None:

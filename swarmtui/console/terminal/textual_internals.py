@@ -66,3 +66,8 @@ def whole_screen(app: App[Any]) -> RenderableType:
     update = app.screen._compositor.render_update(full=True, screen_stack=app._background_screens)
     assert update is not None
     return update
+
+
+async def wait_until_mounted(screen: Screen[Any]) -> None:
+    """Textual hands keys to the application while its first screen is still being mounted."""
+    await screen._mounted_event.wait()
