@@ -11,12 +11,18 @@ from itertools import permutations
 import attrs
 
 from swarmtui.host.port_targets import is_forwarded
+from swarmtui.objects.addresses import slot_ports
 from swarmtui.objects.networks import CONTAINER_MODE, shared_service
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.traffic import Place, TrafficRule
 
 CONTAINERS_NOT_DELAYED = "traffic between containers cannot be delayed"
+PORTS_REMEDY = 'publish the port that is called as "PORT:auto" or "PORT:OTHER", and connect to PORT'
+PROCFILE_REMEDY = (
+    'put `services: {NAME: {ports: ["PORT:auto"]}}` in dev.yaml for the program that is called, '
+    "and run: swarmtui up -f Procfile -f dev.yaml"
+)
 NAMES_MAX = 6  # in one sentence
 
 
@@ -45,10 +51,8 @@ class Coverage:
         names = _listed(service.name for pair in pairs for service in pair)
         if all(_is_container(service) for service, _ in pairs):
             return f"{names} share no network across this fault, so it would have no effect"
-        return (
-            f"swarmtui forwards no port between {names}, so this fault would have no effect; "
-            'publish the port that is called as "PORT:auto" or "PORT:OTHER", and connect to PORT'
-        )
+        remedy = PROCFILE_REMEDY if all(slot_ports(service.spec) for service, _ in pairs) else PORTS_REMEDY
+        return f"swarmtui forwards no port between {names}, so this fault would have no effect; {remedy}"
 
     def cuts_containers(self, rule: TrafficRule, places: Iterable[Place] | None = None) -> bool:
         """Whether this is a cut between containers on one network, among these tasks or else among all that there may be."""

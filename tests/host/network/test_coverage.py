@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarmtui.host.network.coverage import Coverage
 from swarmtui.objects.records import Service
-from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec, TaskSpec
+from swarmtui.objects.specs import ContainerSpec, EndpointSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import Runtime
 from swarmtui.objects.traffic import Place, TrafficRule
 from tests.objects.test_traffic import sides
@@ -42,6 +42,13 @@ def test_a_cut_between_processes_without_a_forwarded_port_is_refused() -> None:
     assert BRIDGED.refusal(cut("client", "own")).startswith("swarmtui forwards no port between client and own")
     assert BRIDGED.refusal(cut("udp", "own")).startswith("swarmtui forwards no port between own and udp")
     assert BRIDGED.refusal(cut("client", "gone")) == "no such service: gone"
+
+
+def test_a_procfile_is_told_where_to_publish_a_port() -> None:
+    template = TaskSpec(ContainerSpec(env=("PORT={{add 4999 .Task.Slot}}",)), runtime=Runtime.PROCESS)
+    lines = {name: Service(id=name, spec=ServiceSpec(name, task_template=template)) for name in ("api", "web")}
+    assert Coverage(lines, ()).refusal(cut("web", "api")).endswith("swarmtui up -f Procfile -f dev.yaml")
+    assert "Procfile" not in BRIDGED.refusal(cut("client", "own"))
 
 
 def test_an_end_that_listens_without_a_forwarded_port_gets_a_warning() -> None:
