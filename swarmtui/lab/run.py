@@ -142,7 +142,7 @@ class Run:
         if mark is None:
             raise InvalidMove("rewind needs an earlier mark")
         self.cluster = pickle.loads(self._checkpoints[mark])
-        self.cluster.note(Kind.ACTION, "", f"back to the state after move {mark}")
+        self.cluster.note(Kind.ACTION, "", f"back to move {mark}")
         return f"Everything is as it was after move {mark}."
 
     # ---- pages ----

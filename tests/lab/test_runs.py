@@ -277,3 +277,18 @@ def test_the_sentences_say_where_commit_index_differs_from_figure_2():
     run.make("crash n3")
     run.make("restart n3")
     assert "which it knows is committed up to" in caption(run)
+
+
+def page_of_figure_8(number: int) -> str:
+    run = scene("figure-8")
+    for _ in range(number):
+        run.next_page()
+    return "\n".join(drawn(run, 80, 24, is_stepping=False))
+
+
+def test_what_a_rewind_takes_back_is_not_marked_as_a_change():
+    page = page_of_figure_8(8)
+    assert "Back to (c)" in page
+    assert not re.search(r"\* (elected|crashed|new term)", page)
+    assert "n1  [1]*[2]*[4]" in page
+    assert "n2  [1] (2)*(4)" in page

@@ -39,9 +39,11 @@ class View:
 
     @property
     def changed_since(self) -> int:
-        """The position from which changes are highlighted: the start of the page, or the move before."""
+        """The position from which changes are highlighted: the start of the page, or the move before. What a
+        `rewind` takes back is not a change: no node crashed or was elected."""
         run = self.run
-        return run.page_start if self.is_paging and self.other_run is None else max(0, run.position - 1)
+        start = run.page_start if self.is_paging and self.other_run is None else max(0, run.position - 1)
+        return max((at + 1 for at in range(start, run.position) if run.steps[at].move == "rewind"), default=start)
 
     @property
     def message(self) -> int | None:
