@@ -141,6 +141,7 @@ class ClusterScreen(Screen[None]):
         self.key_bar.is_output = place is self.output_view
         self.key_bar.target = self.target  # what is chosen now that the panes have seen what there is
         self.key_bar.is_searching = bool(self.active_pane.search)
+        self.key_bar.shows_raft = self.status.shows_raft
         self.key_bar.has_choice = self._has_choice
         self.key_bar.show(view)
         self._show_time(view)

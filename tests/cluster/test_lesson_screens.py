@@ -20,7 +20,7 @@ PAGE_DOWN = "\x1b[6~"
 OFF_COURSE = "gone off course"
 ANSWER = r"The answer is (\d+)"
 LAST_MAJORITY = r"AT RISK.*2 of 3"
-NO_ALARMS = r"(?s)\A(?!.*(NO QUORUM|no quorum|NO LEADER|LEADER\?|AT RISK|writes stopped|pre-vote))"
+NO_ALARMS = r"(?s)\A(?!.*(NO QUORUM|no quorum|NO LEADER|LEADER\?|AT RISK|writes stopped|pre-vote|△))"
 
 
 def logs_end_with(box: str, managers: int) -> str:
@@ -45,7 +45,7 @@ CLAIMS = {
     },
     "lose-quorum": {
         "committed by n1 and n2": ["colour=blue: acknowledged", "n1: blue +n2: blue ", "✗ n3 .* · ", LAST_MAJORITY],
-        "stepped down": ["NO QUORUM", "△ pre-vote"],
+        "stepped down": ["NO QUORUM", "△ asks for votes"],
         "The answer is 2": ["web.1 +n4 +● running", "web.2 +n4 +● running"],
         r"(n\d) leads term (\d+)": ["{0} leads term {1}"],
     },

@@ -12,13 +12,15 @@ from hypothesis import strategies as st
 
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.arrangement import NODES, Needs, arrange
+from swarmtui.console.drawing.node_card import word_rows
 from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, Layout
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.event_book import folded
-from swarmtui.console.model.observations import MarkSeen, NodeLost
+from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.observations import MarkSeen, NodeLost, TaskUsage, UsageSeen
 from swarmtui.console.model.row_filter import RowFilter
 from swarmtui.console.panes.log_figure import log_figure
-from swarmtui.console.panes.node_cards import task_words
+from swarmtui.console.panes.node_cards import card_of, task_words
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
@@ -27,6 +29,7 @@ from tests.console.fake_cluster import FakeCluster
 from tests.console.fake_nodes import fake_manifest
 from tests.console.raft_rules import forbidden_statements, frame_of
 from tests.console.scenes import go_on, troubled
+from tests.console.test_drawing import text_of
 from tests.console.test_keys import asked, settle, shown
 
 
@@ -35,6 +38,10 @@ async def after(app, cluster, pilot, seconds: int = 2) -> list[str]:
     await settle(app, pilot)
     await settle(app, pilot)
     return shown(app).splitlines()
+
+
+def card_rows(picture, name: str, width: int) -> list[str]:
+    return text_of(word_rows(card_of(picture.node(name), picture, (width, 2), is_selected=False).tasks, width, 2))
 
 
 def on_cluster(scene, managers: int, workers: int, size: tuple[int, int] = (80, 24)) -> None:
@@ -56,14 +63,14 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
         assert "n1 leads term 7 · writes work · 5 of 5 managers up" in lines[0]
         assert lines[3].count("follower") == 4
         assert not lines[1].strip()
-        assert (lines[5].count("runs agent,"), lines[6].count("web")) == (5, 5)
+        assert (lines[5].count("runs agent "), lines[6].count("runs web")) == (5, 5)
         assert sum("[7] [7] [7]" in line for line in lines) == 5
         assert "press K to kill the leader" in shown(app)
         assert [ink for _, ink in app.cluster.key_bar._lines[0]].count("key") == 8
         await pilot.press("K")
         lines = await after(app, cluster, pilot)
         assert "Try it" not in shown(app)
-        assert "╳ 96 ms gap" in shown(app)
+        assert "╳ last gap 96 ms" in shown(app)
         assert "◐ DEGRADED" in lines[0]
         assert "won 4 votes" in shown(app)
         assert lines[8].count("voted") == 3
@@ -217,7 +224,7 @@ def test_tasks_that_may_run_or_are_lost_are_named_so(observed) -> None:
         cluster.order("kill", name)
     picture = observed.picture()
     words = {node.name: " ".join(text for text, _ in task_words(node, picture)) for node in picture.nodes}
-    assert words["n2"].startswith("last seen agent, web")
+    assert words["n2"].startswith("unknown: agent, web")
     assert words["n1"].startswith("lost agent, web")
     assert words["n5"].startswith("agent, web")
 
@@ -227,7 +234,7 @@ def test_nothing_is_said_to_run_on_a_node_that_cannot_be_heard(observed) -> None
     observed.cluster.step(10.0)
     picture = observed.picture()
     assert [word for word, _ in task_words(picture.node("n2"), picture, says_runs=True)] == [
-        "last seen",
+        "unknown:",
         "agent,",
         "web",
     ]
@@ -238,7 +245,77 @@ def test_a_task_that_does_not_run_yet_is_not_said_to_run(observed) -> None:
     observed.cluster.say_records()
     picture = observed.picture()
     words = [word for word, _ in task_words(picture.node("n2"), picture, says_runs=True)]
-    assert words == ["runs", "agent,", "web", "starting", "flaky"]
+    assert words == ["runs", "agent,", "web", "starts", "flaky"]
+    assert card_rows(picture, "n2", 12) == ["agent, web", "starts flaky"]
+    assert card_rows(picture, "n2", 10) == ["agent, web", "starts fl…"]
+
+
+def test_a_task_on_a_cut_off_node_still_runs_while_its_process_is_measured(observed) -> None:
+    observed.cluster.order("partition", "n2")
+    observed.cluster.count_down("n2")
+    tasks = observed.picture().node("n2").tasks
+    assert card_rows(observed.picture(), "n2", 10) == ["unknown:", "agent, web"]
+    observed.cluster.say(UsageSeen(tuple(TaskUsage(task.id, 0.0, 1) for task in tasks)))
+    assert card_rows(observed.picture(), "n2", 10) == ["still runs", "agent, web"]
+    assert card_rows(observed.picture(), "n2", 16) == ["still runs agent", "still runs web"]
+
+
+def test_a_dead_node_names_its_lost_tasks_after_they_are_replaced(observed) -> None:
+    observed.cluster.order("kill", "n2")
+    observed.cluster.step(5.0)
+    assert observed.picture().service("web").running == 5
+    assert card_rows(observed.picture(), "n2", 11) == ["lost agent", "lost web"]
+
+
+def test_a_pre_vote_is_told_in_plain_words(observed) -> None:
+    observed.cluster.order("partition", "n2")
+    picture = observed.picture()
+    node = attrs.evolve(picture.node("n2"), condition=NodeCondition.PRE_CANDIDATE)
+    assert card_of(node, picture, (10, 2), is_selected=False).role == "△ cut off"
+    roles = [
+        card_of(attrs.evolve(node, cut_off=False), picture, (room, 2), is_selected=False).role for room in (16, 11)
+    ]
+    assert roles == ["△ asks for votes", "△ needs votes"]
+
+
+def test_the_keys_always_offer_explain_and_no_drain_of_a_dead_node(ui) -> None:
+    async def scene(app, cluster, pilot):
+        for order in (("partition", "n4", "n5"), ("kill", "n1")):
+            cluster.order(*order)
+            keys = (await after(app, cluster, pilot))[-1]
+            assert keys.count("e explain") == 1
+        assert "R start n1" in keys
+        assert "drain" not in keys
+
+    ui(scene)
+
+
+def test_the_rate_is_that_of_the_last_bar(ui) -> None:
+    async def scene(app, cluster, pilot):
+        await after(app, cluster, pilot, 3)
+        for writes in (9, 2, 2):
+            cluster.step(1.0, writes=writes)
+        await settle(app, pilot)
+        assert "now 2 per second, peak 9" in shown(app)
+
+    ui(scene, size=(160, 48))
+
+
+@pytest.mark.parametrize("size", [(80, 24), (160, 48)])
+def test_a_procfile_line_shows_its_port(size: tuple[int, int]) -> None:
+    async def scene(app, cluster, pilot):
+        service = next(service for service in cluster.services.values() if service.name == "ticker")
+        template = service.spec.task_template
+        program = attrs.evolve(template.container_spec, image="", env=("PORT={{add 4999 .Task.Slot}}",))
+        spec = attrs.evolve(service.spec, task_template=attrs.evolve(template, container_spec=program))
+        key = next(key for key, one in cluster.services.items() if one is service)
+        cluster.services[key] = attrs.evolve(service, spec=spec)
+        cluster.say_records()
+        await after(app, cluster, pilot)
+        assert re.search(r"● ticker +:5000", shown(app))
+        assert bool(re.search(r"service +state +cpu +memory", shown(app))) == (size[0] == 160)
+
+    on_cluster(scene, 1, 0, size)
 
 
 def test_tables_are_sorted_by_keys(ui) -> None:

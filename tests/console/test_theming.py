@@ -197,6 +197,16 @@ def test_all_terms_have_clearly_different_colours(name: str, shown) -> None:
         assert math.dist(colours[one], colours[other]) >= 20, (one, other)
 
 
+@pytest.mark.parametrize("name", sorted(SHIPPED - {"mono"}))
+def test_no_term_has_the_hue_of_a_failure(name: str) -> None:
+    theme = next(theme for theme in load_themes().themes if theme.name == name)
+    failure = rgb_to_lab(Color.parse(theme.error))
+    for number in range(6):
+        term = rgb_to_lab(Color.parse(theme.variables[f"term-{number}"]))
+        angle = math.degrees(math.atan2(term.b, term.a) - math.atan2(failure.b, failure.a)) % 360
+        assert math.hypot(term.a, term.b) < 15 or 50 <= angle <= 310, number
+
+
 def test_a_dark_grey_ground_stays_grey_in_256_colours() -> None:
     assert in_256_colours(load_themes().themes[0]).panel == "#1C1C1C"
 

@@ -159,12 +159,12 @@ def test_a_task_that_waits_for_its_turn_is_not_stuck(observed) -> None:
     assert observed.picture().service("web").state is ServiceState.STARTING
 
 
-def test_one_number_for_the_tasks_of_a_dead_node_with_why_the_rest_waits(observed) -> None:
+def test_the_tasks_of_a_dead_node_wait_for_a_leader_or_for_their_node(observed) -> None:
     for name in ("n1", "n2"):
         observed.cluster.order("kill", name)
         observed.cluster.step(2.0)
         observed.picture()
     observed.cluster.order("kill", "n3")
     parts = observed.picture().banner.parts
-    assert "2 tasks wait for a leader" in parts
+    assert "1 task waits for a leader, agent waits for n3" in parts
     assert len([task for task in observed.picture().node("n3").tasks if task.lost]) == 2

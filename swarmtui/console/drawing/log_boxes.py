@@ -16,7 +16,6 @@ TERM_DIGITS_MAX = 4  # in a new epoch terms have many digits, of which the last 
 INDEX_DIGITS_MAX = 9
 ELISION = "… "
 CHANGE_MARK = "*"
-LEGEND: tuple[Span, ...] = ((" [2] term 2, committed ", "quiet"), (" (2) not yet ", "quiet"))
 
 
 class Entry(enum.Enum):
@@ -49,6 +48,16 @@ class BoxRow:
     note: Line = ()
     is_faded: bool = False
     is_behind_wall: bool = False  # a partition lies between this row and the one above
+
+
+def legend(rows: Sequence[BoxRow]) -> list[Span]:
+    """Explains the boxes by the newest term among them, and `?` if one is drawn."""
+    boxes = [box for row in rows for box in row.boxes]
+    term = last_digits(max([1, *(box.term for box in boxes)]), TERM_DIGITS_MAX)
+    texts = [f"[{term}] term {term}, committed", f"({term}) uncommitted"]
+    if any(box.entry is Entry.UNKNOWN for box in boxes):
+        texts.append("? unknown")
+    return [(f" {text} ", "quiet") for text in texts]
 
 
 def box_width(highest_term: int) -> int:

@@ -18,6 +18,7 @@ CARD_ROWS = 4  # without tasks
 PADDED_WIDTH_MIN = 14
 ROOMY_TEXT_WIDTH = 20
 GAUGE_CELLS_MAX = 10
+NEW_ROW: Span = ("\n", "")  # between words, where there is a row left
 
 
 class Standing(enum.Enum):
@@ -101,9 +102,12 @@ def word_rows(words: Sequence[Span], width: int, rows: int) -> list[Line]:
         return length_of(lines[-1]) + len(lines[-1])
 
     for position, word in enumerate(words):
+        if word == NEW_ROW:
+            lines += [[]] * (len(lines) < rows)
+            continue
         if lines[-1] and used() + length_of([word]) > width:
             if len(lines) == rows:
-                left = len(words) - position
+                left = sum(later != NEW_ROW for later in words[position:])
                 while len(lines[-1]) > 1 and used() + len(f"+{left}") > width:
                     lines[-1].pop()
                     left += 1

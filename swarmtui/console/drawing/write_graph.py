@@ -25,7 +25,7 @@ class Second:
 
 def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
     columns, steps = _stretched(seconds, width), len(BARS) - 1
-    scale = max(SCALE_MIN, *(second.writes or 0 for second in seconds))
+    scale = max([SCALE_MIN, *(second.writes or 0 for second in columns if not second.is_outage)])
     lines = []
     for row in reversed(range(rows)):
         cells: list[Span] = []

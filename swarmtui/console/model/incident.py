@@ -138,24 +138,20 @@ class Incident:
         return "writes continued"
 
     def _tasks(self, quorum: Quorum) -> str:
-        """One number for all that ran there, and why what has not moved waits."""
-        total, moved = len(self.slots) + len(self.bound), len(self.moved)
-        noun = "task" if total == 1 else "tasks"
+        """How many tasks were replaced, and what the others wait for. Those of global services wait for their node."""
+        moved, left = len(self.moved), len(self.slots) - len(self.moved)
         took = f" in {measured(max(self.moved.values()))}" if moved else ""
-        if moved == total:
-            return f"{total} {noun} replaced{took}"
-        replaced = f"{moved} of {total} {noun} replaced{took}"
-        if moved < len(self.slots):
-            if quorum.held:
-                return replaced
-            left = total - moved
-            waiting = f"{'waits' if left == 1 else 'wait'} for a leader"
-            return f"{replaced}, {left} {waiting}" if moved else f"{total} {noun} {waiting}"
-        services = {name.rpartition(".")[0] for name in self.bound}
-        nodes = " ".join(dict.fromkeys(name.rpartition(".")[2] for name in self.bound))
-        bound = f"{min(services)} waits" if len(services) == 1 else f"{len(self.bound)} tasks wait"
-        done = f"{moved} task{'s' * (moved > 1)} replaced{took}, " if moved else ""
-        return f"{done}{bound} for {nodes}"
+        if left and quorum.held:
+            return f"{moved} of {_counted(len(self.slots))} replaced{took}"
+        parts = [f"{_counted(moved)} replaced{took}"] if moved else []
+        if left:
+            parts.append(f"{_counted(left)} wait{'s' * (left == 1)} for a leader")
+        if self.bound:
+            services = {name.rpartition(".")[0] for name in self.bound}
+            nodes = " ".join(dict.fromkeys(name.rpartition(".")[2] for name in self.bound))
+            bound = f"{min(services)} waits" if len(services) == 1 else f"{len(self.bound)} tasks wait"
+            parts.append(f"{bound} for {nodes}")
+        return ", ".join(parts)
 
     def _waits(self, quorum: Quorum) -> bool:
         if self.closed:
@@ -165,6 +161,10 @@ class Incident:
             or bool(self.leader_after and self.writes_after_s is None)
             or len(self.moved) < len(self.slots)
         )
+
+
+def _counted(tasks: int) -> str:
+    return f"{tasks} task{'s' * (tasks != 1)}"
 
 
 def tasks_on(tasks: Sequence[TaskRow], nodes: Sequence[str]) -> tuple[dict[str, str], tuple[str, ...]]:

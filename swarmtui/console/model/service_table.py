@@ -123,10 +123,10 @@ class ServiceTable:
 
     @cached_property
     def tasks_by_node(self) -> Mapping[str, tuple[TaskRow, ...]]:
-        """The tasks that are, or may still be, on each node."""
+        """The tasks that are or may still be on each node, and those that died with it."""
         found = defaultdict(list)
         for task in self.tasks:
-            if not task.past or task.is_unknown:
+            if not task.past or task.is_unknown or task.lost:
                 found[task.node].append(task)
         return {node: tuple(tasks) for node, tasks in found.items()}
 

@@ -16,7 +16,7 @@ import attrs
 
 from swarmtui.commands.query.headline import Replicas
 from swarmtui.commands.query.service_health import Trouble
-from swarmtui.objects.addresses import LOOPBACK, slot_port
+from swarmtui.objects.addresses import LOOPBACK, slot_port, slot_ports
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import TaskState
@@ -68,7 +68,7 @@ class ServiceRow:
     created_at: float = 0.0
     version: str = ""
     version_before: str = ""  # what a rollback goes back to
-    address: str = ""  # of the first port that it publishes
+    address: str = ""  # of the first port that it publishes, or else of its `PORT` from a Procfile
     is_job: bool = False
     trouble: Trouble | None = None  # the worst
     stack: str = ""
@@ -262,6 +262,7 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink:
     """The row of a service that is not in trouble; `tasks` are its own."""
     state, text = _progress(service, replicas, tasks)
     spec = service.spec
+    ports = [port.published_port for port in spec.endpoint_spec.ports] or slot_ports(spec)
     return ServiceRow(
         id=service.id,
         name=service.name,
@@ -272,7 +273,7 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink:
         state=state,
         text=text,
         image=spec.task_template.container_spec.image,
-        ports=" ".join(f":{port.published_port}" for port in spec.endpoint_spec.ports),
+        ports=" ".join(f":{port}" for port in ports),
         completed=replicas.completed,
         is_job=replicas.is_job,
         restarts=sum({task.name: task.restarts for task in reversed(tasks)}.values()),  # the newest of each slot
@@ -280,9 +281,7 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink:
         stack=stack_of(spec.labels),
         version=version_of(spec.task_template),
         version_before=version_of(service.previous_spec.task_template) if service.previous_spec else "",
-        address=next(
-            (f"{LOOPBACK}:{port.published_port}" for port in spec.endpoint_spec.ports if port.published_port), ""
-        ),
+        address=next((f"{LOOPBACK}:{port}" for port in ports if port), ""),
     )
 
 
@@ -299,8 +298,9 @@ def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tup
     if running < wanted:
         return _why_short(tasks, wanted_tasks)
     if leaving := [task for task in tasks if task.is_leaving]:
-        unknown = sum(task.is_unknown for task in leaving)
-        parts = [(len(leaving) - unknown, "stopping"), (unknown, "more may still run")]
+        unknown = [task.node for task in leaving if task.is_unknown]
+        where = " ".join(sorted(set(unknown)))
+        parts = [(len(leaving) - len(unknown), "stopping"), (len(unknown), f"unreachable on {where}")]
         return ServiceState.STOPPING, ", ".join(f"{count} {word}" for count, word in parts if count)
     if not running and replicas.completed:
         return ServiceState.COMPLETE, "complete"

@@ -54,6 +54,7 @@ OF_OUTPUT = _keys("view.filter", "text.search", "tasks.past", "text.copy", "view
 OF_ROWS = _keys("view.why", "view.election", "view.filter", "view.hold", "view.full")
 OF_SEARCH = _keys("text.next", "text.previous")
 ALWAYS = _keys("app.command", "app.help", "app.leave")
+EXPLAIN = KEY_BY_ID["view.why"]
 HEAL = KEY_BY_ID["fault.heal"]
 
 
@@ -66,11 +67,13 @@ class KeyBar(LineWidget):
         self.has_choice = False  # there are rows to choose from where keys act
         self.is_output = False  # keys act in the pane of output
         self.is_searching = False
+        self.shows_raft = False
         self.own_keys: Sequence[OwnKey] = ()
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        last = [entry for key in ALWAYS if all(entry := self._entry(key, key.bar, view))]
-        entries = [entry for entry in dict.fromkeys(self._entries(view)) if all(entry)]
+        always = (EXPLAIN, *ALWAYS) if self.shows_raft else ALWAYS
+        last = [entry for key in always if all(entry := self._entry(key, key.bar, view))]
+        entries = [entry for entry in dict.fromkeys(self._entries(view)) if all(entry) and entry not in last]
         return [key_row(entries, last, width, self._advised(entries, view))]
 
     def _advised(self, entries: Sequence[KeyHint], view: View) -> KeyHint | None:
@@ -132,14 +135,11 @@ def key_word(key_id: str, word: str, target: Target | None, view: View) -> str:
         return word
     if key_id == ROLE_KEY.id:
         return "demote" if node.is_manager else word
+    if key_id == "node.drain":  # a swarm's node is drained so that it gets no tasks when it comes back
+        is_useless = view.picture.quorum.health.stops_writes or (node.condition.is_dead and view.picture.can.is_local)
+        return "" if is_useless else "drain" if node.availability is Availability.ACTIVE else "activate"
     if node.condition.is_dead:
-        return {"target.restart": "start", "node.drain": _drain_word(node.availability)}.get(key_id, "")
+        return "start" if key_id == "target.restart" else ""
     if node.condition is NodeCondition.PAUSED:
         return {"target.pause": "resume", "target.restart": "", "target.stop": ""}.get(key_id, word)
-    if key_id == "node.drain":
-        return _drain_word(node.availability)
     return "" if key_id == "target.restart" else word
-
-
-def _drain_word(availability: Availability) -> str:
-    return "drain" if availability is Availability.ACTIVE else "activate"

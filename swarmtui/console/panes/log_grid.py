@@ -14,7 +14,7 @@ from typing import ClassVar
 import attrs
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit, last_digits, one_line, term_ink
-from swarmtui.console.drawing.log_boxes import LEGEND
+from swarmtui.console.drawing.log_boxes import legend
 from swarmtui.console.model.log_book import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.row_filter import row_filter
@@ -95,7 +95,7 @@ class LogGrid(StreamPane):
         self._boxed, self.window = figure.indexes, 0
         rows = [((" ", ""), *line) for line in figure.lines]
         newest = [(" newest: ", "quiet"), *figure.newest, (" ", "")] if figure.newest else []
-        return self.in_frame(rows, (width, height), self.title, self.NUMBER, LEGEND, newest)
+        return self.in_frame(rows, (width, height), self.title, self.NUMBER, legend(figure.rows), newest)
 
     def load(self, view: View) -> int:
         picture = view.picture

@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Sequence
 
 from swarmtui.commands.framework.quorum import Health
-from swarmtui.console.drawing.ink import Span, one_line, service_ink
-from swarmtui.console.drawing.node_card import Card, Standing, word_rows
+from swarmtui.console.drawing.ink import Span, length_of, one_line, service_ink, shorten
+from swarmtui.console.drawing.node_card import NEW_ROW, Card, Standing, word_rows
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import Override, TaskRow
@@ -22,13 +22,15 @@ STANDINGS = {
     NodeCondition.CANDIDATE: Standing.CANDIDATE,
     NodeCondition.PRE_CANDIDATE: Standing.CANDIDATE,
 }
+ASKING = ("asks for votes", "needs votes")
+RUNS: Span = ("runs", "quiet")
 NOT_RUNNING = {Override.PAUSED: "paused", Override.STOPPED: "stopped"}
 AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
 
 
 def card_of(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_selected: bool) -> Card:
     """`room` is the width and the number of rows for its tasks."""
-    condition, look = node.condition, LOOKS[node.condition]
+    condition = node.condition
     if condition.answers:
         standing = STANDINGS.get(condition, Standing.FOLLOWER)
     else:
@@ -41,7 +43,7 @@ def card_of(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_select
     return Card(
         name=one_line(node.name),
         standing=standing,
-        role=look.word if standing is Standing.FOLLOWER else f"{look.glyph} {look.word}",
+        role=_role(node, standing, picture, room[0]),
         term=node.term if node.is_manager else 0,
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
         votes=tuple(name in node.votes for name in picture.voters) if node.votes else (),
@@ -93,12 +95,57 @@ def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
     return next((text for text in texts if len(text) <= width and voters), texts[-1])
 
 
+def _role(node: NodeRow, standing: Standing, picture: Picture, width: int) -> str:
+    """A pre-vote is named by what the node does, or by its cause. The node's details call it a pre-vote."""
+    look = LOOKS[node.condition]
+    word = look.word
+    if node.condition is NodeCondition.PRE_CANDIDATE:
+        is_behind_wall = node.cut_off and len(picture.sides) > 1
+        word = "cut off" if is_behind_wall else next((text for text in ASKING if len(text) <= width), "no leader")
+    return word if standing is Standing.FOLLOWER else f"{look.glyph} {word}"
+
+
 def _card_words(node: NodeRow, picture: Picture, width: int, rows: int) -> tuple[Span, ...]:
-    """The word `runs` gives way to the tasks."""
-    words = *availability_words(node), *task_words(node, picture, says_runs=True)
-    if len(word_rows(words, width, rows + 1)) <= rows:
+    """Starts every row with its heading if there is room for that. The word `runs` gives way to the names."""
+    groups, before = _task_groups(node, picture), [[word] for word in availability_words(node)]
+    lines = before + [row for heading, names in groups for row in _headed_rows(heading, names, width)]
+    if len(lines) > rows or any(_width(line) > width for line in lines):
+        if len(before) + len(groups) != rows:
+            return *availability_words(node), *task_words(node, picture)
+        lines = before + [_one_row(heading, names, width) for heading, names in groups]
+    return tuple(word for line in lines for word in (NEW_ROW, *line))[1:]
+
+
+def _headed_rows(heading: Span, names: Sequence[Span], width: int) -> list[list[Span]]:
+    rows: list[list[Span]] = [[]]
+    for name in names:
+        if rows[-1] and _width([heading, *_listed([*rows[-1], name])]) > width:
+            rows.append([])
+        rows[-1].append(name)
+    if heading != RUNS and len(rows) > 1 and _width([heading, *rows[0]]) > width:
+        return [[heading], _listed(names)]
+    return [[heading, *_listed(row)] for row in rows]
+
+
+def _one_row(heading: Span, names: Sequence[Span], width: int) -> list[Span]:
+    """Shortens the names to what is left beside the heading."""
+    words = [heading, *_listed(names)]
+    if heading == RUNS and _width(words) > width:
+        words = words[1:]
+    if _width(words) <= width:
         return words
-    return *availability_words(node), *task_words(node, picture)
+    if heading == RUNS:
+        return [word for word in word_rows(words, width, 1)[0] if word[0].strip()]
+    text = ", ".join(name for name, _ in names)
+    return [heading, (shorten(text, max(1, width - _width([heading]) - 1)), names[0][1])]
+
+
+def _width(words: Sequence[Span]) -> int:
+    return length_of(words) + len(words) - 1
+
+
+def _listed(names: Sequence[Span]) -> list[Span]:
+    return [*((f"{name},", ink) for name, ink in names[:-1]), names[-1]]
 
 
 def availability_words(node: NodeRow) -> list[Span]:
@@ -106,27 +153,31 @@ def availability_words(node: NodeRow) -> list[Span]:
 
 
 def task_words(node: NodeRow, picture: Picture, *, says_runs: bool = False) -> list[Span]:
-    """Lists the node's services: `runs db, web`, `lost web`, `last seen web`, `cut web`."""
+    """Lists the node's services: `runs db, web`, `lost web`, `still runs web`, `cut web`."""
+    words = [word for heading, names in _task_groups(node, picture) for word in (heading, *_listed(names))]
+    return words if says_runs else [word for word in words if word != RUNS]
+
+
+def _task_groups(node: NodeRow, picture: Picture) -> list[tuple[Span, list[Span]]]:
+    """The names of the node's services under each heading, those that run first."""
+    groups: dict[Span, list[Span]] = {}
     counts = Counter((*_task_look(task, node, picture), task.service) for task in node.tasks)
-    words: list[Span] = []
-    for heading in sorted({heading for heading, _, _ in counts}):
-        group = [
-            (f"{one_line(service)}{f'×{count}' if count > 1 else ''}", ink)
-            for (own, ink, service), count in counts.items()
-            if own == heading
-        ]
-        words += [heading] if heading[0] else [("runs", "quiet")] * says_runs
-        words += [*((f"{word},", ink) for word, ink in group[:-1]), group[-1]]
-    return words
+    for (heading, ink, service), count in counts.items():
+        groups.setdefault(heading, []).append((f"{one_line(service)}{f'×{count}' if count > 1 else ''}", ink))
+    return sorted(groups.items(), key=lambda group: (group[0] != RUNS, group[0]))
 
 
 def _task_look(task: TaskRow, node: NodeRow, picture: Picture) -> tuple[Span, str]:
     """The task's heading and ink."""
     if task.lost:
         return ("lost", "error"), "quiet"
+    if task.is_unknown and node.condition is NodeCondition.PAUSED:
+        return (NOT_RUNNING[Override.PAUSED], "quiet"), "quiet"
+    if task.is_unknown and node.condition.answers and task.id in picture.usage:  # its process was just measured
+        return ("still runs", "warn"), service_ink(task.ink)
     if task.is_unknown or (picture.can.is_local and node.condition in (NodeCondition.SILENT, NodeCondition.ASKING)):
-        return ("last seen", "quiet"), "quiet"
+        return ("unknown:", "quiet"), "quiet"
     if not task.is_running:
-        return (NOT_RUNNING.get(task.override, "starting"), "quiet"), "quiet"
+        return (NOT_RUNNING.get(task.override, "starts"), "quiet"), "quiet"
     mark = picture.traffic_marks.get(task.id)
-    return ("", "") if mark is None or mark.is_between_nodes else (mark.word, "warn"), service_ink(task.ink)
+    return RUNS if mark is None or mark.is_between_nodes else (mark.word, "warn"), service_ink(task.ink)

@@ -19,6 +19,12 @@ def programs_width(picture: Picture, screen_width: int) -> int:
     return EDGES + names + STATE_WIDTH + USAGE_WIDTH * (screen_width >= USAGE_FROM_WIDTH)
 
 
+def program_header(pen: Pen) -> Line:
+    """The headings of a list with usage."""
+    pen.skip(4).field("service", pen.room - STATE_WIDTH - USAGE_WIDTH - 1, "quiet").skip()
+    return pen.field("state", STATE_WIDTH, "quiet").number("cpu", 5, "quiet").number("memory", 7, "quiet").line()
+
+
 def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *, with_usage: bool) -> Line:
     glyph, ink = look
     names = pen.room - STATE_WIDTH - USAGE_WIDTH * with_usage - 4

@@ -11,7 +11,7 @@ from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting, usage_of, usage_values, write_columns
 from swarmtui.console.panes.list_pane import ListPane
-from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_line
+from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_header, program_line
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
 from swarmtui.util.durations import elapsed
@@ -56,7 +56,15 @@ class ServiceList(ListPane):
 
     @property
     def has_header(self) -> bool:
+        return self._is_table or self._has_usage
+
+    @property
+    def _is_table(self) -> bool:
         return self.size.width >= TABLE_WIDTH_MIN
+
+    @property
+    def _has_usage(self) -> bool:
+        return self.app.size.width >= USAGE_FROM_WIDTH
 
     def load(self, view: View) -> int:
         picture = view.picture
@@ -88,6 +96,8 @@ class ServiceList(ListPane):
         return "no services   :service create adds one, U deploys the project file"
 
     def header(self, width: int) -> Line:
+        if not self._is_table:
+            return program_header(Pen(width))
         assert self.view is not None
         picture, longest = self.view.picture, max(7, self._longest["version"])
         pen = self._write_names(Pen(width).skip(3), ("stack", "quiet"), ("service", "quiet"))
@@ -113,8 +123,8 @@ class ServiceList(ListPane):
         glyph, ink = look_of(service)
         assert self.view is not None
         picture, pen = self.view.picture, Pen(width).write(*self.pointer(position))
-        if not self.has_header:
-            return program_line(service, picture, (glyph, ink), pen, with_usage=self.app.size.width >= USAGE_FROM_WIDTH)
+        if not self._is_table:
+            return program_line(service, picture, (glyph, ink), pen, with_usage=self._has_usage)
         pen.write(f"{glyph} ", ink)
         continues = position > self.top and self.services[position - 1].stack == service.stack
         stack = ("│" if service.stack else "", "faint") if continues else (service.stack or "–", "title")

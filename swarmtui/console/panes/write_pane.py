@@ -10,8 +10,7 @@ from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.view import View
 from swarmtui.util.durations import measured
 
-AVERAGED_S = 3
-LEGEND_WIDTH = 22
+LEGEND_WIDTH = 26
 
 
 class WritePane(FramedPane):
@@ -30,15 +29,16 @@ class WritePane(FramedPane):
 
     def _graph(self, picture: Picture, width: int, height: int) -> list[Line]:
         seconds, outage = seconds_of(picture), _last_outage(picture)
-        recent = [second.writes for second in seconds[-AVERAGED_S:] if second.writes is not None]
-        rate = f"{sum(recent) / len(recent):,.0f}" if recent else "?"
+        rate = "?" if seconds[-1].writes is None else f"{seconds[-1].writes:,}"  # the last bar
         if height == 1:
             pen = Pen(width).write(" writes  ", "quiet")
             pen.spans(bar_rows(seconds, min(GRAPH_SECONDS, pen.room - LEGEND_WIDTH), 1)[0])
             return [pen.write(f" {rate}/s ").spans(outage).line()]
         rows = [*bar_rows(seconds, width - 4, height - 3), leader_row(seconds, width - 4)]
-        detail = [(f" {rate} per second ", ""), *outage]
-        title = f"Writes in the last {seconds_shown(len(seconds), width - 4)} s"
+        shown = seconds_shown(len(seconds), width - 4)
+        peak = max((second.writes or 0 for second in seconds[-shown:] if not second.is_outage), default=0)
+        detail = [(f" now {rate} per second, peak {peak:,} ", ""), *outage]
+        title = f"Writes in the last {shown} s"
         return self.in_frame([((" ", ""), *row) for row in rows], (width, height), title, detail=detail)
 
 
@@ -58,4 +58,8 @@ def _last_outage(picture: Picture) -> list[Span]:
     began, ended = max(picture.outages, key=lambda outage: outage[0], default=(0.0, 0.0))
     if ended is None:
         return [(" ╳ stopped ", "bad")]
-    return [(" ╳", "bad"), (f" {measured(ended - began)} gap ", "quiet")] if picture.now - ended < GRAPH_SECONDS else []
+    return (
+        [(" ╳", "bad"), (f" last gap {measured(ended - began)} ", "quiet")]
+        if picture.now - ended < GRAPH_SECONDS
+        else []
+    )

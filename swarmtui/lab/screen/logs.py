@@ -7,7 +7,7 @@ from heapq import nlargest
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import CHANGED, PLAIN, Line, Pen, Span, length_of, term_ink
-from swarmtui.console.drawing.log_boxes import CHANGE_MARK, LEGEND, Box, BoxRow, Entry, box_width, log_boxes
+from swarmtui.console.drawing.log_boxes import CHANGE_MARK, Box, BoxRow, Entry, box_width, legend, log_boxes
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.lab.cluster import Cluster
 from swarmtui.lab.narration import entry_text
@@ -44,9 +44,9 @@ def draw_logs(cluster: Cluster, changes: Changes, width: int, height: int) -> Bl
     ]
     lines = log_boxes(indexes, rows, room, spaced=rows_max > 2 * len(rows) + WORDS_ROWS_MIN)
     lines += [(), *_in_words(cluster, changes, indexes.start, room, rows_max - len(lines) - 1)]
-    legend = LEGEND if length_of(LEGEND) <= room else SHORT_LEGEND
+    footer = legend(rows) if length_of(legend(rows)) <= room else SHORT_LEGEND
     detail = [(f" {CHANGE_MARK} changed ", CHANGED)] if any(box.is_changed for row in rows for box in row.boxes) else []
-    return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, legend)
+    return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, footer)
 
 
 def _row(id: str, change: Change, indexes: range, note: Span, *, is_behind_wall: bool) -> BoxRow:
