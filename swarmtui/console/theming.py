@@ -45,7 +45,7 @@ VARIABLE_DEFAULTS: Mapping[str, str] = {
     "term-1": "#d5e0ea",
     "term-2": "#3fd0d4",
     "term-3": "#a08cff",
-    "term-4": "#c6e05a",
+    "term-4": "#e2b8ff",
     "term-5": "#4aa8ff",
     **{
         f"service-{number}": colour

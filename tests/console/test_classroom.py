@@ -132,7 +132,7 @@ def test_the_chosen_row_is_marked_by_a_sign_and_not_by_its_ground_alone(ui) -> N
 def test_every_key_in_the_bar_is_whole_on_the_narrowest_screen(ui) -> None:
     async def scene(app, cluster, pilot):
         bar = "".join(text for text, _ in app.cluster.key_bar._lines[0])
-        assert " ".join(bar.split()) == "K kill n1 X partition P pause : command ? help q quit"
+        assert " ".join(bar.split()) == "K kill n1 e explain : command ? help q quit"
 
     ui(scene, size=(60, 20))
 

@@ -148,7 +148,7 @@ def test_up_chooses_the_newest_event_though_the_pane_was_not_drawn_yet(ui):
 def test_own_keys_take_the_place_of_built_in_ones(ui, tmp_path):
     (tmp_path / "config/swarmtui").mkdir(parents=True)
     (tmp_path / "config/swarmtui/keys.toml").write_text(
-        'K = ""\n"!" = "node.drain"\nF8 = { command = "ps $NODE", label = "mine" }\nx = { command = "ps $SERVICE" }'
+        'K = ""\nP = ""\n"!" = "node.drain"\nF8 = { command = "ps $NODE", label = "mine" }\nx = { command = "ps $SERVICE" }'
     )
 
     async def scene(app, cluster, pilot):

@@ -304,12 +304,11 @@ def test_the_rate_is_that_of_the_last_bar(ui) -> None:
 @pytest.mark.parametrize("size", [(80, 24), (160, 48)])
 def test_a_procfile_line_shows_its_port(size: tuple[int, int]) -> None:
     async def scene(app, cluster, pilot):
-        service = next(service for service in cluster.services.values() if service.name == "ticker")
+        service = next(service for service in cluster.services if service.name == "ticker")
         template = service.spec.task_template
         program = attrs.evolve(template.container_spec, image="", env=("PORT={{add 4999 .Task.Slot}}",))
         spec = attrs.evolve(service.spec, task_template=attrs.evolve(template, container_spec=program))
-        key = next(key for key, one in cluster.services.items() if one is service)
-        cluster.services[key] = attrs.evolve(service, spec=spec)
+        cluster.services = tuple(attrs.evolve(one, spec=spec) if one is service else one for one in cluster.services)
         cluster.say_records()
         await after(app, cluster, pilot)
         assert re.search(r"● ticker +:5000", shown(app))

@@ -71,7 +71,8 @@ def test_where_nothing_is_chosen_change_keys_do_nothing(ui) -> None:
             await settle(app, pilot)
             assert cluster.ran == []
             assert not app.screen.is_modal
-            assert "0 nodes e explain" in " ".join(shown(app).split())
+            assert shown(app).splitlines()[-1].split()[:2] == ["0", "nodes"]
+            assert "e explain" in shown(app)
         await pilot.press("0", "K")
         await settle(app, pilot)
         assert cluster.ran == [("kill", "n1")]
