@@ -36,6 +36,9 @@ LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]")
 ENGINE_HOSTS = ("host.docker.internal", "host.containers.internal")
 _ADDRESS = re.compile(r"(?<![\w.-])(\[::1\]|[\w.-]+):(\d{1,5})(?!\w)")
 _PORT_VARIABLE = re.compile(r"(\w+PORT)=(\d{1,5})")  # such as PGPORT, whose host is taken to be this machine
+# Connection strings of libpq, PDO and .NET, such as `host=localhost port=5432`.
+_HOST_KEYWORD = re.compile(r"(?<![\w.-])(?:host|hostaddr|server) *= *'?([\w.-]+)", re.IGNORECASE)
+_PORT_KEYWORD = re.compile(r"(?<![\w.-])(port *= *'?)(\d{1,5})(?!\w)", re.IGNORECASE)
 
 Take = Callable[[int], int]
 """Reserves this many consecutive free ports, and returns the first."""
@@ -163,6 +166,9 @@ def _with_new_addresses(spec: ServiceSpec, moves: list[_Move], inherited: Mappin
 def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], text: str) -> str:
     if variable := _PORT_VARIABLE.fullmatch(text):
         return f"{variable[1]}={new_ports.get((LOOPBACK, int(variable[2])), variable[2])}"
+    if len(hosts := set(_HOST_KEYWORD.findall(text))) == 1:
+        (host,) = hosts
+        text = _PORT_KEYWORD.sub(lambda found: f"{found[1]}{new_ports.get((host, int(found[2])), found[2])}", text)
     return _ADDRESS.sub(lambda found: f"{found[1]}:{new_ports.get((found[1], int(found[2])), found[2])}", text)
 
 

@@ -90,6 +90,29 @@ services:
     }
 
 
+@pytest.mark.parametrize(
+    ("written", "changed"),
+    [
+        ("host=localhost port=5432 dbname=shop", "host=localhost port=100 dbname=shop"),
+        ("port = 5432 hostaddr = '127.0.0.1'", "port = 100 hostaddr = '127.0.0.1'"),
+        ("pgsql:host=db;port=5432", "pgsql:host=db;port=100"),
+        ("Server=localhost;Port=5432;Database=shop", "Server=localhost;Port=100;Database=shop"),
+        ("postgresql:///shop?host=localhost&port=5432", "postgresql:///shop?host=localhost&port=100"),
+        ("host=example.com port=5432", "host=example.com port=5432"),
+        ("host=localhost port=54321 support=5432", "host=localhost port=54321 support=5432"),
+        ("dbname=shop port=5432", "dbname=shop port=5432"),  # a Unix socket
+    ],
+)
+def test_a_connection_string_follows_a_replaced_port(written: str, changed: str) -> None:
+    file = read(f"""
+services:
+  db: {{image: x, ports: ["5432:5432"]}}
+  web: {{command: [serve, "{written}"], environment: {{DSN: "{written}"}}}}
+""")
+    web = container(moved(file), "web")
+    assert (web.args[1], web.env) == (changed, (f"DSN={changed}",))
+
+
 def test_a_container_follows_only_the_ports_that_it_reaches_through_this_machine() -> None:
     file = read("""
 services:
