@@ -18,6 +18,10 @@ TASK_PORT = "{{.Task.Port}}"
 _FOR_A_SHELL = frozenset(("&&", "||", "|", ";", "&", ">", ">>", "<", "2>", "2>>", "2>&1"))
 _ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=")
 _QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*["]""", re.DOTALL)
+_TEMPLATE = re.compile(r'\{\{[\w -]*\.(?:Volume|Service|Task|Node)\b[\w ."/-]*\}\}')
+# A template's spaces and quotes are its own. While a command is split, surrogates stand for them: valid text has none.
+_HIDE = str.maketrans(' "', "\ud800\ud801")
+_RESTORE = str.maketrans("\ud800\ud801", ' "')
 
 
 def read_argv(value: Any) -> tuple[str, ...]:
@@ -52,8 +56,9 @@ def split_words(text: str) -> tuple[str, ...]:
 
 
 def _split(text: str) -> tuple[str, ...]:
-    words = split_words(text)
-    found = next((word for word in _QUOTED.sub("_", text).split() if word in _FOR_A_SHELL), None)
+    hidden = _TEMPLATE.sub(lambda template: template[0].translate(_HIDE), text)
+    words = tuple(word.translate(_RESTORE) for word in split_words(hidden))
+    found = next((word for word in _QUOTED.sub("_", hidden).split() if word in _FOR_A_SHELL), None)
     if found is not None:
         raise ValueError(_needs_shell(found, text))
     return words

@@ -7,8 +7,9 @@ import json
 import pytest
 
 from swarmtui.objects.specs import PortConfig, ServiceSpec
-from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file
+from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file, parse_project
 from swarmtui.project.compose.ports import port_conflicts
+from swarmtui.project.loader import FileText
 
 
 def services(text: str, **environment: str) -> dict[str, ServiceSpec]:
@@ -124,3 +125,26 @@ def test_two_services_that_need_the_same_port_cannot_run_together(first: str, se
 def test_quotes_and_continued_lines_are_read_as_by_a_shell(runtime: str, text: str, args: tuple[str, ...]) -> None:
     web = services(f"[services.web]\nimage = 'x'\nruntime = '{runtime}'\ncommand = {json.dumps(text)}\n")["web"]
     assert web.task_template.container_spec.args == args
+
+
+@pytest.mark.parametrize("name", ["compose.yaml", "cluster.toml"])
+@pytest.mark.parametrize(
+    ("written", "args"),
+    [
+        ('--dir {{.Volume "data"}}/db', ("--dir", '{{.Volume "data"}}/db')),
+        ('"at {{.Volume "data"}}"', ('at {{.Volume "data"}}',)),
+        ("'{{.Volume \"data\"}}'", ('{{.Volume "data"}}',)),
+        ('"{{.Volume \\"data\\"}}"', ('{{.Volume "data"}}',)),
+        ("{{add 4999 .Task.Slot}} {{ .Task.Name }}", ("{{add 4999 .Task.Slot}}", "{{ .Task.Name }}")),
+        ('--tier={{index .Service.Labels "tier"}}', ('--tier={{index .Service.Labels "tier"}}',)),
+    ],
+)
+def test_a_template_in_the_command_of_a_process_is_not_split(name: str, written: str, args: tuple[str, ...]) -> None:
+    command = json.dumps(f"serve {written}")
+    text = (
+        f"[services.web]\ncommand = {command}"
+        if name == "cluster.toml"
+        else f"services: {{web: {{command: {command}}}}}"
+    )
+    file = parse_project([FileText(name, text)], environment={}, name="x")
+    assert file.services["web"].task_template.container_spec.args == ("serve", *args)
