@@ -39,3 +39,9 @@ async def test_a_port_in_dockers_long_form(order, cluster, words, port):
 def test_a_bad_port_in_dockers_long_form(words, sentence):
     with pytest.raises(UsageProblem, match=re.escape(sentence)):
         parse(split_line(f"service create --name web -p {words} -- sleep 100"))
+
+
+@pytest.mark.parametrize("text", ["0:auto", "0:80", "127.0.0.1::80", "127.0.0.1:0:auto", "target=80,published=0"])
+def test_an_option_cannot_leave_the_published_port_open(text: str) -> None:
+    with pytest.raises(UsageProblem, match="a free port is chosen only for a project's file; give a port"):
+        parse(split_line(f"service create -p {text} -- sleep 1"))

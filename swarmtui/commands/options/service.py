@@ -6,6 +6,7 @@ there. Both are pure functions of a spec and arguments.
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
@@ -42,6 +43,8 @@ from swarmtui.project.compose.service import Surroundings
 
 Spec = ServiceSpec
 
+_ANY_PUBLISHED_PORT = re.compile(r"^0:|^[\w.]+:0?:|\bpublished=0\b")
+
 
 def choice(choices: type[Any]) -> Callable[[str], Any]:
     return lambda text: as_choice(text, choices)
@@ -63,6 +66,8 @@ def parse_env(text: str) -> str:
 
 def parse_published(text: str) -> PortConfig:
     """Docker's short form, or its long one: `published=8080,target=80,protocol=tcp,mode=ingress`."""
+    if _ANY_PUBLISHED_PORT.search(text):
+        raise ValueError(f"{text!r}: a free port is chosen only for a project's file; give a port, as in 8080:auto")
     if "=" not in text:
         return parse_port(text)
     fields = dict(pair.partition("=")[::2] for pair in text.split(","))
