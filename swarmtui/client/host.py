@@ -192,7 +192,8 @@ class HostClient:
         return await self._order(MoveNode(node, address))
 
     async def heal(self, nodes: Sequence[str] = ()) -> str:
-        """Undo all link faults, pauses and kills, or only those of the given nodes, services and tasks."""
+        """Undo all link faults and the pauses and kills of nodes, or only the faults of the given nodes, services and
+        tasks. A task that was paused by itself stays paused until `power` resumes it."""
         words = as_names("nodes", nodes)
         if self._are_nodes(words):
             return await self._order(Heal(words))

@@ -281,6 +281,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("heal",),
         summary="Undo all faults, or those of the given nodes, services or tasks",
+        detail="This ends network faults and brings back nodes. To resume a service or task that you paused, use resume.",
         parameters=(positional("nodes", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),),
         run=run_heal,
         risk=Risk.CHANGE,
