@@ -18,6 +18,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+import psutil
 import pytest
 
 from swarmtui.client.discovery import read_manifest
@@ -245,15 +246,10 @@ def test_ctrl_z_gives_the_terminal_back_until_the_console_is_continued(live: Rea
     terminal.until(b"HEALTHY")
     os.write(terminal.main, b"\x1a")
     terminal.until(LEFT)
+    wait_for("the console to stop", lambda: psutil.Process(terminal.process.pid).status() == psutil.STATUS_STOPPED)
     terminal.output = b""
-
-    def is_drawn_again() -> bool:
-        terminal.process.send_signal(signal.SIGCONT)  # again and again, because it may not have stopped yet
-        if select.select([terminal.main], [], [], 0.5)[0]:
-            terminal.output += os.read(terminal.main, 65536)
-        return b"HEALTHY" in terminal.output
-
-    wait_for("the console to be drawn again", is_drawn_again)
+    terminal.process.send_signal(signal.SIGCONT)
+    terminal.until(b"HEALTHY")
     os.write(terminal.main, b"q")
     terminal.until(b"live keeps running")
     assert terminal.ends() == 0
