@@ -17,7 +17,7 @@ from swarmtui.objects.states import NodeRole
 from swarmtui.util.natural_order import natural
 from swarmtui.version import __version__
 
-NO_JOIN_TOKEN = "<none; use swarmtui swarm join>"  # `docker swarm join-token` prints it
+NO_JOIN_TOKEN = "(none; use swarmtui swarm join)"  # `docker swarm join-token` prints it
 
 
 async def ping(context: Context, request: Request) -> Response:

@@ -96,7 +96,7 @@ def _connection(view: View) -> tuple[str, str, list[str]]:
             then = [picture.gone] if picture.gone else ["retrying", "`swarmtui up` starts the nodes"]
             return "?", "bad", [f"all nodes unreachable since {since}", "showing the last known state", *then]
         case Connection.DOWN:
-            stopped = f"stopped with swarmtui down at {since}" if since else "stopped with swarmtui down"
+            stopped = f"stopped at {since} with swarmtui down" if since else "stopped with swarmtui down"
             return "■", "strong", [stopped, picture.gone or "`swarmtui up` starts it again"]
         case Connection.MISMATCH:
             reason = picture.connection_reason or "the nodes use a different protocol version"
