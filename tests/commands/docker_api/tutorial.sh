@@ -11,7 +11,9 @@ echo "# deploy and inspect"
 nodes
 docker service create "${quick[@]}" --replicas 1 --name helloworld box:1 sh -c 'echo hello; exec sleep 1000' >/dev/null
 docker service ls --format '{{.Name}} {{.Mode}} {{.Replicas}} {{.Image}}'
-docker service inspect --pretty helloworld | grep -v '^ID:\|^ Init:'
+# docker 29 prints a network's ID where earlier versions print its name.
+docker service inspect --pretty helloworld | grep -v '^ID:\|^ Init:' |
+    sed "s,^Networks: $(docker service inspect --format '{{(index .Spec.TaskTemplate.Networks 0).Target}}' helloworld),Networks: host,"
 docker service logs --raw helloworld
 
 echo "# scale"
