@@ -20,6 +20,7 @@ from swarmtui.commands.framework.errors import CommandFailed, TryLater, exit_cod
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import Live, Past, Show
+from swarmtui.commands.logs.place import Place
 from swarmtui.commands.logs.sources import Source, as_sources, sources_of
 from swarmtui.commands.options.compose import NO_COLOR
 from swarmtui.commands.query.listing_options import NO_RESOLVE
@@ -271,7 +272,7 @@ async def _answers(
 ) -> AsyncIterator[OutputLines]:
     """What one task wrote, with the lines that are wanted; what is missing becomes one note. Where a connection ends while a
     task is followed, the next goes on behind the last line that came."""
-    place = _Place(source.since if wanted.span.since is None else wanted.span.since)
+    place = Place(source.since if wanted.span.since is None else wanted.span.since)
     tail = OUTPUT_TAIL_MAX if wanted.last_before_end else wanted.tail
     trouble = ""
     while True:
@@ -299,28 +300,3 @@ async def _answers(
             tail = OUTPUT_TAIL_MAX
             place.begin_again()
         await trio.sleep(RETRY_S)
-
-
-@attrs.define
-class _Place:
-    """How far the output of one task was told: the time of its last line, and how many were written at that time."""
-
-    time: float  # also from where on it is wanted
-    told: int = 0
-    _passed: int = 0  # of those that come again
-
-    def begin_again(self) -> None:
-        self._passed = self.told
-
-    def pass_over(self, lines: Sequence[OutputLine]) -> list[OutputLine]:
-        """Without those that were told before."""
-        fresh = []
-        for line in lines:
-            if self._passed and line.time == self.time:
-                self._passed -= 1
-                continue
-            self._passed = 0
-            self.told = self.told + 1 if line.time == self.time else 1
-            self.time = line.time
-            fresh.append(line)
-        return fresh

@@ -9,10 +9,11 @@ import trio
 
 from swarmtui.client import Cluster
 from swarmtui.client.errors import ClientError
+from swarmtui.commands.logs.place import Place
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import OutputSeen
 from swarmtui.wire.rpc import CallFailed
-from swarmtui.wire.task_calls import OutputLines, TaskOutput
+from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLines, TaskOutput
 
 OUTPUT_TAIL = 200  # lines of each task
 RETRY_S = 1.0
@@ -52,17 +53,20 @@ class OutputStreams:
                 self._changed = trio.Event()
 
     async def _follow(self, node: str, task_id: str, scope: trio.CancelScope) -> None:
-        seen = 0.0  # the time of the last line: what is told again after a break is not shown again
+        place = Place(0.0)
         with scope:
             while True:
+                call = TaskOutput(
+                    task_id, follow=True, tail=OUTPUT_TAIL_MAX if place.told else OUTPUT_TAIL, since=place.time
+                )
                 try:
-                    async for lines in self._cluster.stream(node, TaskOutput(task_id, follow=True, tail=OUTPUT_TAIL)):
+                    async for lines in self._cluster.stream(node, call):
                         if isinstance(lines, OutputLines):
-                            fresh = tuple(line for line in lines.lines if line.time > seen)
-                            seen = max([seen, *(line.time for line in fresh)])
+                            fresh = tuple(place.pass_over(lines.lines))
                             if fresh or lines.missing:
                                 self._sink(OutputSeen(node, attrs.evolve(lines, lines=fresh)))
                     return  # the task has ended, and all is read
                 except (ClientError, CallFailed) as error:
                     self._sink(OutputSeen(node, OutputLines(task_id, (), missing=str(error))))
+                place.begin_again()
                 await trio.sleep(RETRY_S)

@@ -1,0 +1,43 @@
+"""The console shows each line of a task once, however its node divides the lines into answers."""
+
+from __future__ import annotations
+
+import pytest
+import trio
+
+from swarmtui.client.errors import ClientError
+from swarmtui.console.live.output_streams import OutputStreams
+from swarmtui.wire.task_calls import OutputLine, OutputLines
+
+
+class Node:
+    """Sends two lines per answer. The first connection breaks after `breaks_after` lines."""
+
+    def __init__(self, lines, breaks_after):
+        self.lines, self.breaks_after = lines, breaks_after
+
+    async def stream(self, node, call):
+        lines = [line for line in self.lines[-call.tail :] if line.time >= call.since]
+        for start in range(0, len(lines), 2):
+            if start == self.breaks_after:
+                self.breaks_after = None
+                raise ClientError("connection lost")
+            yield OutputLines(call.task_id, tuple(lines[start : start + 2]))
+
+
+@pytest.mark.parametrize(
+    ("times", "breaks_after"),
+    [
+        pytest.param([1, 1, 1, 1, 1], None, id="written at once"),
+        pytest.param([1, 2, 2, 2, 3], 2, id="reconnected"),
+        pytest.param([8, 9, 1, 2, 3], None, id="clock set back"),
+    ],
+)
+async def test_no_line_is_lost_or_repeated(autojump_clock, times, breaks_after):
+    lines = [OutputLine(time, "stdout", f"line {number}") for number, time in enumerate(times)]
+    seen = []
+    async with trio.open_nursery() as nursery:
+        OutputStreams(Node(lines, breaks_after), seen.append, nursery).follow([("n1", "task")], anew=True)
+        await trio.sleep(10)
+        nursery.cancel_scope.cancel()
+    assert [line for one in seen for line in one.lines.lines] == lines
