@@ -18,7 +18,7 @@ from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.placement.filters import is_available
 
 if TYPE_CHECKING:
@@ -76,14 +76,18 @@ class Effect:
         return self.loses_quorum or bool(self.last_replicas)
 
 
-def losing_nodes(view: View, names: Collection[str], task_ids: Collection[str] = ()) -> Effect:
+def losing_nodes(view: View, names: Collection[str], task_ids: Collection[str] = (), *, pauses: bool = False) -> Effect:
     """What it would do if these nodes were gone (killed, stopped, paused), and these tasks with them."""
     up = _voters_up(view)
     lost = [name for name in names if name in up]
     before = _reachable(view)
     after = max(0, before - _most_heard(up, view.cuts) + _most_heard(up.difference(lost), view.cuts))
-    ended = _tasks_on(view, names) | set(task_ids)
-    return _effect(view, before, after, lost, "a node comes back", _endings(view, ended))
+    on_nodes = _tasks_on(view, names)
+    endings = _endings(view, on_nodes | set(task_ids))
+    if pauses:  # to the managers, a paused task on a healthy node still runs
+        moved = _endings(view, on_nodes)
+        endings = tuple(one if one in moved else attrs.evolve(one, comes_back=False) for one in endings)
+    return _effect(view, before, after, lost, "a node comes back", endings)
 
 
 def ending_services(view: View, services: Collection[Service], how_long: str = "permanently") -> Effect:
@@ -231,7 +235,8 @@ def _until_moved(endings: Sequence[Ending]) -> str:
     if not endings:
         return ""
     names = ", ".join(ending.service for ending in endings)
-    return f"{names} {'loses its' if len(endings) == 1 else 'lose their'} last running task until it is replaced"
+    until = " until it is replaced" if all(ending.comes_back for ending in endings) else ""
+    return f"{names} {'loses its' if len(endings) == 1 else 'lose their'} last running task{until}"
 
 
 def _spare_sentence(spare: int) -> str:
@@ -261,7 +266,8 @@ def _endings(view: View, ended: set[str], *, of_any_mode: bool = False) -> tuple
             mode = service.mode
             if isinstance(mode, ReplicatedMode) or of_any_mode:
                 wanted = mode.replicas if isinstance(mode, ReplicatedMode) else len(tasks)
-                endings.append(Ending(service.name, len(tasks), wanted))
+                restarts = service.spec.task_template.restart_policy.condition is not RestartCondition.NONE
+                endings.append(Ending(service.name, len(tasks), wanted, comes_back=restarts))
     return tuple(endings)
 
 

@@ -46,14 +46,20 @@ def effect_of(command: Command, view: View, arguments: Arguments) -> Effect:
     return Effect()
 
 
-def switch_effect(view: View, arguments: Arguments) -> Effect:
+def switch_effect(view: View, arguments: Arguments, *, pauses: bool = False) -> Effect:
     """What the quorum and last replicas lose if these targets (nodes, tasks, services) end or stand still."""
     targets = [resolve(word, view) for word in arguments.texts("targets")]
     tasks = {target.task.id for target in targets if isinstance(target, TaskTarget)}
     for target in targets:
         if isinstance(target, ServiceTarget):
             tasks.update(task.id for task in current_tasks(view, target.service))
-    return losing_nodes(view, [target.name for target in targets if isinstance(target, NodeTarget)], tasks)
+    return losing_nodes(
+        view, [target.name for target in targets if isinstance(target, NodeTarget)], tasks, pauses=pauses
+    )
+
+
+def pause_effect(view: View, arguments: Arguments) -> Effect:
+    return switch_effect(view, arguments, pauses=True)
 
 
 def restart_effect(view: View, arguments: Arguments) -> Effect:

@@ -31,7 +31,7 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.options.compose import TIMEOUT
 from swarmtui.commands.query.quorum_advice import only_way
-from swarmtui.commands.query.target_effects import restart_effect, stop_effect, switch_effect
+from swarmtui.commands.query.target_effects import pause_effect, restart_effect, stop_effect, switch_effect
 from swarmtui.commands.query.targets import (
     NodeTarget,
     ServiceTarget,
@@ -216,7 +216,8 @@ def _switcher(action: PowerAction) -> Callable[[Context, Arguments], Awaitable[N
 
 
 def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, takes_for: bool = False) -> Command:
-    effect = {"restart": restart_effect, "stop": stop_effect, "start": None, "resume": None}.get(action, switch_effect)
+    effects = {"pause": pause_effect, "restart": restart_effect, "stop": stop_effect, "start": None, "resume": None}
+    effect = effects.get(action, switch_effect)
     return Command(
         name=(action,),
         summary=summary,

@@ -12,17 +12,20 @@ from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.specs import ContainerSpec, GlobalMode, ReplicatedMode, ServiceSpec, TaskSpec
+from swarmtui.objects.specs import ContainerSpec, GlobalMode, ReplicatedMode, RestartPolicy, ServiceSpec, TaskSpec
+from swarmtui.objects.states import RestartCondition
 from tests.commands.fakes import FakeCluster
 
 
 @pytest.fixture
 async def view(tmp_path: Path) -> View:
-    """Five managers; `web` runs twice, `ticker` once, `agent` on every node."""
+    """Five managers; `web` runs twice, `ticker` once, `agent` on every node, and `once` is never restarted."""
     cluster = FakeCluster(tmp_path, 5, 0)
     template = TaskSpec(ContainerSpec(args=("x",)))
     for name, mode in (("ticker", ReplicatedMode(1)), ("web", ReplicatedMode(2)), ("agent", GlobalMode())):
         cluster.write(Create(Service(id=new_id(), spec=ServiceSpec(name, task_template=template, mode=mode))))
+    never = TaskSpec(template.container_spec, restart_policy=RestartPolicy(RestartCondition.NONE))
+    cluster.write(Create(Service(id=new_id(), spec=ServiceSpec("once", task_template=never))))
     cluster.run_services()
     store = cluster.store
     return View(await cluster.status(), tuple(store.all(Node)), tuple(store.all(Service)), tuple(store.all(Task)))
@@ -35,6 +38,8 @@ async def view(tmp_path: Path) -> View:
         ("kill web.1 web.2", (Ending("web", 2, 2),)),
         ("kill web", (Ending("web", 2, 2),)),
         ("kill ticker.1", (Ending("ticker", 1, 1),)),
+        ("kill once", (Ending("once", 1, 1, comes_back=False),)),
+        ("pause ticker", (Ending("ticker", 1, 1, comes_back=False),)),
         ("stop web.1", ()),
         ("stop agent", (Ending("agent", 5, 5, comes_back=False),)),
         ("stop web ticker.1", (Ending("web", 2, 2, comes_back=False), Ending("ticker", 1, 1))),
@@ -51,6 +56,7 @@ async def test_what_ends_the_last_task_of_a_service_is_known_before(view: View, 
     effect: Effect = effect_of(parsed.command, view, parsed.arguments)
     assert effect.endings == endings
     assert effect.needs_confirmation == bool(endings)
+    assert ("until it is replaced" in effect.text) == any(ending.comes_back for ending in endings)
 
 
 async def test_a_target_that_is_not_there_hides_nothing_of_what_the_others_cost(view: View) -> None:
