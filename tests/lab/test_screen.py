@@ -95,3 +95,15 @@ def test_random_keys_violate_nothing():
             assert not app.lab.run.violations
 
     drive(find_script("figure-8", Path()), user)
+
+
+@pytest.mark.parametrize("key", ["m", "question_mark"])
+def test_a_dialog_survives_the_narrowest_windows(key):
+    async def user(app, pilot):
+        await pilot.press(key)
+        for width in (*range(9, 0, -1), 80):
+            await pilot.resize_terminal(width, 24)
+            await pilot.pause()
+        assert "esc" in screen_text(app)
+
+    drive(Script(), user)
