@@ -5,6 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
+from swarmtui.console.drawing.bars import key_row
 from swarmtui.console.model.services import brief
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.objects.specs import ReplicatedJobMode
@@ -69,3 +70,22 @@ def test_an_answer_does_not_cover_the_head_when_a_dialog_opens(ui):
 def test_the_reason_of_a_failed_update_comes_early(what):
     message = f"{what} due to failure or early termination of task web.1: task: non-zero exit (1): KeyError"
     assert brief(message) == f"{what}: web.1: exit 1: KeyError"
+
+
+def test_the_last_keys_are_whole_at_every_width():
+    hints = [("R", "restart a-very-long-s…"), ("S", "stop"), ("l", "output"), ("E", "shell"), ("X", "partition")]
+    last = [(":", "command"), ("?", "help"), ("q", "quit")]
+    for width in range(60, 120):
+        for advised in (None, hints[0]):
+            assert "".join(text for text, _ in key_row(hints, last, width, advised)).rstrip().endswith("q quit")
+
+
+def test_wrapped_output_is_whole_beside_a_long_label(ui):
+    async def scene(app, cluster, pilot):
+        await seen(app, pilot, "v", "4")
+        app.model.output.label(cluster.listened[0][1], "a-service-with-a-long-name.1", 0)
+        cluster.prints("one two three four five six seven")
+        screen = await seen(app, pilot)
+        assert all(word in screen for word in ("one two", "three", "four", "five", "six", "seven"))
+
+    ui(scene, size=(60, 16))

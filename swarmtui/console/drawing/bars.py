@@ -32,9 +32,13 @@ def header_row(start: Sequence[Span], clauses: Sequence[Clause], corner: Sequenc
 def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advised: KeyHint | None = None) -> Line:
     """Returns the first of the `hints` that fit, and all of `last` at the right edge: at most `KEYS_MAX` together."""
     hints = list(hints[: KEYS_MAX - len(last)])
-    while hints and _length([*hints, *last]) + len(hints) + len(last) + (advised in hints) > width:
+
+    def fits(gap: int) -> bool:
+        return _length([*hints, *last]) + gap * (len(hints) + len(last)) + (advised in hints) <= width
+
+    while hints and not fits(1):
         hints.pop()
-    pen, gap = Pen(width), 2 if width >= ROOMY_WIDTH else 1
+    pen, gap = Pen(width), 2 if width >= ROOMY_WIDTH and fits(2) else 1
     for shown, word in hints:
         if (shown, word) == advised:
             pen.write(f" {shown} ", "key-fill").write(f"{word} ", "good-fill").skip(gap)

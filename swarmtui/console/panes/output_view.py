@@ -22,10 +22,11 @@ from swarmtui.console.view import View
 from swarmtui.util.durations import clock_text
 
 LABEL_WIDTH_MAX = 20
+LABEL_SHARE = 3  # a label takes at most a third of the pane
 TARGET_SHOWN_MAX = 24
 PREFIX_WIDTH = len("  !")  # beside the label
 TIME_FROM_WIDTH = 72
-TEXT_WIDTH_MIN = 20
+TEXT_WIDTH_MIN = 10
 
 
 class OutputView(StreamPane):
@@ -51,7 +52,7 @@ class OutputView(StreamPane):
         book = view.output
         self._target, self._left_out, self._utc = book.target, book.left_out, view.utc
         self._missing = [f"{label}: {why}" for label, why in book.missing.items()]
-        self._labels = min(LABEL_WIDTH_MAX, book.label_width)
+        self._labels = min(LABEL_WIDTH_MAX, book.label_width, self.size.width // LABEL_SHARE)
         found = row_filter(self.filter).select(book.rows, _columns)
         self._line_count = len(found)
         newest = found[max(0, len(found) - self.size.height) :] if self.following and not self.filter else found
