@@ -292,3 +292,8 @@ def test_what_a_rewind_takes_back_is_not_marked_as_a_change():
     assert not re.search(r"\* (elected|crashed|new term)", page)
     assert "n1  [1]*[2]*[4]" in page
     assert "n2  [1] (2)*(4)" in page
+
+
+@pytest.mark.parametrize("number", [4, 5, 6])
+def test_the_entry_that_figure_8_asks_about_is_listed_with_its_copies(number):
+    assert "entry 2 term 2 no-op  on 3 of 5" in page_of_figure_8(number)

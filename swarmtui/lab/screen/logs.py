@@ -82,7 +82,7 @@ def _note(node: Node, change: Change) -> Span:
 
 def _in_words(cluster: Cluster, changes: Changes, first: int, width: int, count: int) -> list[Line]:
     """Says what some entries hold and how many nodes have them: those that changed, those that conflict with
-    them, and then the newest."""
+    them, those that conflict with each other, and then the newest."""
     shown = (entry for node in cluster.nodes.values() for entry in node.entries[first - 1 :])
     copies = Counter((entry.index, entry.term, entry_text(entry)) for entry in shown)
 
@@ -91,7 +91,9 @@ def _in_words(cluster: Cluster, changes: Changes, first: int, width: int, count:
 
     changed = {entry for entry in copies if has_changed(*entry[:2])}
     indexes = {index for index, _, _ in changed}
-    chosen = nlargest(count, copies, key=lambda entry: (entry in changed, entry[0] in indexes, entry))
+    rivals = Counter(index for index, _, _ in copies)
+    contested = {entry: copies[entry] for entry in copies if rivals[entry[0]] > 1}
+    chosen = nlargest(count, copies, key=lambda one: (one in changed, one[0] in indexes, contested.get(one, 0), one))
     lines = []
     for index, term, text in sorted(chosen):
         pen = Pen(width).write(f"entry {index} ", "quiet").write(f"term {term} ", term_ink(term)).write(f"{text:7}")
