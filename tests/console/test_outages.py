@@ -5,6 +5,8 @@ from __future__ import annotations
 import itertools
 import re
 
+import attrs
+
 from swarmtui.console.panes.story import Story
 from swarmtui.console.panes.write_pane import seconds_of
 from swarmtui.console.view import View
@@ -92,3 +94,16 @@ def test_what_happened_leaves_out_whole_steps_and_cuts_none(observed):
         assert len(rows) <= room
         assert told in [" ".join(["n1 killed", *steps[:count]]).replace(";", "") for count in range(1, len(steps) + 1)]
     assert told.endswith("voted for it")
+
+
+def test_what_happened_says_why_a_replacement_waits_for_a_volume(observed):
+    observed.cluster.order("pause", "n3")
+    observed.cluster.step(7)
+    picture = observed.picture()
+    reason = "waits for the old db.1 on n3, which still uses volume data; to end it: swarmtui kill n3"
+    task = attrs.evolve(picture.tasks[0], service="db", error=reason, waits_for_volume=True)
+    view = View(attrs.evolve(picture, tasks=(task,)), observed.model.log, (), observed.model.output, observed.now)
+    rows = Story().rows(view, 100, 2)
+    banner, wait = ("".join(text for text, _ in row) for row in rows)
+    assert "n3 paused" in banner
+    assert wait.strip() == f"◐ db {reason}"

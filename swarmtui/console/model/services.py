@@ -17,6 +17,7 @@ import attrs
 from swarmtui.commands.query.headline import Replicas
 from swarmtui.commands.query.service_health import Trouble
 from swarmtui.objects.addresses import LOOPBACK, slot_port, slot_ports
+from swarmtui.objects.dependencies import waits_for_volume
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import TaskState
@@ -107,6 +108,7 @@ class TaskRow:
     override: Override
     path: str
     waits: str = ""  # for what it depends on, or to be healthy
+    waits_for_volume: bool = False
     restarts: int = 0
     version: str = ""
     exit_code: int | None = None
@@ -249,6 +251,7 @@ def task_rows(
                     version=versions[made_of],
                     exit_code=task.status.exit_code,
                     waits=waits.get(task.id, ""),
+                    waits_for_volume=waits_for_volume(task),
                 )
             )
     return tuple(rows)

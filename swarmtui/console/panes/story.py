@@ -70,11 +70,15 @@ class Story(FramedPane):
 
     def _trouble(self, picture: Picture, width: int, room: int) -> list[Line]:
         troubled = [service for service in picture.services if service.trouble and self.tells_trouble]
-        if not troubled:
+        if room <= 0:
             return []
+        most = min(room, NOTICE_ROWS_MAX)
+        if not troubled:
+            held = next((task for task in picture.tasks if task.waits_for_volume), None)
+            return _paragraph("◐", [one_line(f"{held.service} {held.error}")], "warn", width, most) if held else []
         service = min(troubled, key=lambda service: service.name != self.service)
         text = one_line(f"{service.name}: {service.text}")
-        return _paragraph("✗", [text], "error", width, min(room, NOTICE_ROWS_MAX)) if room > 0 else []
+        return _paragraph("✗", [text], "error", width, most)
 
     def dismiss(self) -> None:
         """Clears what has happened so far."""
