@@ -97,6 +97,19 @@ def test_killing_a_partitioned_node_lets_the_replacement_start(processes: RealCl
     assert not shared_by(processes)
 
 
+def test_stop_warns_of_a_task_that_a_partitioned_node_keeps(processes: RealCluster) -> None:
+    old, _ = node_of(processes, "db")
+    wait_for("the other worker", lambda: all(node["status"] == "ready" for node in processes.status()["nodes"]))
+    processes.run("partition", old)
+    wait_for_reason(processes, "db", old)
+    warning = f"warning: db.1 may still run on {old}, which is down; to end it: swarmtui kill {old}\n"
+    assert processes.run("stop", "db").stderr == warning
+    processes.run("kill", old)
+    assert processes.run("stop", "db").stderr == ""
+    processes.run("heal")
+    processes.run("start", "db")
+
+
 def test_a_power_cut_during_the_wait_leaves_the_slot_free(processes: RealCluster) -> None:
     old, _ = node_of(processes, "db")
     wait_for("the other worker", lambda: all(node["status"] == "ready" for node in processes.status()["nodes"]))

@@ -47,7 +47,13 @@ from swarmtui.commands.query.targets import (
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services
-from swarmtui.commands.waiting.stop_start import start_ended, start_service, stop_service, until_replaced
+from swarmtui.commands.waiting.stop_start import (
+    start_ended,
+    start_service,
+    stop_service,
+    until_replaced,
+    warn_of_tasks_left,
+)
 from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.updates import Phase, phase_of
@@ -178,6 +184,7 @@ async def _changes_service(context: Context, view: View, service: Service, actio
     """Stops or starts the service. False if the action is one for its tasks."""
     if action == "stop":
         await stop_service(context, service)
+        await warn_of_tasks_left(context, service)
         return True
     if action in _BEGIN and (service.stopped or not current_tasks(view, service)):
         await start_service(context, service, await current_spec(context, service))

@@ -15,6 +15,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import wait_for_orders
@@ -27,14 +28,31 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import started, stopped
 from swarmtui.project.selection import chosen
+from swarmtui.wire.host_calls import Power
 
 STOP_MARGIN_S = 5.0  # beyond the grace period of the tasks
+REPORT_TIMEOUT_S = 5.0
 
 
 async def stop_service(context: Context, service: Service) -> None:
     """Returns when nothing of it runs any more."""
     await _change(context, service, stopped)
     await until_stopped(context, service, see=f"swarmtui service ps {service.name}")
+
+
+async def warn_of_tasks_left(context: Context, service: Service) -> None:
+    """A paused or partitioned node does not hear of a stop, so its tasks go on using their data."""
+    tables = await fetch(context, "task", "node", service_id=service.id)
+    down = down_nodes(tables.nodes)
+    left = [task for task in tables.tasks if has_process(task) and task.node_id in down]
+    if not left:
+        return
+    report = await context.cluster.host.report(REPORT_TIMEOUT_S)
+    alive = {node.node_id: node.name for node in report.nodes if node.power in (Power.RUNNING, Power.PAUSED)}
+    for task in left:
+        if node := alive.get(task.node_id):
+            runs = f"{task.name_on(node)} may still run on {node}, which is down"
+            context.out.show(Note(f"warning: {runs}; to end it: swarmtui kill {node}"))
 
 
 async def until_stopped(context: Context, service: Service, see: str) -> None:
