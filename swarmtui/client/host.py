@@ -17,8 +17,9 @@ from swarmtui.client.targets import (
     NoSuchTarget,
     ServiceTarget,
     TaskTarget,
+    named_by,
     resolve,
-    resolve_end,
+    resolve_healed,
     resolve_sides,
 )
 from swarmtui.datadir.host_info import HostInfo, running_host
@@ -198,7 +199,8 @@ class HostClient:
         if self._are_nodes(words):
             return await self._order(Heal(words))
         names = await self._names()
-        ends = [resolve_end(word, names) for word in words]
+        named = named_by(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
+        ends = [resolve_healed(word, names, named) for word in words]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
         return await self._order(Heal(tuple(end.name for end in ends if end.kind is EndKind.NODE), services))
 

@@ -9,7 +9,7 @@ is the node even where a service has that name.
 from __future__ import annotations
 
 import enum
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Protocol
 
 import attrs
@@ -18,7 +18,7 @@ from swarmtui.client.errors import Refused
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.traffic import NODE_ROLES, End, EndKind, Place
+from swarmtui.objects.traffic import NODE_ROLES, End, EndKind, Place, TrafficRule
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
 LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # of `status`: a voter that answers
@@ -170,6 +170,18 @@ def resolve_end(word: str, view: Names) -> End:
             return End(EndKind.SERVICE, target.name)
         case TaskTarget(task):
             return End(EndKind.SERVICE, task.service_name, Place.of(task, target.node_name).slot)
+
+
+def named_by(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
+    """The services and slots that these faults name, by each word that means one."""
+    ends = [end for rule in rules if rule for side in rule.sides for end in side if end.kind is EndKind.SERVICE]
+    ends += [End(EndKind.SERVICE, end.name) for end in ends]
+    return {word: end for end in ends for word in (str(end), word_for(end))}
+
+
+def resolve_healed(word: str, view: Names, named: Mapping[str, End]) -> End:
+    """What `word` means to `heal`. What a fault has `named` counts even if it was removed, or if no manager answers."""
+    return named[word] if word in named and not means_node(word, view) else resolve_end(word, view)
 
 
 def means_node(word: str, view: Names) -> bool:

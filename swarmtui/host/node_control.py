@@ -251,7 +251,10 @@ class NodeControl:
         ended, refused = await self._end(healed)
         still = await self._power_on(unordered)
         started = [f"start {name}" for name in unordered if name not in still]
-        return _told("healed", [*ended, *partly, *started], [*refused, *still.values()])
+        done, refusals = [*ended, *partly, *started], [*refused, *still.values()]
+        if named and self._table.faults and not (done or refusals):
+            return f"nothing to heal for {named} (still active: {', '.join(one.text for one in self._table.faults)})"
+        return _told("healed", done, refusals)
 
     async def undo(self) -> str:
         """The last fault."""

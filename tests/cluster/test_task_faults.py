@@ -192,6 +192,24 @@ def test_the_client_takes_the_targets_of_the_commands(shop: Shop) -> None:
         shop.real.ask(lambda cluster: cluster.host.partition([["wbe"]]))
 
 
+def test_a_service_is_healed_by_name_after_it_was_removed(shop: Shop) -> None:
+    shop.real.run("service", "create", "--name", "brief", "--", "sleep", "3600")
+    shop.real.run("cut", "brief", "db")
+    shop.real.run("service", "rm", "brief")
+    assert shop.real.run("heal", "brief").stdout == "healed: cut brief db\n"
+
+
+def test_a_service_is_healed_by_name_while_no_manager_answers(shop: Shop) -> None:
+    shop.real.run("cut", "web.1", "db")
+    shop.real.run("cut", "service/worker", "db")
+    shop.real.run("pause", "n1", "--yes")
+    assert shop.real.run("heal", "web").stdout == "healed: cut web.1 db\n"
+    assert shop.real.run("heal", "worker").stdout.startswith("nothing to heal for n2"), "the role still wins"
+    assert shop.real.ask(lambda cluster: cluster.host.heal(["db"])) == "healed: cut service/worker db"
+    shop.real.run("resume", "n1")
+    shop.real.run("up", "-d")
+
+
 def test_a_cut_survives_a_power_failure_and_ends_with_down(shop: Shop) -> None:
     shop.real.run("cut", "web", "db")
     before = shop.task_ids("web", "db")

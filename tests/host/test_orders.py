@@ -60,8 +60,10 @@ async def test_healing_one_node_of_a_partition_says_so(shared: Machine) -> None:
     await shared.whole()
     await shared.order(CutLinks((("n1",), ("n2",), ("n3",))))
     assert await shared.order(Heal(("n2",))) == "healed: n2 of partition n1 / n2 / n3"
-    assert await shared.order(Heal(("n2",))) == "nothing is broken"
+    again = await shared.order(Heal(("n2",)))
+    assert again == "nothing to heal for n2 (still active: partition n1 / n2 / n3, healed: n2)"
     assert await shared.order(Heal()) == "healed: partition n1 / n2 / n3, healed: n2"
+    assert await shared.order(Heal(("n2",))) == "nothing is broken"
 
 
 @pytest.mark.parametrize(("order", "word"), [(Heal(), "healed"), (Undo(), "undone")])

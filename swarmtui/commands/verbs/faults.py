@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 import attrs
 
 from swarmtui.client.errors import ClientError
-from swarmtui.client.targets import means_node, resolve_end, resolve_sides, word_for
+from swarmtui.client.targets import means_node, named_by, resolve_healed, resolve_sides, word_for
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -213,8 +213,9 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
     words = arguments.texts("nodes")
     names: list[str] = []
     if words:
-        view = await _view_for(context, words)
-        names = [word_for(resolve_end(word, view)) for word in words]
+        named = named_by(fault.traffic for fault in (await context.cluster.host.report(REACH_TIMEOUT_S)).faults)
+        view = await _view_for(context, [word for word in words if word not in named])
+        names = [word_for(resolve_healed(word, view, named)) for word in words]
     text = await context.cluster.host.heal(names) or "healed"
     healed, _, refused = text.partition("; ")
     if refused and (way := await only_way(context.cluster)):
