@@ -13,6 +13,7 @@ import json
 import re
 import secrets
 from collections.abc import Collection, Iterator
+from difflib import SequenceMatcher
 from functools import lru_cache
 from typing import Any
 
@@ -31,6 +32,7 @@ OWN_LABELS = ("com.docker.", "swarmtui.")
 _KEY = secrets.token_bytes(32)
 _TOKEN = re.compile(r"SWM(?:TKN|KEY)-\d-[A-Za-z0-9+/-]+")
 _TAG = r"<hidden [0-9a-f]+>"
+_WORD = re.compile(rf"(?:{_TAG}|\S)+")
 _BEFORE_VALUE = re.compile(r"|-p|.*[=: ]", re.DOTALL)
 _QUOTED = re.compile(r'"((?:[^"\\]|\\.)+)"|<([^<>]+)>|(?<=field )(\w+)')
 
@@ -72,6 +74,24 @@ def credentials_in(value: Any) -> set[str]:
         elif isinstance(item, dict):
             found.update(credentials.in_options(item) if name in OPTIONS else credentials.in_pairs(item))
     return found
+
+
+def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
+    """Yields what stands in `old` where `new` hides a value. Both are a redacted text or command.
+
+    Only its variable marks a bare argument as a credential, and the file no longer has that variable's old value."""
+    before, after = _words(old), _words(new)
+    for _, start, end, new_start, new_end in SequenceMatcher(None, before, after, autojunk=False).get_opcodes():
+        for word in (word for word in after[new_start:new_end] if re.search(_TAG, word)):
+            pattern = "([^-].*)".join(map(re.escape, re.split(_TAG, word)))  # an option is not a value
+            found = [one for text in before[start:end] if (one := re.fullmatch(pattern, text))]
+            if not any(re.search(_TAG, one[0]) for one in found):
+                yield from (value for one in found for value in one.groups())
+
+
+def _words(value: Any) -> list[str]:
+    texts = value if isinstance(value, list) else [value]
+    return [word for text in texts if isinstance(text, str) for word in _WORD.findall(text)]
 
 
 def _fields(value: Any) -> Iterator[tuple[str, Any]]:

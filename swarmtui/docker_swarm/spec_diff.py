@@ -8,7 +8,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.docker_swarm.redaction import credentials_in, redacted
+from swarmtui.docker_swarm.redaction import credentials_in, redacted, replaced_credentials
 from swarmtui.docker_swarm.spec_fields import Field, field_name, value_text
 
 ORDER = "(order)"
@@ -47,7 +47,14 @@ def changed_fields(old: Mapping[str, Any], new: Mapping[str, Any], known: Collec
     """`known` are credentials to hide besides those that the specs reveal."""
     if old == new:
         return []
-    shown = redacted([old, new], {*known, *credentials_in([old, new])})
+    known = {*known, *credentials_in([old, new])}
+    changes = _changes(old, new, known)
+    replaced = {value for change in changes for value in replaced_credentials(change.old, change.new)}
+    return _changes(old, new, known | replaced) if replaced else changes
+
+
+def _changes(old: Mapping[str, Any], new: Mapping[str, Any], known: Collection[str]) -> list[FieldChange]:
+    shown = redacted([old, new], known)
     return list(_compare((), (old, new), (shown[0], shown[1])))
 
 

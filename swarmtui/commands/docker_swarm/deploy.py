@@ -19,7 +19,8 @@ from swarmtui.commands.docker_swarm.deploy_images import Registries, check_image
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, plan_services
 from swarmtui.commands.docker_swarm.deploy_preview import Preview, preview_deploy
 from swarmtui.commands.docker_swarm.deploy_report import Report
-from swarmtui.commands.docker_swarm.deploy_secrets import Values, plan_values, set_labels
+from swarmtui.commands.docker_swarm.deploy_secrets import ValueReader, Values, plan_values, set_labels
+from swarmtui.commands.docker_swarm.deploy_unchangeable import check_networks, volume_warnings
 from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.framework.command import Arguments, Context
@@ -57,14 +58,14 @@ class _Deploy:
 
 async def deploy(context: Context, arguments: Arguments) -> None:
     context.interrupted = "nothing was changed"
-    project = translate_project(context, arguments, to_deploy=True)
-    ready = await _prepare(context, arguments, project, shown=())
+    project, reader = translate_project(context, arguments, to_deploy=True), ValueReader()
+    ready = await _prepare(context, arguments, project, reader, shown=())
     stack = ready.plan.stack
     if arguments.flag("dry_run"):
         context.out.show(Document(ready.report.json(), text=_diff_text(context, ready)))
         return
     if is_asked(context, arguments):
-        ready = await _confirmed(context, arguments, project, ready)
+        ready = await _confirmed(context, arguments, project, reader, ready)
     else:
         for line in _diff_text(context, ready).splitlines():
             context.out.show(Note(line))
@@ -89,22 +90,26 @@ def _diff_text(context: Context, ready: _Deploy) -> str:
     return announcement(context, f"deploy stack {ready.plan.stack}", ready.report.lines())
 
 
-async def _confirmed(context: Context, arguments: Arguments, project: Translated, ready: _Deploy) -> _Deploy:
+async def _confirmed(
+    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, ready: _Deploy
+) -> _Deploy:
     """Asks again if the diff has changed while the question was open, because of a colleague or a new image."""
     while True:
         agreed = ready.report.lines()
         await confirm(context, arguments, f"deploy stack {ready.plan.stack}", agreed)
-        ready = await _prepare(context, arguments, project, shown=ready.plan.warnings)
+        ready = await _prepare(context, arguments, project, reader, shown=ready.plan.warnings)
         if ready.report.lines() == agreed:
             return ready
         context.out.show(Note("the diff has changed in the meantime"))
 
 
-async def _prepare(context: Context, arguments: Arguments, project: Translated, shown: Sequence[str]) -> _Deploy:
+async def _prepare(
+    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown: Sequence[str]
+) -> _Deploy:
     """Shows the errors, and the warnings that are not among `shown`. Raises CommandFailed if there is an error."""
     swarm, registries = context.swarm, Registries(context.swarm, context.place.environment)
     services = {one["Spec"]["Name"]: one for one in await swarm.get_unredacted("/services")}
-    plan, values = await _make_plan(context, arguments, project.file, services, registries)
+    plan, values = await _make_plan(context, arguments, project.file, reader, services, registries)
     try:
         if not plan.errors:
             file = _file_for_docker(plan)
@@ -112,6 +117,8 @@ async def _prepare(context: Context, arguments: Arguments, project: Translated, 
             plan.warnings += _docker_warnings(preview)
             report = await _report(context, project, plan, preview, services)
             check_subpaths(plan, preview.specs, report.services)
+            check_networks(plan, preview.created)
+            plan.warnings += [text for diff in report.services for text in volume_warnings(diff)]
             if not plan.errors:
                 return _Deploy(plan, values, file, preview, report)
     finally:
@@ -123,7 +130,12 @@ async def _prepare(context: Context, arguments: Arguments, project: Translated, 
 
 
 async def _make_plan(
-    context: Context, arguments: Arguments, file: SwarmFile, services: Mapping[str, Any], registries: Registries
+    context: Context,
+    arguments: Arguments,
+    file: SwarmFile,
+    reader: ValueReader,
+    services: Mapping[str, Any],
+    registries: Registries,
 ) -> tuple[Plan, Values]:
     swarm, prune = context.swarm, arguments.flag("prune")
     try:
@@ -135,14 +147,16 @@ async def _make_plan(
         for kind in ("secrets", "configs")
     }
     existing["services"] = {name: redacted(one) for name, one in services.items()}
-    existing["networks"] = {one["Name"]: one for one in await swarm.get("/networks") if one["Scope"] == "swarm"}
+    existing["networks"] = {
+        one["Name"]: one for one in await swarm.get_unredacted("/networks") if one["Scope"] == "swarm"
+    }
 
     plan = Plan(stack, unescaped(file.tables), existing, warnings=list(file.notes))
     deployed = {name.removeprefix(plan.name_of("")): services[name]["Spec"] for name in plan.in_stack("services")}
     plan.conversions = [*file.conversions, *keep_earlier_readings(plan.tables, file.earlier_readings, deployed)]
     plan_services(plan, file, prune=prune)
     check_restrictions(plan, file)
-    values = plan_values(plan, file.sources, swarm.cluster_id, prune=prune)
+    values = plan_values(plan, file.sources, reader, swarm.cluster_id, prune=prune)
     logins = [await registries.login(service.get("image", "")) for service in plan.tables["services"].values()]
     plan.sends_logins = any(login.header for login in logins)
     if arguments.get("resolve_image") != "never":

@@ -90,13 +90,27 @@ class _Wanted:
         return DIGEST_LABEL not in labels or labels[DIGEST_LABEL] == self.digest(labels)
 
 
-def plan_values(plan: Plan, sources: Sequence[ValueSource], cluster_id: str, *, prune: bool) -> Values:
+class ValueReader:
+    """Reads each value once, so that an edit while the question is open is not deployed unseen."""
+
+    def __init__(self) -> None:
+        self._values: dict[tuple[str, str], bytes] = {}
+
+    def read(self, source: ValueSource) -> bytes:
+        if (key := (source.kind, source.key)) not in self._values:
+            self._values[key] = _read(source)
+        return self._values[key]
+
+
+def plan_values(
+    plan: Plan, sources: Sequence[ValueSource], reader: ValueReader, cluster_id: str, *, prune: bool
+) -> Values:
     """Makes the plan's file refer to each value as an external one. Returns what the swarm lacks."""
     missing, relabelled = [], []
     names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same one
     for source in sources:
         with noting(plan.errors):
-            wanted = _wanted(plan, source, cluster_id)
+            wanted = _wanted(plan, source, reader.read(source), cluster_id)
             identity = (wanted.kind, wanted.base, wanted.data)
             if identity not in names:
                 if stored := next(filter(wanted.may_equal, _versions(plan, wanted)), None):
@@ -110,11 +124,11 @@ def plan_values(plan: Plan, sources: Sequence[ValueSource], cluster_id: str, *, 
     return Values(missing, relabelled)
 
 
-def _wanted(plan: Plan, source: ValueSource, cluster_id: str) -> _Wanted:
+def _wanted(plan: Plan, source: ValueSource, data: bytes, cluster_id: str) -> _Wanted:
     declared = plan.tables[f"{source.kind}s"][source.key]
     base = source.name if source.is_named else plan.name_of(source.key)
     labels = {**as_pairs(declared.get("labels", {})), STACK_LABEL: plan.stack}
-    return _Wanted(source.kind, base, _read(source), labels, declared.get("template_driver", ""), cluster_id)
+    return _Wanted(source.kind, base, data, labels, declared.get("template_driver", ""), cluster_id)
 
 
 def _versions(plan: Plan, wanted: _Wanted) -> list[Mapping[str, Any]]:

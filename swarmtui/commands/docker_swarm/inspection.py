@@ -33,12 +33,15 @@ async def services(context: Context, arguments: Arguments) -> None:
 
 
 def _shown_spec(raw: dict[str, Any], record: Service) -> ServiceSpec:
-    """Without a stop signal in the spec, Docker uses the image's, which we do not know. `record` has the networks' names."""
+    """Without a stop signal in the spec, Docker uses the image's, which we do not know.
+
+    `record` has the networks' names and the ports that Docker chose."""
     spec = read_service_spec(raw)
     signal = Fields(raw)["TaskTemplate"]["ContainerSpec"].text("StopSignal")
     networks = record.spec.task_template.container_spec.networks
     container = attrs.evolve(spec.task_template.container_spec, stop_signal=signal, networks=networks)
-    return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, container_spec=container))
+    template = attrs.evolve(spec.task_template, container_spec=container)
+    return attrs.evolve(spec, task_template=template, endpoint_spec=record.spec.endpoint_spec)
 
 
 async def nodes(context: Context, arguments: Arguments) -> None:

@@ -1,5 +1,6 @@
 """What `stack deploy` shows before it changes a Docker swarm. The real docker command converts the files."""
 
+import base64
 import copy
 import json
 import re
@@ -213,3 +214,97 @@ def test_engine_29_stores_a_name_server_in_its_shortest_form(shell, fake_swarm):
         template["ContainerSpec"]["DNSConfig"] = {"Nameservers": ["2001:db8::53", "::ffff:192.0.2.1", "192.0.2.2"]}
     write({"web": WEB | {"dns": ["2001:DB8:0::0053", "::ffff:c000:201", "192.0.2.2"]}})
     assert "keep service shop_web: no task is replaced" in shell(DRY_RUN).out
+
+
+def with_network(fake_swarm, **fields):
+    network = {
+        "Id": "n" * 25,
+        "Name": "shop_default",
+        "Scope": "swarm",
+        "Driver": "overlay",
+        "IPAM": {"Driver": "default", "Config": [{"Subnet": "10.0.1.0/24", "Gateway": "10.0.1.1"}]},
+        "Options": {"com.docker.network.driver.overlay.vxlanid_list": "4097", "mtu": "1400", "token": "hunter2"},
+        "Labels": {"com.docker.stack.namespace": "shop", "tier": "1"},
+    } | fields
+
+    def answer(request):
+        is_left_out = "label" in str(request.query) and not network["Labels"]
+        return (200, [] if is_left_out else [network]) if request.path == "/networks" else None
+
+    fake_swarm.intercept = answer
+
+
+@pytest.mark.parametrize(
+    ("declared", "stored", "keys"),
+    [
+        ({"internal": True, "attachable": True}, {}, "internal, attachable"),
+        ({}, {"Internal": True}, "internal"),
+        ({}, {"Driver": "weave"}, "driver"),
+        ({"driver_opts": {"encrypted": ""}, "labels": ["tier=2"]}, {}, "driver_opts, labels"),
+        ({"ipam": {"config": [{"subnet": "10.9.0.0/24"}]}}, {}, "ipam"),
+    ],
+)
+def test_settings_that_an_existing_network_will_not_get_are_named(shell, fake_swarm, declared, stored, keys):
+    with_network(fake_swarm, **stored)
+    write({"web": WEB}, networks={"default": declared})
+    assert f"network shop_default differs from the file in {keys}, " in shell(DRY_RUN).err
+
+
+def test_an_unchanged_network_is_not_mentioned(shell, fake_swarm, monkeypatch):
+    monkeypatch.setenv("NO", "false")
+    with_network(fake_swarm, Attachable=True)
+    declared = {"internal": "${NO}", "attachable": True, "driver_opts": {"mtu": 1400, "token": "hunter2"}}
+    write({"web": WEB}, networks={"default": declared | {"ipam": {"config": [{"subnet": "10.0.1.0/24"}]}}})
+    assert not shell(DRY_RUN).err
+
+
+def test_a_network_name_that_is_taken_is_refused_before_anything_is_pruned(shell, fake_swarm):
+    fake_swarm.add_service("shop_old", stack="shop")
+    with_network(fake_swarm, Labels=None)
+    said = shell("--write stack deploy --prune --resolve-image never", expect=1).err
+    assert "a network named shop_default exists outside this stack" in said
+    assert not writes(fake_swarm)
+
+
+def test_new_options_of_a_volume_come_with_a_warning_unless_it_is_renamed(shell, fake_swarm):
+    options = {"Labels": {"com.docker.stack.namespace": "shop"}, "DriverConfig": {"Options": {"device": ":/old"}}}
+    for template in templates(fake_swarm):
+        mount = {"Type": "volume", "Source": "shop_data", "Target": "/data", "VolumeOptions": options}
+        template["ContainerSpec"]["Mounts"] = [mount]
+
+    def is_warned(**volume):
+        write({"web": WEB | {"volumes": ["data:/data"]}}, volumes={"data": volume})
+        return "shop_web: a node that already has the volume at /data keeps its old" in shell(DRY_RUN).err
+
+    assert is_warned(driver_opts={"device": ":/new"})
+    assert not is_warned(driver_opts={"device": ":/old"})
+    assert not is_warned(driver_opts={"device": ":/new"}, name="data2")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "shown"),
+    [
+        (["login", "hunter2"], ["login", "${API_TOKEN}"], "login '<hidden>'"),
+        (["login", "-Whunter2", "slowly"], ["login", "-W${API_TOKEN}"], "login '-W<hidden>' slowly"),
+        (["login hunter2; sleep 100000"], ["login ${API_TOKEN}; sleep 1"], "'login <hidden>; sleep 100000'"),
+        (["login", "--quietly"], ["login", "${API_TOKEN}"], "login --quietly"),
+    ],
+)
+def test_the_value_that_a_credential_replaces_is_hidden_too(shell, fake_swarm, old, new, shown):
+    for template in templates(fake_swarm):
+        template["ContainerSpec"]["Args"] = old
+        template["ContainerSpec"]["Labels"] = {"com.docker.stack.namespace": "shop", "hook": "/hook/hunter2/run"}
+    text_of(".env", "API_TOKEN=swordfish\n")
+    write({"web": WEB | {"command": new, "labels": {"hook": "/hook/${API_TOKEN}/run"}}})
+    assert f"    Args: {shown} -> " in without_tags(shell(DRY_RUN).out)
+    assert not re.search("hunter2|swordfish", shell(f"{DRY_RUN} --format json").out)
+
+
+def test_a_secret_that_is_edited_while_the_question_is_open_is_deployed_as_it_was_read(shell, fake_swarm):
+    fake_swarm.intercept = lambda request: (400, {"message": "stop"}) if request.method == "POST" else None
+    text_of("token", "agreed")
+    write({"web": WEB | {"secrets": ["token"]}}, secrets={"token": {"file": "token"}})
+    shell.on_terminal(lambda: text_of("token", "edited") or True)
+    shell("--write stack deploy --resolve-image never", expect=1)
+    (created,) = writes(fake_swarm)
+    assert base64.b64decode(created.body["Data"]) == b"agreed"

@@ -84,6 +84,13 @@ def test_networks_are_shown_by_name(shell, fake_swarm):
     assert json.loads(shell("service inspect solo").out)[0]["Spec"]["TaskTemplate"]["Networks"] == networks
 
 
+def test_inspect_shows_the_port_that_docker_chose(shell, fake_swarm):
+    service, port = fake_swarm.find("services", "solo"), {"Protocol": "tcp", "TargetPort": 80, "PublishMode": "ingress"}
+    service["Spec"]["EndpointSpec"] = {"Ports": [port]}
+    service["Endpoint"] = {"Ports": [port | {"PublishedPort": 30000}]}
+    assert "*:30000->80/tcp" in shell("service inspect --pretty solo").out
+
+
 def test_a_task_has_dockers_own_error(shell, fake_swarm):
     fake_swarm.set_task(fake_swarm.tasks_of("solo")[0], "rejected", "No such image: box:1")
     assert "No such image: box:1" in shell("service ps --no-trunc solo").out

@@ -1,0 +1,60 @@
+"""Finds the changes to networks and volumes that a deploy cannot make. No I/O.
+
+Docker creates a network or volume once. After that it ignores the file's settings for it, without a message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from swarmtui.commands.docker_swarm.deploy_diff import ServiceDiff
+from swarmtui.commands.docker_swarm.deploy_plan import Plan, external_name
+from swarmtui.objects.stacks import stack_of
+from swarmtui.parsing.tables import as_pairs
+
+MOUNTS = ("TaskTemplate", "ContainerSpec", "Mounts")
+VOLUME_DRIVER = ("VolumeOptions", "DriverConfig")
+
+Json = Mapping[str, Any]
+
+
+def check_networks(plan: Plan, created: Sequence[tuple[str, str]]) -> None:
+    """`created` are the kind and name of everything that Docker would create."""
+    existing = plan.existing["networks"]
+    for name in sorted(name for kind, name in created if kind == "network" and name in existing):
+        plan.errors.append(f"a network named {name} exists outside this stack; to use it, declare it as external")
+    for key, declared in ({"default": {}} | plan.tables.get("networks", {})).items():
+        name = declared.get("name") or plan.name_of(key)
+        if external_name(key, declared) or stack_of(existing.get(name, {}).get("Labels") or {}) != plan.stack:
+            continue
+        if keys := ", ".join(_different_keys(declared, existing[name])):
+            plan.warnings.append(
+                f"network {name} differs from the file in {keys}, and Docker cannot change a network; "
+                "give it a new name, or remove the stack first"
+            )
+
+
+def _different_keys(declared: Json, network: Json) -> list[str]:
+    """Docker adds options, labels and a subnet of its own, so only those of the file are compared."""
+    subnets = {pool["subnet"] for pool in declared.get("ipam", {}).get("config", ()) if "subnet" in pool}
+    is_equal = {
+        "driver": (declared.get("driver") or "overlay") == network["Driver"],
+        "internal": bool(declared.get("internal")) == bool(network.get("Internal")),
+        "attachable": bool(declared.get("attachable")) == bool(network.get("Attachable")),
+        "driver_opts": as_pairs(declared.get("driver_opts", {})).items() <= (network.get("Options") or {}).items(),
+        "labels": as_pairs(declared.get("labels", {})).items() <= network["Labels"].items(),
+        "ipam": subnets <= {pool.get("Subnet") for pool in network.get("IPAM", {}).get("Config") or ()},
+    }
+    return [key for key in is_equal if not is_equal[key]]
+
+
+def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
+    """A mount whose source changes too is another volume."""
+    fields = [one.field[len(MOUNTS) :] for one in diff.fields if one.field[: len(MOUNTS)] == MOUNTS]
+    for mount in dict.fromkeys(field[0] for field in fields if field[1:3] == VOLUME_DRIVER):
+        if (mount, "Source") not in fields:
+            yield (
+                f"{diff.name}: a node that already has the volume at {mount[1:-1]} keeps its old driver and options; "
+                "give the volume a new name, or remove it there"
+            )
