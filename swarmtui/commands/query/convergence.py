@@ -83,6 +83,10 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
     by_id = {node.id: node for node in nodes}
     own = [_with_loss(task, by_id.get(task.node_id)) for task in tasks if task.service_id == service.id]
     own = without_removed_slots(service, own)
+    # The order is the log's, not a clock's. A slot whose newest task is on a node that is down waits for a replacement.
+    newest_of: dict[str, Task] = {}
+    for task in sorted(own, key=lambda task: -task.spec_version):
+        newest_of.setdefault(_slot_name(task, by_id), task)
     own = [task for task in own if task.node_id not in down or _is_over(task, service, by_id.get(task.node_id))]
     by_slot: dict[str, list[Task]] = {}
     for task in own:
@@ -97,7 +101,7 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
             TaskState.STARTING <= task.status.state <= TaskState.RUNNING < task.desired_state for task in by_slot[name]
         )
         if not wanted_here:
-            newest = max(by_slot[name], key=lambda task: task.spec_version)  # the log's order, not a clock's
+            newest = newest_of[name]
             is_over = _is_over(newest, service, by_id.get(newest.node_id))
             if is_over and _gets_successor(newest, service):
                 progress.append(SlotProgress(name, SlotMark.WAITING, "new"))

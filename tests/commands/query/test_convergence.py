@@ -63,6 +63,14 @@ def test_a_task_on_a_dead_node_counts_for_nothing():
     assert replica_counts(WEB, tasks[:1], {"id1"}) == (0, 2)
 
 
+def test_a_slot_that_waits_for_a_replacement_has_not_ended_with_an_earlier_task():
+    down = [attrs.evolve(NODES[0], status=NodeStatus(NodeState.DOWN)), NODES[1]]
+    earlier = task(1, TaskState.SHUTDOWN, node="id2", desired=TaskState.SHUTDOWN, spec_version=10)
+    lost = task(1, TaskState.RUNNING, node="id1", spec_version=11)
+    standing = convergence_of(WEB, [earlier, lost, task(2, TaskState.RUNNING, node="id2")], down)
+    assert (standing.running, standing.ended, standing.failures) == (1, 0, ())
+
+
 def test_old_tasks_are_not_there_yet():
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     standing = convergence_of(WEB, [task(1, TaskState.RUNNING, spec=old), task(2, TaskState.RUNNING)], NODES)
