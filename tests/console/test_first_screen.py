@@ -267,6 +267,19 @@ def test_a_dead_node_names_its_lost_tasks_after_they_are_replaced(observed) -> N
     assert card_rows(observed.picture(), "n2", 11) == ["lost agent", "lost web"]
 
 
+def test_a_narrow_card_with_three_tasks_keeps_its_verb(observed) -> None:
+    observed.cluster.place("flaky", 2, "n2", observed.now)
+    observed.cluster.say_records()
+    assert card_rows(observed.picture(), "n2", 10) == ["runs agent", "flaky, web"]
+
+
+def test_a_global_service_names_every_dead_node(observed) -> None:
+    for name in ("n1", "n2", "n3"):
+        observed.cluster.order("kill", name)
+        observed.cluster.step(2.0)
+    assert observed.picture().service("agent").text == "lost with n1 n2 n3"
+
+
 def test_a_pre_vote_is_told_in_plain_words(observed) -> None:
     observed.cluster.order("partition", "n2")
     picture = observed.picture()

@@ -214,7 +214,7 @@ def test_tasks_on_a_paused_node_are_not_heard_of_rather_than_stopping(observed) 
         ("agent.n4", True, 0.0),
         ("web.4", True, 0.0),
     ]
-    assert picture.service("web").text == "1 unreachable on n4"
+    assert picture.service("web").text == "+1 unreachable on n4"
     assert [task.name for task in picture.node("n4").tasks] == ["agent.n4", "web.4"]  # shown where they still are
     observed.cluster.order("heal")
     assert observed.picture().service("web").text == "1 stopping"

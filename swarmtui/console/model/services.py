@@ -303,8 +303,8 @@ def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tup
     if leaving := [task for task in tasks if task.is_leaving]:
         unknown = [task.node for task in leaving if task.is_unknown]
         where = " ".join(sorted(set(unknown)))
-        parts = [(len(leaving) - len(unknown), "stopping"), (len(unknown), f"unreachable on {where}")]
-        return ServiceState.STOPPING, ", ".join(f"{count} {word}" for count, word in parts if count)
+        parts = [(len(leaving) - len(unknown), "{} stopping"), (len(unknown), "+{} unreachable on {}")]
+        return ServiceState.STOPPING, ", ".join(form.format(count, where) for count, form in parts if count)
     if not running and replicas.completed:
         return ServiceState.COMPLETE, "complete"
     if not wanted:
@@ -314,8 +314,9 @@ def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tup
 
 def _why_short(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[ServiceState, str]:
     """Why fewer run than are wanted: the hardest reason first."""
-    lost = [task for task in wanted_tasks if task.lost]
-    if lost:
+    if any(task.lost for task in wanted_tasks):
+        slots = {task.name for task in wanted_tasks}
+        lost = [task for task in tasks if task.lost and not (task.past and task.name in slots)]  # not yet replaced
         return ServiceState.STARTING, f"lost with {' '.join(sorted({task.node for task in lost}))}"
     paused = [task for task in wanted_tasks if task.override is Override.PAUSED]
     if paused:

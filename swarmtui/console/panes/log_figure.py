@@ -24,6 +24,7 @@ from swarmtui.explain.event_fields import without_condition
 NAME_WIDTH_MAX = 10
 NOTE_WIDTH = 16
 WORDS_FROM_WIDTH = 110
+WORDS_GAP = 2
 WORDS_DEPTH = 60  # entries
 NEWEST_MIN = 3  # columns
 TERM_CHANGES_SHOWN = 2
@@ -52,7 +53,9 @@ def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> Lo
     boxes_width = width - words_width
     labels = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
     cell = box_width(max((node.term for node in managers), default=0))
-    indexes = shown_indexes(book, managers, end, boxes_width - labels - NOTE_WIDTH, cell)
+    indexes = shown_indexes(
+        book, managers, end, boxes_width - labels - NOTE_WIDTH - WORDS_GAP * bool(words_width), cell
+    )
     columns = [_column(book, picture, index) for index in indexes]
     rows: list[BoxRow] = []
     for side in picture.sides:  # in the order of the cards

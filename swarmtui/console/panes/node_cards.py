@@ -124,6 +124,8 @@ def _headed_rows(heading: Span, names: Sequence[Span], width: int) -> list[list[
         rows[-1].append(name)
     if heading != RUNS and len(rows) > 1 and _width([heading, *rows[0]]) > width:
         return [[heading], _listed(names)]
+    if len(rows) > 2:  # a card has no third row to repeat the heading in
+        return [[heading, *_listed(rows[0])], _listed(names[len(rows[0]) :])]
     return [[heading, *_listed(row)] for row in rows]
 
 
