@@ -199,10 +199,11 @@ def test_what_a_task_wrote_for_a_terminal_is_read_as_text(written: str, shown_as
     ("name", "width", "fitted"),
     [
         ("web.1", 8, "web.1   "),
-        ("a-service-with-a-long-name.12", 16, "a-service-wi….12"),
-        ("a-service-with-a-long-name.1@n3", 20, "a-service-with….1@n3"),
-        ("日本語のサービス.3", 10, "日本語 ….3"),
-        ("agent.a-node-of-a-very-long-name", 12, "agent.a-nod…"),
+        ("a-service-with-a-long-name.12", 16, "a-serv…g-name.12"),
+        ("a-service-with-a-long-name.1@n3", 20, "a-servi…ng-name.1@n3"),
+        ("日本語のサービス.3", 10, "日本 …ス.3"),
+        ("agent.a-node-of-a-very-long-name", 12, "agent.…-name"),
+        ("celery-worker-emails", 13, "celery…emails"),
     ],
 )
 def test_a_long_name_of_a_task_keeps_its_slot(name: str, width: int, fitted: str) -> None:

@@ -9,6 +9,7 @@ from swarmtui.console.drawing.bars import key_row
 from swarmtui.console.model.services import brief
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.objects.specs import ReplicatedJobMode
+from tests.console.test_first_screen import on_cluster
 from tests.manager.job_cluster import Jobs
 
 
@@ -89,3 +90,10 @@ def test_wrapped_output_is_whole_beside_a_long_label(ui):
         assert all(word in screen for word in ("one two", "three", "four", "five", "six", "seven"))
 
     ui(scene, size=(60, 16))
+
+
+def test_one_manager_shows_no_raft_in_a_window_that_is_too_small():
+    async def scene(app, cluster, pilot):
+        assert (await seen(app, pilot)).splitlines()[0].strip() == "● HEALTHY"
+
+    on_cluster(scene, 1, 0, (50, 12))

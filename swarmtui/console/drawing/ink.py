@@ -73,11 +73,19 @@ def shorten(text: str, letters: int) -> str:
 
 
 def fit_name(name: str, width: int) -> str:
-    """A task's name in exactly `width` cells. A long one loses the middle: its slot and node are what tells it apart."""
+    """The name of a service or task in exactly `width` cells. A task keeps its slot and node."""
     service, dot, rest = name.rpartition(".")
     if not dot or cell_len(name) <= width or cell_len(rest) + 4 > width:
+        return _fit_ends(name, width)
+    return _fit_ends(service, width - cell_len(rest) - 1) + dot + rest
+
+
+def _fit_ends(name: str, width: int) -> str:
+    """Cuts out the middle, because related names differ at the end: `worker-emails`, `worker-reports`."""
+    if cell_len(name) <= width:
         return fit(name, width)
-    return fit(service, width - cell_len(rest) - 1).rstrip() + dot + rest
+    end = set_cell_size(name[::-1], max(0, width - 1) // 2).rstrip()[::-1]
+    return fit(name, width - cell_len(end)) + end
 
 
 def spans_up_to(line: Line, column: int) -> Line:

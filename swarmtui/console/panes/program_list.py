@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit, one_line, service_ink
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.panes.columns import usage_values
@@ -28,7 +28,7 @@ def program_header(pen: Pen) -> Line:
 def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *, with_usage: bool) -> Line:
     glyph, ink = look
     names = pen.room - STATE_WIDTH - USAGE_WIDTH * with_usage - 4
-    pen.write(f" {glyph} ", ink).write(fit(one_line(service.name), names), service_ink(service.ink)).skip()
+    pen.write(f" {glyph} ", ink).write(fit_name(one_line(service.name), names), service_ink(service.ink)).skip()
     if service.state is ServiceState.RUNNING and (marks := picture.marks_of(picture.tasks_by_service[service.name])):
         pen.field(marks, STATE_WIDTH, "warn")
     else:

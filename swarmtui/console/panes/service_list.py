@@ -5,7 +5,7 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import ClassVar
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, service_ink
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
@@ -150,7 +150,7 @@ class ServiceList(ListPane):
         if longest := self._longest["stack"]:
             pen.field(stack[0], min(max(5, longest), pen.width // 6), stack[1]).skip()
         room = min(max(7, self._longest["short_name"]), max(10, pen.width // 3))
-        return pen.field(service[0], room, service[1]).skip()
+        return pen.write(fit_name(service[0], room), service[1]).skip()
 
 
 def _columns(service: ServiceRow) -> tuple[str, ...]:

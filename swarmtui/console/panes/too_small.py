@@ -16,7 +16,8 @@ class TooSmall(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         lead = view.picture.leadership
         first = Pen(width).write(*badge(view.picture, answers=view.answers))
-        first.write(f" {lead.name} t{lead.term}" if lead.name else " no leader")
+        if len(view.picture.managers) > 1:
+            first.write(f" {lead.name} t{lead.term}" if lead.name else " no leader")
         size = self.app.size
         text = f"make the window {WIDTH_MIN}x{HEIGHT_MIN} or larger (now {size.width}x{size.height})"
         lines = [first.line()]
