@@ -32,7 +32,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 LOCK_NAME = "ports.lock"
 RETRY_S = 0.1
-LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]")
+LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]", "0.0.0.0")  # connecting to the last reaches this machine too
 ENGINE_HOSTS = ("host.docker.internal", "host.containers.internal")
 _ADDRESS = re.compile(r"(?<![\w.-])(\[::1\]|[\w.-]+):(\d{1,5})(?!\w)")
 _PORT_VARIABLE = re.compile(r"(\w+PORT)=(\d{1,5})")  # such as PGPORT, whose host is taken to be this machine
@@ -147,7 +147,7 @@ def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[Se
 
 def _with_new_addresses(spec: ServiceSpec, moves: list[_Move], inherited: Mapping[str, str]) -> ServiceSpec:
     container = spec.task_template.container_spec
-    new_ports = {(host, move.old): move.new for move in moves for host in _hosts_of(move.service, spec)}
+    new_ports = {(host.lower(), move.old): move.new for move in moves for host in _hosts_of(move.service, spec)}
 
     changed = partial(_with_ports_replaced, new_ports)
     variables = () if spec.task_template.is_container else (f"{key}={value}" for key, value in inherited.items())
@@ -166,10 +166,10 @@ def _with_new_addresses(spec: ServiceSpec, moves: list[_Move], inherited: Mappin
 def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], text: str) -> str:
     if variable := _PORT_VARIABLE.fullmatch(text):
         return f"{variable[1]}={new_ports.get((LOOPBACK, int(variable[2])), variable[2])}"
-    if len(hosts := set(_HOST_KEYWORD.findall(text))) == 1:
+    if len(hosts := set(_HOST_KEYWORD.findall(text.lower()))) == 1:
         (host,) = hosts
         text = _PORT_KEYWORD.sub(lambda found: f"{found[1]}{new_ports.get((host, int(found[2])), found[2])}", text)
-    return _ADDRESS.sub(lambda found: f"{found[1]}:{new_ports.get((found[1], int(found[2])), found[2])}", text)
+    return _ADDRESS.sub(lambda found: f"{found[1]}:{new_ports.get((found[1].lower(), int(found[2])), found[2])}", text)
 
 
 def _probe_at_new_port(spec: ServiceSpec, test: tuple[str, ...], moves: list[_Move]) -> tuple[str, ...]:

@@ -93,6 +93,8 @@ services:
 @pytest.mark.parametrize(
     ("written", "changed"),
     [
+        ("0.0.0.0:5432,LOCALHOST:5432", "0.0.0.0:100,LOCALHOST:100"),
+        ("host=LocalHost port=5432", "host=LocalHost port=100"),
         ("host=localhost port=5432 dbname=shop", "host=localhost port=100 dbname=shop"),
         ("port = 5432 hostaddr = '127.0.0.1'", "port = 100 hostaddr = '127.0.0.1'"),
         ("pgsql:host=db;port=5432", "pgsql:host=db;port=100"),
