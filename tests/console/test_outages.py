@@ -107,3 +107,5 @@ def test_what_happened_says_why_a_replacement_waits_for_a_volume(observed):
     banner, wait = ("".join(text for text, _ in row) for row in rows)
     assert "n3 paused" in banner
     assert wait.strip() == f"◐ db {reason}"
+    narrow = Story().draw(view, 80, Story().notice_height(view, 80))
+    assert "swarmtui kill n3" in "".join(text for row in narrow for text, _ in row)

@@ -60,8 +60,8 @@ class Story(FramedPane):
         return [*standing, *trouble, *told] if is_news else [*told, *trouble, *standing]
 
     def notice_height(self, view: View, width: int) -> int:
-        """The rows that it needs above other panes. Warnings are long, and get a frame."""
-        if view.picture.has_warnings:
+        """The rows that it needs above other panes. Warnings and the wait for a volume are long, and get a frame."""
+        if view.picture.has_warnings or any(task.waits_for_volume for task in view.picture.tasks):
             return max(FRAMED_ROWS_MIN, len(self.rows(view, width - FRAME_CELLS, WARNING_ROWS_MAX)) + FRAME_CELLS)
         return len(self.rows(view, width, NOTICE_ROWS_MAX))
 
