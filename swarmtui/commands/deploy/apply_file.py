@@ -294,7 +294,7 @@ async def apply_services(
         changes = changes_of(wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack)
         if changes == refused_for:
             break  # nothing was written since: so it stays
-        refused = [text for group in together(changes.write) for text in await _write(context, group)]
+        refused = await _write_all(context, changes.write)
         if not refused:
             break
         refused_for = changes
@@ -312,6 +312,17 @@ async def apply_services(
     for text in refused:
         context.out.show(Failure(text))
     return len(refused)
+
+
+async def _write_all(context: Context, changes: Sequence[Change]) -> list[str]:
+    """Writes in one transaction if a service is published, so that no task starts before the addresses of the others are
+    known. If that is refused, writes group by group, so that one bad service does not hold up the rest."""
+    groups = together(changes)
+    if len(groups) > 1 and any(change.ports for change in changes):
+        refused = await _write(context, [change for group in groups for change in group])
+        if not refused:
+            return []
+    return [text for group in groups for text in await _write(context, group)]
 
 
 async def _write(context: Context, group: Sequence[Change]) -> list[str]:

@@ -160,6 +160,21 @@ async def test_services_that_pass_on_a_port_are_written_together(order, empty, t
     assert [ports[name][0].published_port for name in ("aa", "bb", "cc", "dd")] == [8002, 8001, 8004, 8003]
 
 
+async def test_a_service_is_written_with_those_whose_address_it_needs(order, empty, tmp_path, autojump_clock):
+    """A task of `web` that started before `db` was written had no SWARMTUI_DB_ADDR."""
+    write(tmp_path, FILE + '[services.db]\ncommand = "x"\nports = ["8001:auto"]\n')
+    await order("up -d")
+    created = [
+        [
+            one.record.name
+            for one in transaction.operations
+            if isinstance(one, Create) and isinstance(one.record, Service)
+        ]
+        for transaction in empty.cluster.transactions
+    ]
+    assert list(filter(None, created)) == [["web", "db"]]
+
+
 async def test_two_at_once_are_both_content(order, empty, tmp_path, autojump_clock):
     """The second said that each service already exists, and failed."""
     write(tmp_path)
