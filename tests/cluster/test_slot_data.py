@@ -78,7 +78,7 @@ def test_the_replacement_waits_for_a_paused_node_and_says_why(processes: RealClu
     assert reason == f"waits for the old db.1 on {old}, which still uses volume data; to end it: swarmtui kill {old}"
     assert f"db {reason}" in processes.run("status").stdout
     assert reason in processes.run("ps").stdout
-    assert reason.removeprefix("waits ") in processes.run("up", "-d", "--wait-timeout", "1", expect=None).stderr
+    assert reason.removeprefix("waits ") in processes.run("up", "-d", "--wait-timeout", "5", expect=None).stderr
     processes.run("resume", old)
     wait_started(processes, "db", on={other})
     assert not shared_by(processes)
