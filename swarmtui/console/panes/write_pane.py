@@ -36,7 +36,7 @@ class WritePane(FramedPane):
             return [pen.write(f" {rate}/s ").spans(outage).line()]
         rows = [*bar_rows(seconds, width - 4, height - 3), leader_row(seconds, width - 4)]
         shown = seconds_shown(len(seconds), width - 4)
-        peak = max((second.writes or 0 for second in seconds[-shown:] if not second.is_outage), default=0)
+        peak = max((second.writes or 0 for second in seconds[-shown:]), default=0)
         detail = [(f" now {rate} per second, peak {peak:,} ", ""), *outage]
         title = f"Writes in the last {shown} s"
         return self.in_frame([((" ", ""), *row) for row in rows], (width, height), title, detail=detail)
