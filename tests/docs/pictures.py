@@ -79,7 +79,7 @@ async def draw_partition(real: RealCluster) -> None:
 
 async def draw_crash(real: RealCluster) -> None:
     """One program of a Procfile has exited."""
-    async with console_of(real, (100, 24)) as console:
+    async with console_of(real, (112, 24)) as console:
         await console.until("the crash", lambda picture: any(service.is_short for service in picture.services))
         await console.pilot.pause(2.5)
         screenshot(console.app).save(IMAGES / "console-services.png", optimize=True)
