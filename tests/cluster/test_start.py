@@ -235,7 +235,12 @@ def test_two_pytest_workers_run_beside_the_development_cluster(project: RealClus
     tasks = project.running("web")
     Path("word").write_text("tested")
     Path("test_shop.py").write_text(SUITE)
-    subprocess.run([sys.executable, "-m", "pytest", "-q", "-n", "2"], env=project.environment, check=True, timeout=100)
+    subprocess.run(
+        [sys.executable, "-m", "pytest", "-q", "-n", "2", "--dist", "load"],
+        env=project.environment,
+        check=True,
+        timeout=100,
+    )
     assert len({f"127.0.0.1:{port}", *(path.read_text() for path in Path().glob("*.address"))}) == 3
     assert page(f"127.0.0.1:{port}") == "hello"
     assert project.running("web") == tasks
