@@ -166,11 +166,6 @@ class Picture:
         return tuple(node for node in self.nodes if node.is_manager)
 
     @property
-    def unhealthy_services(self) -> tuple[ServiceRow, ...]:
-        """Those in trouble or below their count."""
-        return tuple(service for service in self.services if service.trouble or service.is_short)
-
-    @property
     def headline(self) -> Headline:
         troubles = worst_first(service.trouble for service in self.services if service.trouble)
         return headline(self.quorum, troubles, (service.replicas for service in self.services))
