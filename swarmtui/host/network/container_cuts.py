@@ -111,7 +111,7 @@ class ContainerCuts:
         self._changed.set()
 
     async def run(self) -> None:
-        """For ever. May be run again when it has failed."""
+        """Runs until it is cancelled. It can be restarted after an error."""
         while True:
             async with self._turn:
                 self._changed, rules = trio.Event(), self._rules

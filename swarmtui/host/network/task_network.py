@@ -131,7 +131,7 @@ class TaskNetwork:
             self._cuts.changed()
 
     async def run(self) -> None:
-        """For ever. May be run again when it has failed."""
+        """Runs until it is cancelled. It can be restarted after an error."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._cuts.run)  # on its own, so that a slow engine does not delay the proxy
             await self._follow_faults()
