@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from swarmtui.commands.verbs.timers import parse_pace
 from swarmtui.host.faults import FaultKind, FaultTable, InvalidFault
 from swarmtui.host.pacing import Pacing
-from swarmtui.node import refusals
+from swarmtui.node.reporting import refusals
 from swarmtui.objects.slow_motion import PACE_MAX, PACE_STEPS, TRANSIT_MAX_S, Stretch, stepped
 from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import NodeClock, StretchedClock

@@ -10,8 +10,8 @@ import trio
 
 from swarmtui.client.errors import ClientError, NoLeader, NoQuorum, NotReached, Refused
 from swarmtui.client.following import best_manager
-from swarmtui.client.hedged_requests import HedgedRequest
 from swarmtui.client.replicated_state import ReplicatedState
+from swarmtui.client.routing.hedged_requests import HedgedRequest
 from swarmtui.client.secrets import key_of
 from swarmtui.storage.backup import BackupRefused, BackupWriter, Head, Saved
 from swarmtui.wire.node_calls import NodeReport, StatePiece, StreamState

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
     from typing import Any, Concatenate, ParamSpec, TypeVar
 
     from swarmtui.client.cluster import Cluster
-    from swarmtui.client.host import HostClient
     from swarmtui.client.kv import Keys
     from swarmtui.client.lookups import Lookups
     from swarmtui.client.nodes import Nodes
+    from swarmtui.client.routing.host import HostClient
     from swarmtui.client.secrets import Values
     from swarmtui.client.services import Services
     from swarmtui.client.tasks import Tasks

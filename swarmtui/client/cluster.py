@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 import trio
 
-from swarmtui.client.connections import QUICK_REPORT_S, Connections
 from swarmtui.client.discovery import read_manifest
 from swarmtui.client.errors import ClientError, NoCluster
 from swarmtui.client.events import merged_events
@@ -18,6 +17,7 @@ from swarmtui.client.kv import Keys
 from swarmtui.client.nodes import Nodes
 from swarmtui.client.power import switch
 from swarmtui.client.replicated_state import PROPOSE_TIMEOUT_S, ReplicatedState
+from swarmtui.client.routing.connections import QUICK_REPORT_S, Connections
 from swarmtui.client.secrets import Values
 from swarmtui.client.services import Services
 from swarmtui.client.status import ClusterStatus

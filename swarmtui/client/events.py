@@ -13,10 +13,10 @@ from collections.abc import AsyncIterator
 
 import trio
 
-from swarmtui.client.connections import Connections
 from swarmtui.client.errors import ClientError
-from swarmtui.client.hedged_requests import until_silent
 from swarmtui.client.journals import fetch_journals
+from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.hedged_requests import until_silent
 from swarmtui.objects.events import Event
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import GetStatus, NodeReport, Observe

@@ -11,10 +11,10 @@ from collections.abc import AsyncIterator
 
 import trio
 
-from swarmtui.client.connections import Connections
 from swarmtui.client.errors import NotReached, Refused
-from swarmtui.client.hedged_requests import SILENT_S, HedgedRequest
-from swarmtui.client.suspects import is_in_touch
+from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.hedged_requests import SILENT_S, HedgedRequest
+from swarmtui.client.routing.suspects import is_in_touch
 from swarmtui.wire.node_calls import NodeReport, RecordsChanged, WatchRecords
 from swarmtui.wire.rules import NOT_A_MANAGER
 

@@ -10,7 +10,7 @@ from typing import Any
 import trio
 
 from swarmtui.client.errors import ClientError
-from swarmtui.client.host import HostClient
+from swarmtui.client.routing.host import HostClient
 from swarmtui.objects.codec import MalformedObject
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest

@@ -10,8 +10,8 @@ from collections.abc import AsyncIterator, Iterator, Sequence
 
 import attrs
 
-from swarmtui.client.connections import Connections
 from swarmtui.client.following import Pauses, follow_records
+from swarmtui.client.routing.connections import Connections
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
 

@@ -15,12 +15,12 @@ import attrs
 import trio
 
 from swarmtui.client.arguments import wrong_type
-from swarmtui.client.coalescing import Coalescer, KeyBatch
 from swarmtui.client.errors import ClientError
-from swarmtui.client.hedged_requests import QUIET_S, HedgedRequest
-from swarmtui.client.links import Link
-from swarmtui.client.quorum_reads import QuorumReads, ReadPeer, ReadQuorum
 from swarmtui.client.replicated_state import ReplicatedState
+from swarmtui.client.requests.coalescing import Coalescer, KeyBatch
+from swarmtui.client.requests.quorum_reads import QuorumReads, ReadPeer, ReadQuorum
+from swarmtui.client.routing.hedged_requests import QUIET_S, HedgedRequest
+from swarmtui.client.routing.links import Link
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.calls import Answer
 from swarmtui.wire.key_calls import KEYS_TOGETHER_MAX, Attest, Attestation, GetKeys, KeyRows

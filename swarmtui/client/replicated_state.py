@@ -6,14 +6,14 @@ from collections.abc import AsyncIterator, Awaitable, Coroutine
 from contextlib import suppress
 from typing import Any
 
-from swarmtui.client.connections import Connections
 from swarmtui.client.errors import NoLeader, NoQuorum, NotReached, Refused, Unknown
 from swarmtui.client.following import Pauses, follow_records
-from swarmtui.client.hedged_requests import HedgedRequest
-from swarmtui.client.leader_finder import LeaderFinder
+from swarmtui.client.requests.leader_finder import LeaderFinder
+from swarmtui.client.requests.writes import Writes
+from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.hedged_requests import HedgedRequest
 from swarmtui.client.status import ClusterStatus, gather_status
 from swarmtui.client.targets import Names
-from swarmtui.client.writes import Writes
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.records import KeyValue, Node, Service, Task

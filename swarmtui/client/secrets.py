@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 import attrs
 
 from swarmtui.client.changes import ATTEMPTS_MAX, ClusterCalls
-from swarmtui.client.connections import Connections
 from swarmtui.client.errors import Conflict, Refused
 from swarmtui.client.replicated_state import ReplicatedState
+from swarmtui.client.routing.connections import Connections
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Remove, Transaction, Update, Verdict
 from swarmtui.objects.records import Config, Secret, Service

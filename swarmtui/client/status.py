@@ -26,7 +26,7 @@ from swarmtui.wire.host_calls import HostReport, NodePower, Power, PublishedPort
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
 
 if TYPE_CHECKING:  # it loads TLS and cryptography, which commands on a Docker swarm do not need
-    from swarmtui.client.connections import Connections
+    from swarmtui.client.routing.connections import Connections
 
 STATUS_TIMEOUT_S = 0.3  # everybody, side by side
 PATIENCE_S = 1.3  # while nobody can tell who leads

@@ -9,9 +9,9 @@ from typing import Literal
 import attrs
 import trio
 
-from swarmtui.client.connections import Connections
 from swarmtui.client.errors import ClientError, NotReached, Refused
 from swarmtui.client.replicated_state import ReplicatedState
+from swarmtui.client.routing.connections import Connections
 from swarmtui.client.targets import (
     Kind,
     Names,

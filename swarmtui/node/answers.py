@@ -18,12 +18,12 @@ import attrs
 import trio
 
 from swarmtui.agent.agent import Agent
-from swarmtui.node.consensus import Consensus
-from swarmtui.node.log_lines import log_lines
-from swarmtui.node.observers import Observers
-from swarmtui.node.peers import Peers
+from swarmtui.node.replication.consensus import Consensus
+from swarmtui.node.replication.peers import Peers
+from swarmtui.node.replication.writes import Writes
+from swarmtui.node.reporting.log_lines import log_lines
+from swarmtui.node.reporting.observers import Observers
 from swarmtui.node.state_stream import stream_state
-from swarmtui.node.writes import Writes
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import TABLES, AnyRecord, KeyValue, Record, Task
 from swarmtui.raft.attestation import Attestation

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 import trio
 
 from swarmtui.node.answers import Answers
-from swarmtui.node.events import Events
-from swarmtui.node.log_lines import log_lines
+from swarmtui.node.reporting.events import Events
+from swarmtui.node.reporting.log_lines import log_lines
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.storage.journal import Journal, Timed
 from swarmtui.wire.node_calls import Mark

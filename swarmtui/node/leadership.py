@@ -14,9 +14,9 @@ import trio
 
 from swarmtui.manager.leadership import LeadershipLost, OutcomeUnknown, ProposalRefused
 from swarmtui.manager.membership import MembershipRequest, Memberships, Refusal
-from swarmtui.node.consensus import Consensus
-from swarmtui.node.events import Events
 from swarmtui.node.members import change_of, memberships_of
+from swarmtui.node.replication.consensus import Consensus
+from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Result, Transaction

@@ -14,17 +14,17 @@ import trio
 from swarmtui.manager.loop import run_manager
 from swarmtui.node.addresses import LostNodes
 from swarmtui.node.answers import Manager
-from swarmtui.node.compaction import Compaction, resting
-from swarmtui.node.consensus import Consensus
-from swarmtui.node.disk import Disk
-from swarmtui.node.events import Events
 from swarmtui.node.leadership import ConsensusMembers, LeadershipKeeper, NodeLeadership
-from swarmtui.node.peers import Peers
-from swarmtui.node.refusals import data_of, in_real_time
+from swarmtui.node.replication.compaction import Compaction, resting
+from swarmtui.node.replication.consensus import Consensus
+from swarmtui.node.replication.disk import Disk
+from swarmtui.node.replication.peers import Peers
+from swarmtui.node.replication.wiring import Wiring
+from swarmtui.node.replication.writes import Forward, Writes
+from swarmtui.node.reporting.events import Events
+from swarmtui.node.reporting.refusals import data_of, in_real_time
+from swarmtui.node.reporting.store_events import tell_store_events
 from swarmtui.node.sessions import Sessions
-from swarmtui.node.store_events import tell_store_events
-from swarmtui.node.wiring import Wiring
-from swarmtui.node.writes import Forward, Writes
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Cluster

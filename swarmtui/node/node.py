@@ -17,17 +17,17 @@ from swarmtui.agent.agent import Agent
 from swarmtui.node.addresses import ManagerAddresses
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.answers import Answers
-from swarmtui.node.events import Events
 from swarmtui.node.manager_side import Hearing, ManagerSide
-from swarmtui.node.observers import Observers
-from swarmtui.node.peers import PeerEvents, Peers
 from swarmtui.node.power_pipe import Handover
-from swarmtui.node.refusals import Refusals
+from swarmtui.node.replication.peers import PeerEvents, Peers
+from swarmtui.node.replication.writes import Lost, NotSent
+from swarmtui.node.reporting.events import Events
+from swarmtui.node.reporting.observers import Observers
+from swarmtui.node.reporting.refusals import Refusals
 from swarmtui.node.role_switch import RoleSwitch
 from swarmtui.node.secret_delivery import give_value
 from swarmtui.node.sessions import Sessions
 from swarmtui.node.sleep_gaps import watch_gaps
-from swarmtui.node.writes import Lost, NotSent
 from swarmtui.objects.dispatch import (
     Assignment,
     DispatchMessage,

@@ -13,9 +13,9 @@ from functools import partial
 
 import trio
 
-from swarmtui.node.events import Events
 from swarmtui.node.manager_side import ManagerSide, open_disk
 from swarmtui.node.members import introduction
+from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.directory import NodeDirectory

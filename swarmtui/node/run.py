@@ -16,10 +16,10 @@ from swarmtui.agent.task.environment import Surroundings
 from swarmtui.agent.task_executor import TaskExecutor
 from swarmtui.datadir.output_directory import journal_directory
 from swarmtui.node.agent_session import AgentConnector
-from swarmtui.node.events import Events
 from swarmtui.node.journal import NodeJournal
 from swarmtui.node.node import CannotListen, Node
 from swarmtui.node.power_pipe import BadHandover, Handover, read_handover, watch_power
+from swarmtui.node.reporting.events import Events
 from swarmtui.objects.codec import converter
 from swarmtui.storage.directory import NodeDirectory, open_node_directory
 from swarmtui.storage.directory_age import OlderDirectory

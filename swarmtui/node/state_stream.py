@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable
 
-from swarmtui.node.consensus import Consensus
+from swarmtui.node.replication.consensus import Consensus
 from swarmtui.store import Frozen
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.node_calls import StatePiece

@@ -10,9 +10,9 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Protocol
 
-from swarmtui.node.leader_requests import LeaderRequests, Told
-from swarmtui.node.proposals import Proposals
-from swarmtui.node.reads import Reads
+from swarmtui.node.replication.leader_requests import LeaderRequests, Told
+from swarmtui.node.replication.proposals import Proposals
+from swarmtui.node.replication.reads import Reads
 from swarmtui.objects import codec
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.transactions import Bundle

@@ -18,9 +18,9 @@ from swarmtui.datadir.certificates import read_authority
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.host.provision.create import write_node
 from swarmtui.node.agent_session import AgentConnector
-from swarmtui.node.events import Events
 from swarmtui.node.node import Node
 from swarmtui.node.power_pipe import Handover, watch_power
+from swarmtui.node.reporting.events import Events
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import NodeEntry, node_record
 from swarmtui.objects.operations import Create, Transaction

@@ -22,8 +22,8 @@ from swarmtui.datadir.host_info import HostInfo, lock_number, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.process_identity import ProcessName
-from swarmtui.node.events import Events
-from swarmtui.node.observers import Observers
+from swarmtui.node.reporting.events import Events
+from swarmtui.node.reporting.observers import Observers
 from swarmtui.objects.codec import encode, encode_json
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry

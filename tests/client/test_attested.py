@@ -7,7 +7,9 @@ from contextlib import asynccontextmanager
 import pytest
 import trio
 
-from swarmtui.client import connect, hedged_requests, lookups, quorum_reads
+from swarmtui.client import connect, lookups
+from swarmtui.client.requests import quorum_reads
+from swarmtui.client.routing import hedged_requests
 from swarmtui.wire.key_calls import Attest, Attestation
 from tests.client.conftest import connected, node_id
 

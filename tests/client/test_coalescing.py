@@ -4,7 +4,7 @@ import pytest
 import trio
 from outcome import Value
 
-from swarmtui.client.coalescing import Coalescer
+from swarmtui.client.requests.coalescing import Coalescer
 
 
 class Line:

@@ -6,7 +6,7 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.client.coalescing import KeyBatch
+from swarmtui.client.requests.coalescing import KeyBatch
 from swarmtui.objects.records import KeyValue
 
 A, B, C = (KeyValue(name, 1, 0.0, 0.0, name.encode()) for name in "abc")

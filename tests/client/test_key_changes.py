@@ -18,8 +18,8 @@ Told = list[KeyChange]
 
 @pytest.fixture(autouse=True)
 def quickly(monkeypatch):
-    monkeypatch.setattr("swarmtui.client.connections.QUIET_S", 0.05)
-    monkeypatch.setattr("swarmtui.client.hedged_requests.QUIET_S", 0.05)
+    monkeypatch.setattr("swarmtui.client.routing.connections.QUIET_S", 0.05)
+    monkeypatch.setattr("swarmtui.client.routing.hedged_requests.QUIET_S", 0.05)
     monkeypatch.setattr("swarmtui.client.following.SILENT_S", 0.2)
 
 

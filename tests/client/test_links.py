@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 import trio
 
-from swarmtui.client import NotReached, connect, leader_finder, links, lookups, status
+from swarmtui.client import NotReached, connect, lookups, status
+from swarmtui.client.requests import leader_finder
+from swarmtui.client.routing import links
 from swarmtui.wire.dial import DialFailed, dial
 from swarmtui.wire.node_calls import GetStatus, NodeReport
 from tests.client.conftest import node_id

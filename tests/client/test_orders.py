@@ -140,7 +140,7 @@ async def test_tasks_are_found_by_name_and_heard_where_they_run(world, cluster):
 
 async def test_a_host_that_was_stopped_is_no_reason_to_hang(world, cluster, monkeypatch):
     """kill and down waited for a minute and longer, without a word, for a host that a SIGSTOP had frozen."""
-    monkeypatch.setattr("swarmtui.client.host.CONNECT_TIMEOUT_S", 0.3)
+    monkeypatch.setattr("swarmtui.client.routing.host.CONNECT_TIMEOUT_S", 0.3)
     with socket.socket() as frozen:
         frozen.bind(("127.0.0.1", 0))
         frozen.listen()

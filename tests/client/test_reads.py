@@ -233,8 +233,8 @@ async def test_a_stream_that_is_refused_or_lost_says_so(world, cluster):
 
 async def test_what_a_node_holds_is_not_waited_for_when_it_falls_silent(world, cluster, monkeypatch):
     """A task's output, asked of a node that was paused, was waited for without end."""
-    monkeypatch.setattr("swarmtui.client.connections.QUIET_S", 0.05)
-    monkeypatch.setattr("swarmtui.client.connections.REPORT_TIMEOUT_S", 0.2)
+    monkeypatch.setattr("swarmtui.client.routing.connections.QUIET_S", 0.05)
+    monkeypatch.setattr("swarmtui.client.routing.connections.REPORT_TIMEOUT_S", 0.2)
     world.nodes["n2"].output["t"] = []
     await cluster.ask("n2", GetStatus())
     world.nodes["n2"].fall_silent()

@@ -6,8 +6,9 @@ import trio.testing
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.client import Conflict, NoQuorum, Unknown, sessions, write_watchdog
-from swarmtui.client.sessions import Session
+from swarmtui.client import Conflict, NoQuorum, Unknown
+from swarmtui.client.requests import sessions, write_watchdog
+from swarmtui.client.requests.sessions import Session
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.records import KeyValue
 from swarmtui.store import sessions as stored

@@ -7,8 +7,9 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.client import NoHost, connect, links
-from swarmtui.client.connections import CALL_TIMEOUT_S
+from swarmtui.client import NoHost, connect
+from swarmtui.client.routing import links
+from swarmtui.client.routing.connections import CALL_TIMEOUT_S
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Create, Transaction, Update
 from swarmtui.objects.records import Node, Service, Task, TaskStatus

@@ -5,7 +5,7 @@ from __future__ import annotations
 import trio
 import trio.testing
 
-from swarmtui.client.coalescing import Waiter
+from swarmtui.client.requests.coalescing import Waiter
 
 
 async def test_many_that_are_settled_in_one_step_all_go_on() -> None:

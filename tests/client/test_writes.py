@@ -8,9 +8,10 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.client import Conflict, NoHost, NoLeader, NoQuorum, Refused, Unknown, connect, writes
-from swarmtui.client.leader_finder import LeaderFinder
-from swarmtui.client.writes import BATCH_MAX
+from swarmtui.client import Conflict, NoHost, NoLeader, NoQuorum, Refused, Unknown, connect
+from swarmtui.client.requests import writes
+from swarmtui.client.requests.leader_finder import LeaderFinder
+from swarmtui.client.requests.writes import BATCH_MAX
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.frames import FRAME_BYTES_MAX
@@ -130,7 +131,7 @@ async def test_a_write_that_nobody_took_in_time_is_refused_for_want_of_a_leader(
 
 async def test_a_leader_that_fell_silent_is_looked_at_before_it_is_given_a_write(world, cluster, monkeypatch):
     await cluster.kv.put("a", "1")
-    monkeypatch.setattr("swarmtui.client.leader_finder.TRUST_SILENT_S", 0.0)
+    monkeypatch.setattr("swarmtui.client.requests.leader_finder.TRUST_SILENT_S", 0.0)
     world.nodes["n1"].fall_silent()
     world.nodes["n2"].role, world.nodes["n2"].term = "leader", 4
     await cluster.kv.put("a", "2")
@@ -189,7 +190,7 @@ async def test_nobody_answers_with_and_without_a_host(world):
 
 
 async def test_silence_of_all_is_no_lack_of_a_quorum(world, monkeypatch):
-    monkeypatch.setattr("swarmtui.client.leader_finder.DIAL_TIMEOUT_S", 0.05)
+    monkeypatch.setattr("swarmtui.client.requests.leader_finder.DIAL_TIMEOUT_S", 0.05)
     async with contextlib.AsyncExitStack() as sockets:
         for node in world.nodes.values():
             host, _, port = node.entry.address.rpartition(":")

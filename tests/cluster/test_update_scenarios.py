@@ -10,7 +10,7 @@ import trio
 import swarmtui
 from swarmtui.client.changes import change_spec
 from swarmtui.client.errors import Conflict
-from swarmtui.client.writes import error_of
+from swarmtui.client.requests.writes import error_of
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
 from swarmtui.objects.updates import respecified
 from swarmtui.wire.node_calls import Fate, Propose

@@ -32,10 +32,10 @@ from swarmtui.console.model.observations import (
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.view import View
-from swarmtui.node.events import Events
-from swarmtui.node.log_lines import log_lines
-from swarmtui.node.observers import MARK_INTERVAL_S, QUIET_MARK_S, Observers
-from swarmtui.node.record_steps import everything, newest
+from swarmtui.node.reporting.events import Events
+from swarmtui.node.reporting.log_lines import log_lines
+from swarmtui.node.reporting.observers import MARK_INTERVAL_S, QUIET_MARK_S, Observers
+from swarmtui.node.reporting.record_steps import everything, newest
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.membership import majority
 from swarmtui.objects.states import NodeRole

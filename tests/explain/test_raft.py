@@ -15,7 +15,7 @@ from swarmtui.explain.events import explain_event
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts, Standing
 from swarmtui.explain.nodes import explain_node
-from swarmtui.node.refusals import data_of
+from swarmtui.node.reporting.refusals import data_of
 from swarmtui.objects.events import EVENT_KINDS, Event
 from swarmtui.raft.commit_history import COMMITS_KEPT, CommitHistory
 from swarmtui.raft.effects import Narrate, Role, RoleChanged

@@ -108,7 +108,7 @@ MUTATIONS = (
     Mutation(
         name="answered-after-the-books",
         rule="answers leave as soon as their entries are applied",
-        file="swarmtui/node/consensus.py",
+        file="swarmtui/node/replication/consensus.py",
         old="        wiring.flush()  # the answers\n",
         new="",
         tests=("tests/node/test_turns.py",),

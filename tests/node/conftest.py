@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 import trio
 
-from swarmtui.node.consensus import Consensus
-from swarmtui.node.events import Events
-from swarmtui.node.wiring import Wiring
+from swarmtui.node.replication.consensus import Consensus
+from swarmtui.node.replication.wiring import Wiring
+from swarmtui.node.reporting.events import Events
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.raft.configuration import Configuration, Member, encode_configuration
 from swarmtui.raft.core import RaftCore

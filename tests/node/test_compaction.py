@@ -12,11 +12,11 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.node import compaction as compaction_module
-from swarmtui.node.compaction import REST_MAX_S, Compaction, resting
-from swarmtui.node.disk import Disk
-from swarmtui.node.heap import give_back
 from swarmtui.node.manager_side import ManagerSide
+from swarmtui.node.replication import compaction as compaction_module
+from swarmtui.node.replication.compaction import REST_MAX_S, Compaction, resting
+from swarmtui.node.replication.disk import Disk
+from swarmtui.node.replication.heap import give_back
 from swarmtui.node.state_stream import stream_state
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Put, Transaction

@@ -6,8 +6,8 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.node.consensus import APPLY_SLICE_BYTES, APPLY_SLICE_S, SOON_S, Consensus
-from swarmtui.node.events import Events
+from swarmtui.node.replication.consensus import APPLY_SLICE_BYTES, APPLY_SLICE_S, SOON_S, Consensus
+from swarmtui.node.reporting.events import Events
 from swarmtui.objects.codec import encode
 from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.attestation import Attestation

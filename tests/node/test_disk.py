@@ -10,7 +10,7 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.node.disk import REST_S, WAIT_S, Disk
+from swarmtui.node.replication.disk import REST_S, WAIT_S, Disk
 from swarmtui.raft.effects import Compact, Write
 from swarmtui.raft.inputs import Written
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import trio
 
 from swarmtui.explain.elections import because
-from swarmtui.node import refusals
+from swarmtui.node.reporting import refusals
 from swarmtui.objects.events import Event
 from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import StretchedClock

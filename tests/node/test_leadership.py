@@ -6,8 +6,8 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.node.events import Events
 from swarmtui.node.leadership import REOPEN_DELAY_S, LeadershipKeeper
+from swarmtui.node.reporting.events import Events
 from swarmtui.raft.effects import Role, RoleChanged
 from swarmtui.raft.reasons import Why
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.node.log_lines import log_lines
+from swarmtui.node.reporting.log_lines import log_lines
 from tests.node.conftest import put
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import trio
 
-from swarmtui.node.events import READER_EVENTS_MAX, Events
-from swarmtui.node.observers import Observers
+from swarmtui.node.reporting.events import READER_EVENTS_MAX, Events
+from swarmtui.node.reporting.observers import Observers
 from swarmtui.wire.node_calls import Observe
 
 HELD = READER_EVENTS_MAX * 3 // 2

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import trio
 import trio.testing
 
-from swarmtui.node.peers import REDIAL_FIRST_S, PeerEvents, Peers
+from swarmtui.node.replication.peers import REDIAL_FIRST_S, PeerEvents, Peers
 from swarmtui.wire.dial import DialFailed, HungUp, Refused
 
 

@@ -9,9 +9,9 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.node import record_steps
-from swarmtui.node.events import Events
-from swarmtui.node.observers import Observers
+from swarmtui.node.reporting import record_steps
+from swarmtui.node.reporting.events import Events
+from swarmtui.node.reporting.observers import Observers
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Put, Remove, Transaction, Verdict
 from swarmtui.objects.transactions import encode_transactions
@@ -84,7 +84,7 @@ async def test_who_goes_on_behind_what_is_forgotten_is_told_everything():
 
 
 async def test_who_wants_each_change_hears_how_far_it_is_though_others_are_changed(monkeypatch):
-    monkeypatch.setattr("swarmtui.node.observers.PROGRESS_S", 0.0)
+    monkeypatch.setattr("swarmtui.node.reporting.observers.PROGRESS_S", 0.0)
     store = Store()
     write(store, Put("a", b""))
     steps = Observers("n1", Events("n1"), store=store).watch_records(WatchRecords((TABLE,), "a", after=1, each=True))

@@ -5,9 +5,9 @@ from __future__ import annotations
 import trio
 import trio.testing
 
-from swarmtui.node.consensus import GATHER_S, Consensus
-from swarmtui.node.proposals import ROUND_ENOUGH
-from swarmtui.node.wiring import Wiring
+from swarmtui.node.replication.consensus import GATHER_S, Consensus
+from swarmtui.node.replication.proposals import ROUND_ENOUGH
+from swarmtui.node.replication.wiring import Wiring
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.transactions import Bundle

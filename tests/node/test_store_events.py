@@ -5,8 +5,8 @@ import trio
 import trio.testing
 
 from swarmtui.agent.task_runner import MESSAGES
-from swarmtui.node.events import Events
-from swarmtui.node.store_events import tell_store_events
+from swarmtui.node.reporting.events import Events
+from swarmtui.node.reporting.store_events import tell_store_events
 from swarmtui.objects import codec
 from swarmtui.objects.operations import Advance, Create, Operation, Transaction, Verdict
 from swarmtui.objects.records import Node, NodeStatus, Task, TaskStatus

@@ -4,8 +4,8 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.node.consensus import READING_S, Consensus
-from swarmtui.node.wiring import Wiring
+from swarmtui.node.replication.consensus import READING_S, Consensus
+from swarmtui.node.replication.wiring import Wiring
 from swarmtui.objects.codec import encode
 from swarmtui.objects.records import KeyValue
 from swarmtui.objects.transactions import Bundle, encode_transactions

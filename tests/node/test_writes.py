@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from swarmtui.node.node import Node
-from swarmtui.node.writes import LOST_LEADER_S, Lost, NotSent, Writes
+from swarmtui.node.replication.writes import LOST_LEADER_S, Lost, NotSent, Writes
 from swarmtui.objects.operations import Put, Result, Transaction, Verdict
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.wire.node_calls import Fate, Outcome, Propose, Proposed

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING
 import pytest
 import trio
 
-from swarmtui.node.disk import Disk
+from swarmtui.node.replication.disk import Disk
 from swarmtui.objects.codec import encode_json
 from swarmtui.raft.core import RaftCore
 from swarmtui.raft.effects import Compact, HardState, Send, Write
@@ -88,7 +88,7 @@ def test_S53_disk_that_failed_once_is_never_written_again(node: Node, any_node: 
 async def test_S53_node_stops_and_reports_nothing_as_written(
     node: Node, monkeypatch: pytest.MonkeyPatch, waits: bool
 ) -> None:
-    monkeypatch.setattr("swarmtui.node.disk.WAIT_S", 30.0)
+    monkeypatch.setattr("swarmtui.node.replication.disk.WAIT_S", 30.0)
     reported: list[Input] = []
 
     async def installed(effect: object) -> None:
@@ -122,7 +122,9 @@ async def test_what_is_refused_for_a_while_ends_no_node_and_keeps_its_place(
     async def installed(effect: object) -> None:
         raise AssertionError("nothing was installed")
 
-    monkeypatch.setattr("swarmtui.node.disk.WAIT_S", 30.0)  # for the first answer, however busy the machine is
+    monkeypatch.setattr(
+        "swarmtui.node.replication.disk.WAIT_S", 30.0
+    )  # for the first answer, however busy the machine is
     left = 3
 
     def refuse_thrice(what: str, path: Path, length: int) -> None:

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from swarmtui.node.events import Events
+from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.records import Config, Node, Record, Secret, Service, Task
 from swarmtui.objects.specs import replicas_of, with_tasks_anew

@@ -17,9 +17,9 @@ from typing import TypeVar
 
 from outcome import Outcome
 
-from swarmtui.node.consensus import Consensus
-from swarmtui.node.events import Events
-from swarmtui.node.heap import give_back
+from swarmtui.node.replication.consensus import Consensus
+from swarmtui.node.replication.heap import give_back
+from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.manifest import RaftSettings
 from swarmtui.raft.entries import Entry

@@ -11,8 +11,8 @@ from collections.abc import Callable
 import attrs
 import trio
 
-from swarmtui.client.connections import Connections
 from swarmtui.client.errors import NotReached, Refused
+from swarmtui.client.routing.connections import Connections
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.wire.calls import Answer
 from swarmtui.wire.node_calls import Fate, Outcome, Propose, Proposed

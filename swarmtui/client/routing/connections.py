@@ -23,10 +23,10 @@ from swarmtui.client.errors import (
     Refused,
     Unknown,
 )
-from swarmtui.client.host import HostClient
-from swarmtui.client.links import Link
-from swarmtui.client.roster import Roster
-from swarmtui.client.suspects import Suspects
+from swarmtui.client.routing.host import HostClient
+from swarmtui.client.routing.links import Link
+from swarmtui.client.routing.roster import Roster
+from swarmtui.client.routing.suspects import Suspects
 from swarmtui.datadir.host_info import running_host
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.membership import majority

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 
 import attrs
 
-from swarmtui.node.disk import DiskEffect, MayWait
+from swarmtui.node.replication.disk import DiskEffect, MayWait
 from swarmtui.raft.effects import Effect, RoleChanged, Send
 from swarmtui.raft.inputs import Written
 from swarmtui.raft.messages import AnyMessage

@@ -10,7 +10,7 @@ import trio
 from swarmtui.client.arguments import as_names
 from swarmtui.client.compatibility import VersionCheck
 from swarmtui.client.errors import ClientError, NoHost, NotReached, Refused, Unknown
-from swarmtui.client.links import Link
+from swarmtui.client.routing.links import Link
 from swarmtui.client.targets import (
     Names,
     NodeTarget,

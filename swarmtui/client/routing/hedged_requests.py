@@ -13,8 +13,8 @@ from typing import Generic, TypeVar
 import attrs
 import trio
 
-from swarmtui.client.connections import Connections
 from swarmtui.client.errors import Refused
+from swarmtui.client.routing.connections import Connections
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 QUIET_S = 0.25  # without a word from who was asked: the others are asked as well

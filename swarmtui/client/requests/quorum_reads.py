@@ -11,9 +11,9 @@ from __future__ import annotations
 import attrs
 import trio
 
-from swarmtui.client.connections import Connections
 from swarmtui.client.errors import ClientError
-from swarmtui.client.links import Link
+from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.links import Link
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.membership import majority, node_of
 from swarmtui.wire.key_calls import Attestation, KeyRows

@@ -11,8 +11,8 @@ from abc import ABC, abstractmethod
 import attrs
 import trio
 
-from swarmtui.client.connections import Connections
-from swarmtui.client.leader_finder import LeaderFinder
+from swarmtui.client.requests.leader_finder import LeaderFinder
+from swarmtui.client.routing.connections import Connections
 
 SILENCE_S = 0.5  # an answer that takes longer is a reason to look who leads,
 LOOK_S = 0.25  # and to look again

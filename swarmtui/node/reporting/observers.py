@@ -13,8 +13,8 @@ from collections.abc import AsyncIterator, Callable
 import attrs
 import trio
 
-from swarmtui.node.events import READER_EVENTS_MAX, Events
-from swarmtui.node.record_steps import each_change, everything, newest
+from swarmtui.node.reporting.events import READER_EVENTS_MAX, Events
+from swarmtui.node.reporting.record_steps import each_change, everything, newest
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task

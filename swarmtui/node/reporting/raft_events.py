@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.node.events import Events
-from swarmtui.node.log_lines import entry_text
-from swarmtui.node.refusals import ConsensusRefusals, data_of, in_real_time
+from swarmtui.node.reporting.events import Events
+from swarmtui.node.reporting.log_lines import entry_text
+from swarmtui.node.reporting.refusals import ConsensusRefusals, data_of, in_real_time
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Node
 from swarmtui.raft.core import RaftCore

@@ -13,7 +13,7 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.node.consensus import Consensus
+from swarmtui.node.replication.consensus import Consensus
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, Outcome, Propose, Proposed
 from swarmtui.wire.responder import Pending

@@ -8,7 +8,7 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.node.events import Events
+from swarmtui.node.reporting.events import Events
 from swarmtui.raft.effects import Narrate, RoleChanged
 from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import NODE_CLOCK

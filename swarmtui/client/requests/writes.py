@@ -18,12 +18,12 @@ from collections.abc import Sequence
 import attrs
 import trio
 
-from swarmtui.client.coalescing import Coalescer, Waiter
-from swarmtui.client.connections import Connections
 from swarmtui.client.errors import ClientError, Conflict, NoLeader, NoQuorum, Refused, Unknown
-from swarmtui.client.leader_finder import ANSWER_GRACE_S, ELSEWHERE_RULES, FAULT_RULE, READ_FIRST, LeaderFinder
-from swarmtui.client.sessions import Session
-from swarmtui.client.write_watchdog import Attempt, AwaitedAttempt, Watchdog
+from swarmtui.client.requests.coalescing import Coalescer, Waiter
+from swarmtui.client.requests.leader_finder import ANSWER_GRACE_S, ELSEWHERE_RULES, FAULT_RULE, READ_FIRST, LeaderFinder
+from swarmtui.client.requests.sessions import Session
+from swarmtui.client.requests.write_watchdog import Attempt, AwaitedAttempt, Watchdog
+from swarmtui.client.routing.connections import Connections
 from swarmtui.objects.codec import MalformedObject, encode_request
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction, Verdict

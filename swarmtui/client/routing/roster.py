@@ -10,7 +10,7 @@ import trio
 
 from swarmtui.client.discovery import read_manifest
 from swarmtui.client.errors import NoCluster
-from swarmtui.client.links import Link
+from swarmtui.client.routing.links import Link
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.wire.certificates import Credentials

@@ -21,14 +21,14 @@ from collections.abc import Callable, Collection, Sequence
 import attrs
 import trio
 
-from swarmtui.node.events import Events
-from swarmtui.node.leader_requests import LeaderRequests
 from swarmtui.node.members import by_nodes
-from swarmtui.node.proposals import Proposals
-from swarmtui.node.raft_events import RaftEvents
-from swarmtui.node.reads import Reads
+from swarmtui.node.replication.leader_requests import LeaderRequests
+from swarmtui.node.replication.proposals import Proposals
+from swarmtui.node.replication.reads import Reads
+from swarmtui.node.replication.wiring import Wiring
+from swarmtui.node.reporting.events import Events
+from swarmtui.node.reporting.raft_events import RaftEvents
 from swarmtui.node.wakeup import Promise, Wakeup
-from swarmtui.node.wiring import Wiring
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.operations import Result
 from swarmtui.raft.attestation import Attestation, attest

@@ -1,0 +1,1 @@
+"""Knows the nodes of a cluster, keeps the connections to them, and chooses the node to call."""
