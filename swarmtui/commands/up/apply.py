@@ -33,7 +33,7 @@ from swarmtui.project.loader import is_yaml
 from swarmtui.wire.codec import prepare
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 
-FIRST_POLL_S = 0.01  # a single manager leads as soon as it listens
+FIRST_POLL_S = 0.01  # a single manager is the leader as soon as it listens
 REGISTRATION_LIMIT_S = 20.0
 
 
@@ -45,7 +45,9 @@ async def apply_and_wait(
 ) -> int:
     """Apply the project once there is a leader, wait until it is healthy, and return the number of failures.
 
-    Raises CommandFailed after --wait-timeout without progress. `patience_s` limits the wait for health without failing."""
+    Raises CommandFailed after --wait-timeout without progress. When `patience_s` runs out, the health wait ends without
+    failing.
+    """
     plan, limit_s = deployment.plan, deployment.options.timeout_s
     progress = UpProgress(context.out, deployment.manifest.name)
     missing: list[str] = ["no answer from any node"]
@@ -56,7 +58,7 @@ async def apply_and_wait(
             waiting.deadline = max(waiting.deadline, since + limit_s)
 
         await once_it_answers(context, missing, partial(_start_all, context))
-        prepare(NodeReport, Records, Propose, Proposed)  # while the nodes start
+        prepare(NodeReport, Records, Propose, Proposed)  # done now, while the nodes are still starting
         await once_it_answers(context, missing, partial(_wait_for_leader, context, missing, progress))
         if not deployment.was_running:
             moved(trio.current_time())
@@ -94,7 +96,7 @@ async def apply_and_wait(
 
 
 async def _apply(context: Context, deployment: Deployment, file: ClusterFile, missing: list[str]) -> int:
-    """Return the number of settings and services that were rejected."""
+    """Apply the file and the options of `up`. Return the number of settings and services that were rejected."""
     options, plan = deployment.options, deployment.plan
     read = partial(fetch, context, "node", "cluster", "service", consistent=not deployment.was_running)
     tables = await once_it_answers(context, missing, read)
@@ -127,7 +129,7 @@ async def _apply(context: Context, deployment: Deployment, file: ClusterFile, mi
 
 
 async def _start_all(context: Context) -> None:
-    """`up` on a running cluster starts what was killed or stopped; what is paused or refused stays, and is named."""
+    """Start the nodes that were killed or stopped or have exited. Paused and refused nodes are left alone."""
     report = await context.cluster.host.report()
     for node in report.nodes:
         if node.power in OFF:
@@ -136,7 +138,7 @@ async def _start_all(context: Context) -> None:
             except Exception as error:
                 if exit_code_of(error) is None:
                     raise
-                continue  # it is refused from now on, and named with what helps
+                continue  # the health wait reports this node, with a suggested fix
 
 
 async def _wait_for_leader(context: Context, missing: list[str], progress: UpProgress) -> None:
@@ -153,10 +155,11 @@ async def _wait_for_leader(context: Context, missing: list[str], progress: UpPro
 
 
 async def _wait_for_registrations(context: Context, missing: list[str], progress: UpProgress) -> None:
-    """Wait until the nodes have registered and told the leader what became of their tasks.
+    """Wait until the nodes have registered and reported the state of their tasks to the leader.
 
-    Until then the store describes the previous run: tasks that were killed seem to run, and a new task can be assigned to a node
-    that is about to be marked down. The scheduler also spreads tasks only over nodes that have registered."""
+    Until then the store describes the previous run: killed tasks seem to run, and a new task can be assigned to a node
+    that is about to be marked down. The scheduler also spreads tasks only over nodes that have registered.
+    """
     awaited = [node.name for node in context.cluster.manifest.nodes]
     with trio.move_on_after(REGISTRATION_LIMIT_S):
         async for _ in Poller(FIRST_POLL_S):
@@ -169,24 +172,26 @@ async def _wait_for_registrations(context: Context, missing: list[str], progress
                 break
             missing[:] = [f"{name} has not registered" for name in awaited]
             progress.waits_for_cluster(f"waiting for {', '.join(awaited)}")
-        await fetch(context, "node", consistent=True)  # later reads are at least as new
+        await fetch(context, "node", consistent=True)  # ensures that later reads include the registrations
 
 
 async def _give_up_on_lost(context: Context, status: ClusterStatus, needed: int) -> None:
-    """So many managers are refused for good, have ended by themselves since they were started here (as on a full disk), or are
-    paused, that there can be no quorum: no use in waiting. How many are needed is known once one of them has
-    said who votes; some of those refused may have been put out."""
+    """Raise CommandFailed if too many managers are refused, exited or paused for a quorum to form.
+
+    The quorum size is known only once a manager has reported the voters, because a refused manager may have been
+    removed from the cluster. Until then, one manager that can run is enough to keep waiting.
+    """
     report = await context.cluster.host.report()
     managers = [node for node in report.nodes if node.role == "manager"]
     off = [why for node in managers if (why := why_off(node, report))]
     can_run = len(managers) - len(off)
     if managers and can_run < (needed if status.term else 1):
-        way = await only_way(context.cluster)  # what each node says of itself takes a quorum
+        way = await only_way(context.cluster)  # the fixes in `off` only work with a quorum
         raise CommandFailed(way or "; ".join(off))
 
 
 async def _restart_for(context: Context, programs: Mapping[str, str]) -> None:
-    """Those of `bring_shell`, but for what is being replaced anyway."""
+    """Restart the services whose command now resolves to another program, unless they are already being updated."""
     if not programs:
         return
     tables = await fetch(context, "service", "task", consistent=True)

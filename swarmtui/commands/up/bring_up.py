@@ -29,14 +29,14 @@ from swarmtui.commands.up.prepare import prepare_project
 from swarmtui.commands.up.versions import take_over
 from swarmtui.engine.recreate import request_new_volumes
 
-STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  # after Ctrl-C
+STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  # shown after Ctrl-C
 MAY_START = "the cluster may be starting; check it with: swarmtui status"
 
 
 async def bring_up(context: Context, options: UpOptions) -> None:
     plan = await prepare_project(context, options)
     deployment = create_deployment(context, options, plan)
-    if options.renew_anon_volumes:  # before the host starts, which starts the services
+    if options.renew_anon_volumes:  # must precede the start of the host, which starts the services
         for name in plan.services.keys() & (options.names or plan.services):
             request_new_volumes(plan.directory, name)
     if any(service.task_template.is_container for service in plan.services.values()):
@@ -90,9 +90,9 @@ async def up_detached(context: Context, deployment: Deployment) -> None:
 
 
 async def _apply(context: Context, deployment: Deployment, on_applied: Callable[[], None]) -> int:
-    """Returns the number of failures."""
+    """Apply the project, wait until it is healthy, and return the number of failures."""
     from swarmtui.commands.query.port_notes import say_assigned_ports
-    from swarmtui.commands.up.apply import apply_and_wait  # loaded while the host was starting
+    from swarmtui.commands.up.apply import apply_and_wait  # `_start` has already loaded this
 
     failures = await apply_and_wait(context, deployment, on_applied=on_applied)
     if not failures:
@@ -119,7 +119,7 @@ async def _start(context: Context, deployment: Deployment) -> None:
 
 
 async def _import_the_rest() -> None:
-    """While host and nodes start, which takes about as long."""
-    await trio.lowlevel.checkpoint()  # the host is started first
+    """Import the modules of the next step while the host and the nodes start, which takes about as long."""
+    await trio.lowlevel.checkpoint()  # let the task that starts the host run first
     for name in ("swarmtui.commands.up.apply", "swarmtui.client.cluster"):
         import_module(name)

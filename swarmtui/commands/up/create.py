@@ -32,7 +32,7 @@ class Deployment:
     plan: UpPlan
     manifest: Manifest
     was_running: bool
-    changed_programs: Mapping[str, str]  # by service: the program that this shell's PATH now resolves its command to
+    changed_programs: Mapping[str, str]  # service name -> the new program that its command resolves to
 
 
 def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Deployment:
@@ -46,7 +46,11 @@ def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Dep
 
 
 def _note_left_out(options: UpOptions, plan: UpPlan, running: bool, *, existed: bool) -> None:
-    """A running cluster keeps the services that have left the file, even if an upgrade restarts it. So does a backup."""
+    """Record which services the cluster must leave stopped, and which specs to expect, when it next starts.
+
+    Services that were deleted from the file keep running in a running cluster, even across an upgrade, and in a
+    restored backup.
+    """
     file = plan.file
     others = file.others if file is not None and (options.names or not running) else ()
     is_whole = file is not None and bool(plan.paths) and not running and not plan.is_restore
@@ -60,7 +64,7 @@ def _note_left_out(options: UpOptions, plan: UpPlan, running: bool, *, existed: 
 
 
 def _note_purpose(directory: Path, for_run: bool, is_new: bool) -> None:
-    with suppress(OSError):  # a directory that is not writable is reported soon
+    with suppress(OSError):  # `bring_up` reports an unwritable directory later
         if not for_run:
             Layout(directory).for_run.unlink()
         elif is_new:
@@ -68,7 +72,7 @@ def _note_purpose(directory: Path, for_run: bool, is_new: bool) -> None:
 
 
 def _manifest(context: Context, plan: UpPlan) -> Manifest:
-    """Creates the cluster unless it exists; two at once make one, and only the one that did says so."""
+    """Return the cluster's manifest, creating the cluster if needed. Of two concurrent calls, only one creates it."""
     if plan.is_there and plan.copied is None:
         return context.machine.manifest(plan.directory)
     file = plan.copied or plan.file
@@ -85,7 +89,8 @@ def _manifest(context: Context, plan: UpPlan) -> Manifest:
     context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"
     if made is not None:
         context.out.show(Line(f"created cluster {_with_nodes(made)}{_origin(plan)}"))
-        withhold_variables(plan.directory, (plan.file or file).sources)  # restored services start at once
+        # Needed now, because restored services start at once.
+        withhold_variables(plan.directory, (plan.file or file).sources)
         _say_lost_secrets(context, plan)
         return made
     found = context.machine.manifest(plan.directory)
@@ -94,7 +99,7 @@ def _manifest(context: Context, plan: UpPlan) -> Manifest:
 
 
 def _say_lost_secrets(context: Context, plan: UpPlan) -> None:
-    """Those of the project's file are stored anew."""
+    """Warn about each secret that has no value in the backup, unless the project's file provides it again."""
     again = {one.name for one in plan.file.sources if not one.external} if plan.file is not None else set()
     for name in plan.backup.lost_secrets if plan.backup is not None else ():
         if name not in again:
@@ -108,7 +113,7 @@ def _with_nodes(manifest: Manifest) -> str:
 
 
 def _origin(plan: UpPlan) -> str:
-    """What a restored cluster begins with."""
+    """Return the part of the "created cluster" message that names the backup, or "" if there is none."""
     if plan.backup is None:
         return ""
     head = plan.backup.head

@@ -1,4 +1,4 @@
-"""Reports the data that the engine already has for a project: from Docker Compose, or from a cluster whose directory was deleted."""
+"""Reports the volumes that Docker Compose, or a cluster that was deleted, has left in the engine for a project."""
 
 from __future__ import annotations
 
@@ -25,8 +25,10 @@ HOW_TO_USE = "to use one, set its `name` under the top-level `volumes`"
 
 
 async def check_existing_data(context: Context, file: ClusterFile, existing: Manifest | None) -> None:
-    """Raises CommandFailed if Compose runs on one of the volumes. If the engine does not answer, each task checks that when it
-    starts."""
+    """Report existing volumes, and raise CommandFailed if Docker Compose is running on one of them.
+
+    If the engine is unreachable, each task makes the same check when it starts.
+    """
     manifest = existing or _planned_manifest(file)
     with trio.move_on_after(CHECK_LIMIT_S), suppress(NoEngine, EngineAway, EngineRefused):
         async with aclosing(Engine(find_engine(context.place.environment))) as engine:
@@ -40,7 +42,7 @@ async def check_existing_data(context: Context, file: ClusterFile, existing: Man
 
 
 def named_mounts(services: Iterable[ServiceSpec]) -> list[Mount]:
-    """One for each named volume of the services' containers."""
+    """Return one mount for each named volume that the services' containers use."""
     templates = [service.task_template for service in services if service.task_template.is_container]
     mounts = [mount for template in templates for mount in template.container_spec.mounts if is_named_volume(mount)]
     return list({(mount.source, mount.external): mount for mount in mounts}.values())
@@ -69,7 +71,9 @@ async def _compose_notes(engine: Engine, manifest: Manifest, volumes: Sequence[N
 
 
 async def _orphan_notes(context: Context, engine: Engine, manifest: Manifest) -> list[str]:
-    """They are only named: a project that was moved looks the same as one that was deleted."""
+    """List the volumes of unknown clusters with this name. They are never reused, because a project that was moved
+    looks the same as one that was deleted.
+    """
     known = {cluster.id[:8] for cluster in context.machine.clusters()}
     pattern = re.compile(rf"{re.escape(manifest.name)}-([a-z0-9]{{8}})_.+")
     orphans = [

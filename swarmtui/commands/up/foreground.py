@@ -21,16 +21,18 @@ from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.waiting.task_exits import Endings
 from swarmtui.util.exception_groups import leading_error
 
-AGAIN_S = 1.0  # before output that could not be followed is followed again
+AGAIN_S = 1.0  # delay before reopening the log stream
 
 Step = Callable[[Context], Awaitable[object]]
 BringUp = Callable[[Context, Callable[[], None]], Awaitable[object]]
-"""Applies the project, says so by the call, and waits for health."""
+"""Applies the project, calls the callback, and then waits until the project is healthy."""
 
 
 class _WhileSeen:
-    """An output that is shown nothing more once it fails: a terminal that was closed takes nothing, often before a signal says
-    so."""
+    """An output that calls `when_lost` on the first write error and then discards everything.
+
+    Writes to a closed terminal often fail before SIGHUP arrives.
+    """
 
     def __init__(self, out: Output, when_lost: Callable[[], None]) -> None:
         self._out, self._when_lost, self._lost = out, when_lost, False
@@ -48,7 +50,7 @@ class _WhileSeen:
 
 
 class _TillItStops:
-    """Once the cluster stops, only the last words of its tasks are shown: that nobody answers is no news then."""
+    """An output that shows only task logs once shutdown has begun, because connection errors are expected then."""
 
     def __init__(self, out: Output, over: trio.Event) -> None:
         self._out, self._over = out, over
@@ -61,7 +63,8 @@ class _TillItStops:
 async def stay(context: Context, deployment: Deployment, start: Step, bring_up: BringUp) -> None:
     """Start the cluster, show all output, and shut down on a signal or when the service of --exit-code-from exits.
 
-    Raises SomeFailed with that service's exit code unless it is 0. A run that is cut short never counts as a success."""
+    Raises SomeFailed with that service's exit code unless it is 0. A run that is cut short never counts as a success.
+    """
     directory, name = deployment.plan.directory, deployment.manifest.name
     options, over, applied = deployment.options, trio.Event(), trio.Event()
     code = 1 if options.awaits_exit else 0
@@ -82,7 +85,7 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
             applied.set()
 
     async def follow_output(inner: Context) -> None:
-        await applied.wait()  # not only once all is healthy: a slow start is when the output matters most
+        await applied.wait()  # do not wait for health: the output matters most during a slow start
         while True:
             await _goes_well(partial(_follow_output, options), inner)
             await trio.sleep(AGAIN_S)
@@ -102,7 +105,7 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
             over.set()
 
     outlives_terminal = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN  # as under nohup
-    with trio.open_signal_receiver(signal.SIGHUP) as hangups:  # to the very end: a terminal may say twice that it goes
+    with trio.open_signal_receiver(signal.SIGHUP) as hangups:  # kept open during shutdown: SIGHUP may arrive twice
         async with trio.open_nursery() as nursery:
             nursery.start_soon(show_all)
             with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as interruptions:
@@ -112,7 +115,7 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
                         signals.start_soon(watch_signals, hangups)
                     await over.wait()
                     signals.cancel_scope.cancel()
-            await context.machine.ensure_host(directory)  # it may have been starting just now, and would be left behind
+            await context.machine.ensure_host(directory)  # a host that is still starting would miss the shutdown
             seen.out.show(Note(f"stopping {name} …"))
             context.interrupted = f"{name} is still stopping"
             await shut_down(seen, directory, name, with_progress=True, keep_run=True)
@@ -122,7 +125,7 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
 
 
 async def _unless(over: trio.Event, step: Step, context: Context) -> object:
-    """What this step returns; it is left where it is, for None, once all is over."""
+    """Run `step` and return its result. If `over` is set first, cancel the step and return None."""
 
     async def leave() -> None:
         await over.wait()
@@ -137,7 +140,9 @@ async def _unless(over: trio.Event, step: Step, context: Context) -> object:
 
 
 async def _goes_well(act: Step, context: Context) -> bool:
-    """Whether it did so without a failure. What goes wrong is said, and then it goes on: in the foreground a person is there to see it."""
+    """Run `act` and return whether it succeeded. Expected errors are shown, not raised, so that the cluster keeps
+    running.
+    """
     try:
         return not await act(context)
     except Exception as group:

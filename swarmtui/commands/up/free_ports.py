@@ -1,6 +1,6 @@
 """Gives the default cluster the next free port if its usual one is taken, so that several users can share a machine.
 
-Whether a port could be had is known only once the host has tried: others may find the same one free at the same moment.
+Only the host's attempt to bind a port is conclusive, because two commands may find the same port free at once.
 """
 
 from __future__ import annotations
@@ -19,11 +19,14 @@ from swarmtui.commands.waiting.polling import Poller
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec
 
 PORTS_TRIED_MAX = 200
-LISTEN_LIMIT_S = 5.0  # for the host to try a port
+LISTEN_LIMIT_S = 5.0  # time for the host to try to bind a port
 
 
 async def apply_with_free_port(context: Context, services: Mapping[str, ServiceSpec], reset: Collection[str]) -> int:
-    """`apply_services` for a file that publishes one port. A port that was chosen before is kept while it can be had."""
+    """Apply services that publish one port, moving to the next free port if needed. Return the number rejected.
+
+    A port that an earlier `up` chose is kept as long as it is available.
+    """
     spec = next((spec for spec in services.values() if spec.endpoint_spec.ports), None)
     if spec is None:
         return await apply_services(context, services, reset=reset)
@@ -58,7 +61,7 @@ async def _next_free(context: Context, port: int, last: int) -> int:
 async def _is_taken(context: Context, port: int) -> bool:
     services = (await fetch(context, "service")).services
     if not any(one.published_port == port for service in services for one in service.spec.endpoint_spec.ports):
-        return False  # it was changed by hand
+        return False  # the user has changed the port by hand
     with trio.move_on_after(LISTEN_LIMIT_S):
         async for _ in Poller():
             for one in (await context.cluster.host.report()).published:

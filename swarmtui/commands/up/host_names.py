@@ -1,5 +1,7 @@
-"""Suggests an `/etc/hosts` line for services that processes address by name, as in `redis://redis:6379`. It reads
-only that file and makes no DNS queries."""
+"""Suggests an `/etc/hosts` line for services that processes address by name, as in `redis://redis:6379`.
+
+It reads only that file and makes no DNS queries.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,7 @@ _CALLED = re.compile(r"(?<![\w.-])([\w.-]+)(?=:\d)")
 
 
 def hosts_line(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
-    """The sentence with the line that is missing; "" if none is."""
+    """Return a hint with the line to add to `/etc/hosts`, or "" if all names resolve."""
     missing = sorted(_called(services) - _known(hosts))
     if not missing:
         return ""
@@ -24,11 +26,11 @@ def hosts_line(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
 
 
 def _called(services: Mapping[str, ServiceSpec]) -> set[str]:
-    """The services that the command or the variables of another one name with a port."""
+    """Return the services that appear as `name:port` in another service's command or environment."""
     found: set[str] = set()
     for name, spec in services.items():
         if spec.task_template.is_container:
-            continue  # they find one another by themselves
+            continue  # containers resolve service names through the engine
         container = spec.task_template.container_spec
         found |= {called for called in _names_in((*container.args, *container.env)) if called != name}
     return found & services.keys()

@@ -36,7 +36,7 @@ async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
 
 
 async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> UpPlan:
-    """Checks a project that has been read, and provides its images."""
+    """Check a project that has been read, and build or pull its images."""
     existing = context.machine.manifest(plan.directory) if plan.is_there else None
     file = with_timing(plan.file, options.timing, existing)
     running = is_running(context, plan)
@@ -70,7 +70,10 @@ async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> Up
 async def _with_existing_data(
     context: Context, plan: UpPlan, file: ClusterFile, existing: Manifest | None
 ) -> ClusterFile:
-    """Compose's volumes go to one cluster only: never to a copy, a restored backup or a second checkout."""
+    """Decide whether the cluster adopts Docker Compose's volumes, and report the data that already exists.
+
+    Only one cluster adopts them: never a copy, a restored backup or a second checkout.
+    """
     if existing is None and plan.backup is None and file.compose_project:
         others = (context.machine.manifest(one.directory) for one in context.machine.clusters())
         is_taken = any(one.uses_compose_volumes and one.compose_project == file.compose_project for one in others)
@@ -83,7 +86,7 @@ async def _with_existing_data(
 
 
 def _scaled(plan: UpPlan, options: UpOptions) -> UpPlan:
-    """--scale counts as part of the file, so the next `up` without it restores the file's count, as in Compose."""
+    """Apply --scale as if it were in the file, so that the next `up` restores the file's count, as in Compose."""
     for name, replicas in options.scale:
         from swarmtui.commands.options.service import scaled_spec
 
@@ -110,7 +113,10 @@ def _check_service_names(plan: UpPlan, options: UpOptions) -> None:
 
 
 async def _refuse_ports_of_others(context: Context, services: Mapping[str, ServiceSpec], directory: Path) -> None:
-    """With the port of its database taken by a first checkout, a second one would migrate the database of the first."""
+    """Raise CommandFailed if another cluster holds the port of a service that other services depend on.
+
+    Otherwise a second checkout of a project would connect to the first one's database and migrate it.
+    """
     needed_by = {other: name for name, others in names_of(services.values()).items() for other in others}
     for name in sorted(needed_by.keys() & services.keys()):
         fixed = (one for one in services[name].endpoint_spec.ports if not one.published_range)

@@ -16,8 +16,8 @@ VENV_NAMES = (".venv", "venv")
 
 
 def inactive_venv_note(base: Path, services: Mapping[str, ServiceSpec], shell: Mapping[str, str]) -> str:
-    """Returns the warning for the project in `base`, or "" if activating its environment would change no command."""
-    if shell.get("VIRTUAL_ENV"):  # the user has chosen one
+    """Return the warning for the project in `base`, or "" if activating its environment would change no command."""
+    if shell.get("VIRTUAL_ENV"):  # the user has already activated an environment
         return ""
     path = shell.get("PATH", os.defpath)
     for name in VENV_NAMES:

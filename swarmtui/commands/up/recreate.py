@@ -1,5 +1,4 @@
-"""Replaces tasks although their service's file is unchanged: `up --force-recreate` restarts them in new containers, and a newer
-image of the same name is an update."""
+"""Replaces the tasks of services whose file entry is unchanged: for `up --force-recreate`, or for a newer image."""
 
 from __future__ import annotations
 
@@ -18,7 +17,9 @@ from swarmtui.objects.updates import restarted, with_newer_image
 
 
 async def mark_for_recreation(context: Context, names: Collection[str], *, force: bool) -> list[Service]:
-    """Call this before the file is applied, so that no task started by that reuses its old container."""
+    """Return the services to recreate. Call this before applying the file, so that no new task reuses an old
+    container.
+    """
     services = [one for one in (await fetch(context, "service")).services if one.name in names]
     for service in services:
         if force and service.spec.task_template.is_container:
@@ -28,7 +29,7 @@ async def mark_for_recreation(context: Context, names: Collection[str], *, force
 
 
 async def recreate(context: Context, marked: Sequence[Service]) -> None:
-    """Skips the services whose tasks the file has replaced already."""
+    """Replace the tasks of the marked services, unless applying the file has already replaced them."""
     from swarmtui.client.changes import change_service
 
     if not marked:
@@ -43,7 +44,9 @@ async def recreate(context: Context, marked: Sequence[Service]) -> None:
 
 
 async def _newer_images(context: Context, services: Sequence[Service]) -> dict[str, str]:
-    """The file names the image that it built, so applying it decides for a service that runs that image."""
+    """Return the newer image by service ID. Images built from the file are skipped, because applying it updates
+    them.
+    """
     return await newer_images(context, (one for one in services if one.image_id != built_image(one.spec)))
 
 

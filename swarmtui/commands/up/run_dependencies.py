@@ -1,7 +1,7 @@
 """Keeps a service's dependencies running for the duration of `run`.
 
-A cluster that was started for that alone has the file `for-run`. Each `run` holds a shared lock on it, and the last one to leave takes the
-cluster down. An `up` deletes the file, and so keeps the cluster.
+A cluster that was started only for `run` has the marker file `for-run`. Each `run` holds a shared lock on the file, and
+the last one to finish shuts the cluster down. `up` deletes the file, so the cluster then keeps running.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ from swarmtui.project.selection import chosen
 
 @attrs.frozen
 class _Aside:
-    """Standard output belongs to the command."""
+    """An output that sends lines to stderr, because stdout is reserved for the command that `run` executes."""
 
     _out: Output
 
@@ -52,7 +52,7 @@ class _Aside:
 
 @asynccontextmanager
 async def dependencies_up(context: Context, options: UpOptions, name: str, plan: UpPlan) -> AsyncIterator[None]:
-    """Keep the dependencies of the service `name` running. Raises CommandFailed if a required one does not come up."""
+    """Keep the dependencies of the service `name` running. Raises CommandFailed if a required one does not start."""
     directory = plan.directory
     marker = Layout(directory).for_run
     context = attrs.evolve(context, out=_Aside(context.out))
@@ -62,7 +62,7 @@ async def dependencies_up(context: Context, options: UpOptions, name: str, plan:
             _lock(marker, fcntl.LOCK_SH, locks)
             if not await needs.are_met():
                 await _unless_signalled(needs.start)
-                _lock(marker, fcntl.LOCK_SH, locks)  # it may be new
+                _lock(marker, fcntl.LOCK_SH, locks)  # `start` may have just created the marker
                 await _unless_signalled(needs.wait)
             yield
     finally:
@@ -72,14 +72,14 @@ async def dependencies_up(context: Context, options: UpOptions, name: str, plan:
 
 
 async def create_for_run(context: Context, options: UpOptions, name: str) -> None:
-    """Create the cluster without starting it, because the volumes of the service `name` belong to one."""
+    """Create the cluster without starting it, because the volumes of the service `name` need a cluster to belong to."""
     context = attrs.evolve(context, out=_Aside(context.out))
     options = attrs.evolve(options, names=(name,), no_deps=True, for_run=True, build=False, pull="")
     create_deployment(context, options, await prepare_project(context, options))
 
 
 async def _unless_signalled(step: Callable[[], Awaitable[None]]) -> None:
-    """SIGTERM, or the end of the terminal, would end us at once and leave the cluster behind."""
+    """Run `step`, turning SIGTERM and SIGHUP into an exception so that the caller can still shut the cluster down."""
     heard = [one for one in (signal.SIGTERM, signal.SIGHUP) if signal.getsignal(one) is not signal.SIG_IGN]
     listening = trio.CancelScope()
 
@@ -96,7 +96,9 @@ async def _unless_signalled(step: Callable[[], Awaitable[None]]) -> None:
 
 
 def _lock(path: Path, kind: int, held: ExitStack) -> bool:
-    """False if the file is not there, or another's lock is in the way."""
+    """Try to lock `path` without blocking. Return False if the file is missing or another process holds a conflicting
+    lock.
+    """
     with suppress(OSError):
         fcntl.flock(held.enter_context(path.open("r+b")), kind | fcntl.LOCK_NB)
         return True
@@ -104,7 +106,9 @@ def _lock(path: Path, kind: int, held: ExitStack) -> bool:
 
 
 class _Needs:
-    """The dependencies of one service. One that was stopped by an order stays so: somebody may be running it by hand."""
+    """The dependencies of one service. One that the user stopped stays stopped, since they may be running it by
+    hand.
+    """
 
     def __init__(self, context: Context, options: UpOptions, plan: UpPlan, name: str) -> None:
         self._context, self._options, self._plan, self._name = context, options, plan, name
@@ -127,7 +131,7 @@ class _Needs:
         return True
 
     async def _differ_from_file(self, services: list[Service]) -> bool:
-        """Whether `up` would update one of these, because its settings or its built image have changed."""
+        """Whether `up` would update one of the services, because its settings or its built image have changed."""
         if self._options.build or self._options.pull:
             return True
         assert self._plan.file is not None
@@ -145,7 +149,7 @@ class _Needs:
                 raise CommandFailed(f"the dependencies of {self._name} failed to start; {self._way_out}") from None
 
     async def wait(self) -> None:
-        """`up` is content with a migration that is at work."""
+        """Wait until every dependency's condition holds. `up` can return while a migration is still running."""
         said = ""
         async with self._context.machine.connect(self._directory) as cluster:
             context = attrs.evolve(self._context, found=cluster)
@@ -165,7 +169,7 @@ class _Needs:
         return unmet(self._direct, known_from(tables.services, tables.tasks, tables.nodes, self._context.wall()))
 
     def _trouble(self, tables: Tables, dependencies: tuple[Dependency, ...]) -> str:
-        """Why one of these will not be there by itself; "" if all may."""
+        """Return why one of the dependencies cannot become ready, or "" if all still can."""
         names, tasks = self._with_theirs(dependencies), tables.tasks_by_service()
         missing = {one.service for one in self._unmet(tables)}
         for service in (one for one in tables.services if one.name in names):

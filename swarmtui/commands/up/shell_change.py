@@ -11,14 +11,15 @@ from swarmtui.objects.shell_variables import programs_changed, save_shell, with_
 
 
 def bring_shell(context: Context, plan: UpPlan) -> Mapping[str, str]:
-    """From now on tasks are started with this shell's PATH. Returns the services whose command means another program by it than
-    when they were started, each with that program."""
+    """Save this shell's PATH for new tasks. Return the new program of each service whose command resolves
+    differently.
+    """
     here = context.place.environment
     before = with_saved(plan.directory, {}).get("PATH")
     try:
         save_shell(plan.directory, here)
     except OSError:
-        return {}  # it is not writable, which is said soon
+        return {}  # `bring_up` reports an unwritable directory later
     if before is None or plan.file_to_apply is None or not context.machine.is_running(plan.directory):
         return {}
     return programs_changed(plan.file_to_apply.services, before, here.get("PATH", os.defpath))

@@ -1,4 +1,4 @@
-"""Reports the volumes, networks and containers that cannot have the name that scripts expect."""
+"""Reports the volumes, networks and containers whose Compose-style name is taken, because scripts may expect it."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from swarmtui.objects.specs import Mount, ServiceSpec, replicas_of
 
 
 async def report_taken_names(context: Context, deployment: Deployment) -> None:
-    """For a cluster that was running, only what it has yet to create is reported. Errors are left to the tasks."""
+    """Report the taken names. For a running cluster, skip what it has already created. Engine errors are ignored."""
     manifest = deployment.manifest
     services = [one for one in deployment.plan.services.values() if one.task_template.is_container]
     node = manifest.nodes[0]
@@ -44,11 +44,13 @@ async def report_taken_names(context: Context, deployment: Deployment) -> None:
 
 
 async def _volume_notes(engine: Engine, mount: Mount, around: Surroundings, *, running: bool) -> list[str]:
-    """Repeated at each start of the cluster, because a backup of the usual name would save the wrong data."""
+    """Report a volume with an unusual name. This repeats at each start, or a backup script would save the wrong
+    volume.
+    """
     volume, usual = await find_volume(engine, mount, around.manifest), compose_name(mount.source, around.manifest)
     if running and volume.owner is not None:
         return []
-    if not running and volume.owner is None:  # only creating it tells which of two new clusters gets the name
+    if not running and volume.owner is None:  # two new clusters may compete for the name, so create the volume now
         volume = await create_volume(engine, mount, engine_mount(mount, around), around)
     if volume.name == usual:
         return []

@@ -1,7 +1,7 @@
 """Upgrades a cluster that runs an older swarmtui, and refuses to change one that runs a newer version.
 
-The data are any version's (`storage` refuses what is newer, naming both); what must not be are two versions in one cluster,
-for every manager applies the log by the rules of its program.
+A newer version can read older data, but one cluster must never run two versions, because they might apply the log
+differently.
 """
 
 from __future__ import annotations
@@ -15,8 +15,7 @@ from swarmtui.version import __version__, rank
 
 
 async def take_over(context: Context, plan: UpPlan, name: str, timeout_s: float) -> None:
-    """The running cluster is of this version when this returns, unless a person said no. Raises CommandFailed if it is of a
-    newer one."""
+    """Restart a cluster that runs an older version, unless the user declines. Raises CommandFailed if it is newer."""
     async with context.machine.connect(plan.directory) as cluster:
         running = (await cluster.host.report()).version
     if rank(running) == rank(__version__):

@@ -20,7 +20,7 @@ async def for_all_services(
     *,
     before_raising: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
-    """Calls `act` with each service's ID. Services that `up` left out stay stopped, and no scheduled job runs early."""
+    """Call `act` with each service's ID. Services that `up` left out stay stopped, and no scheduled job runs early."""
     services = {
         one.name: one
         for one in (await fetch(context, "service")).services

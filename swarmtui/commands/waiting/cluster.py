@@ -1,11 +1,11 @@
 """Waits for `up` until the cluster is healthy or part of it has definitely failed.
 
-    every node ready  ->  every task running, every published port listening  ->  all of it stable  ->  healthy
-    a service fails and is not restarted, crashes again and again, or its port is taken  ->  at once, with the reason
+The cluster is healthy when every node is ready, every task is running and stable, and every published port is
+listening. A task is stable after STEADY_S, because even a program that exits at once is briefly running. A service that
+others need to complete, such as a migration, must have completed.
 
-A service that others need to complete, such as a migration, is waited for until it has.
-Stable is what has run for STEADY_S: a program that ends as soon as it is started runs at some moments as well. Only the
-services of the cluster file count; what is wrong with others is said.
+The wait ends early if a service fails for good, is in a crash loop, or cannot bind its port. Only the services of the
+cluster file count; problems of other services are shown as notes.
 """
 
 from __future__ import annotations
@@ -55,20 +55,20 @@ from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power
 
 T = TypeVar("T")
 
-PORT_PATIENCE_S = 1.5  # for a port that cannot be had: who has it may be about to go, and the host tries every second
-START_S = 5.0  # a node that has run for less may not be ready for that reason alone
-IN_USE = "already in use"  # as programs end that cannot have their port
-CALM_S = 10.0  # without another end, and what crashed before `up` is taken for mended
+PORT_PATIENCE_S = 1.5  # how long a port may be taken: its holder may be exiting, and the host retries every second
+START_S = 5.0  # a node that is younger than this may simply still be starting
+IN_USE = "already in use"  # part of the error message for a port that is taken
+CALM_S = 10.0  # a service that crashed before `up` counts as recovered after this long without an exit
 
 OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
-_LOST = (Power.REFUSED, Power.EXITED)  # after the start that `up` ordered: nobody starts these again
+_LOST = (Power.REFUSED, Power.EXITED)  # `up` has already tried to start such nodes, and nothing retries
 
-_Ends = Mapping[str, Mapping[str, float]]  # by service, which of its tasks ended, and when
+_Ends = Mapping[str, Mapping[str, float]]  # service name -> task ID -> time of the exit
 
 
 @attrs.frozen
 class Outcome:
-    """What can never be well, each with what to do; everything else is, unless a service's trouble ended the waiting."""
+    """The nodes and services that cannot become healthy, each with a suggested fix."""
 
     lost_nodes: tuple[str, ...] = ()
     troubles: tuple[Trouble, ...] = ()
@@ -80,13 +80,13 @@ class Outcome:
 
 @attrs.frozen
 class _Standing:
-    """A service that counts, its tasks, and how far it is."""
+    """One service with its tasks and its progress towards the desired state."""
 
     service: Service
     own: Sequence[Task]
     convergence: Convergence
-    waits: str  # for what
-    must_complete: bool = False  # others need it to, and it has not
+    waits: str  # why a task is not running yet, or ""
+    must_complete: bool = False  # other services need this one to complete, and it has not
 
     @property
     def is_behind(self) -> bool:
@@ -114,8 +114,11 @@ def _standing_of(
 
 @attrs.define
 class HealthWait:
-    """`missing` is filled with what is not well yet, for whoever gives up. `services` are the names of those that count;
-    None: all. `env_file` is what tasks are given when they are started. `moved` is told when something moved last."""
+    """Polls the cluster until it is healthy, and shows the progress.
+
+    `missing` is kept up to date with the reasons for waiting, for the timeout message. `services` names the services
+    that count; None means all. `moved` is called with the time of the latest progress.
+    """
 
     _context: Context
     _missing: list[str]
@@ -128,11 +131,12 @@ class HealthWait:
     _began: float = attrs.field(init=False, default=attrs.Factory(lambda self: self._context.wall(), takes_self=True))
     _well_since: float | None = None
     _silent_since: float | None = attrs.field(default=None, init=False)
-    _silent_ports: Mapping[str, int] = attrs.field(factory=dict, init=False)  # that are waited for, by service
+    # Service name -> the port it has yet to open.
+    _silent_ports: Mapping[str, int] = attrs.field(factory=dict, init=False)
     _taken_since: dict[str, float] = attrs.field(factory=dict, init=False)
-    _ports: Sequence[tuple[str, int]] = attrs.field(default=(), init=False)  # that services publish, by name
+    _ports: Sequence[tuple[str, int]] = attrs.field(default=(), init=False)  # (service name, published port)
     _ends: _Ends = attrs.field(factory=dict, init=False)
-    _ends_before: _Ends | None = attrs.field(default=None, init=False)  # of before all this
+    _ends_before: _Ends | None = attrs.field(default=None, init=False)  # the exits from before this wait
 
     def __attrs_post_init__(self) -> None:
         self._poller = Poller(allows_slow_starts=self._options.allows_slow_starts)
@@ -146,14 +150,14 @@ class HealthWait:
                 return outcome
 
     def _say_holders(self, troubles: Iterable[Trouble]) -> None:
-        """Who has the ports that services in trouble lack. A program that listens by itself tells of it in words of its own."""
+        """Report which process holds the port of each service that failed with "already in use"."""
         lacking = {one.service for one in troubles if IN_USE in one.text.lower()}
         for name, port in self._ports:
             if name in lacking and (holder := self._context.machine.holder_of(port)):
                 self._context.out.show(Note(f"port {port} is taken by {holder}"))
 
     async def _look(self) -> Outcome | None:
-        """None while something is still on its way."""
+        """Poll once. Return the outcome, or None to keep waiting."""
         context = self._context
         status = await status_now(context)
         if status is None or status.leader is None or not status.quorum.held:
@@ -214,7 +218,9 @@ class HealthWait:
         return Outcome(gone, lasting)
 
     def _is_awaited(self, service: Service) -> bool:
-        """How last night's run went is no failure of today's `up`."""
+        """Whether to wait for the service. Scheduled jobs are excluded, so that an earlier failed run does not fail
+        `up`.
+        """
         return self._counts(service.name) and not service.schedule
 
     def _counts(self, name: str) -> bool:
@@ -235,7 +241,9 @@ class HealthWait:
         return worst_first([*filter(None, found), *self._taken(port_troubles(report, tables.services))])
 
     def _is_hopeless(self, trouble: Trouble) -> bool:
-        """No use in waiting for the others. What crashed or failed before all this may be mended, as by a variable that it lacked."""
+        """Whether the trouble ends the wait at once. Failures from before the wait do not, since `up` may have fixed
+        them.
+        """
         if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
             return not self._ends[trouble.service].keys() <= (self._ends_before or {}).get(trouble.service, {}).keys()
         return trouble.kind in (Kind.PAUSED, Kind.UNREACHABLE, Kind.UNHEALTHY)
@@ -244,7 +252,7 @@ class HealthWait:
         return self._context.wall() - max(self._ends[name].values()) >= CALM_S
 
     def _taken(self, troubles: Sequence[Trouble]) -> list[Trouble]:
-        """Those of the ports that could not be had for a while already."""
+        """Return the troubles of the ports that have been taken for at least PORT_PATIENCE_S."""
         now = trio.current_time()
         self._taken_since = {
             one.text: self._taken_since.get(one.text, now) for one in troubles if self._counts(one.service)
@@ -254,23 +262,25 @@ class HealthWait:
     def _waiting(
         self, status: ClusterStatus, report: HostReport, standings: Sequence[_Standing], nodes: Collection[str]
     ) -> list[str]:
-        """What is on its way, these nodes first."""
+        """Return the reasons to keep waiting, starting with the unready `nodes`."""
         powers = {node.name: node for node in report.nodes}
         waiting = [
             f"{node.name} is {_why_not_ready(node, powers.get(node.name))}"
             for node in status.nodes
             if node.name in nodes
         ]
-        # as long as nodes are missing it is no use to ask which tasks fit nowhere
+        # While nodes are missing, a task that fits no node may still be placed, so keep waiting for it.
         waiting += [str(one) for one in standings if one.is_behind or (waiting and one.convergence.stuck)]
-        if waiting:  # nothing is written where the leader's disk is full: no node becomes ready, no task runs
+        if waiting:  # a full disk may be the cause: it blocks all writes
             waiting += [node.disk for node in status.nodes if node.disk]
         waiting += [f"port {port} is not listening yet" for port in ports_not_yet(report)]
         return [*waiting, *self._taken_since]
 
     async def _silent(self, standings: Sequence[_Standing]) -> list[str]:
-        """Tasks that do not listen yet on the ports that their services publish. After a while that is said, and no more waited
-        for: a program need not use its port."""
+        """Return a reason to wait for each task that is not listening on its published port yet.
+
+        After LISTEN_PATIENCE_S, show a note and stop waiting, because a program need not use its port.
+        """
         silent = await silent_tasks([(one.service, one.own) for one in standings], self._context.machine.accepts)
         self._silent_since = self._silent_since or trio.current_time()
         is_patient = trio.current_time() - self._silent_since < LISTEN_PATIENCE_S
@@ -279,13 +289,16 @@ class HealthWait:
             return [f"{one.task.name} is not listening on port {one.port} yet" for one in silent]
         for one in {
             one.task.service_id: one for one in reversed(silent)
-        }.values():  # of each service the first says enough
+        }.values():  # one note per service, for its first task
             self._context.out.show(Note(str(one)))
         return []
 
     def _is_stable(self, standings: Sequence[_Standing]) -> bool:
-        """All is well, and has been for as long as tells; a health check tells at once. What ran before anybody looked counts, by the clock of the nodes,
-        which may have been put back."""
+        """Whether everything has been running for STEADY_S. Tasks with a health check are stable at once.
+
+        Either the tasks' wall-clock ages or our own monotonic clock may show this, because the wall clock can be set
+        back.
+        """
         now, wall = trio.current_time(), self._context.wall()
         if self._well_since is None:
             self._well_since = now
@@ -300,7 +313,7 @@ class HealthWait:
 
     def _show(self, nodes: ProgressLine, standings: Sequence[_Standing], troubles: Sequence[Trouble]) -> None:
         lines = {one.service.name: self._line(one) for one in standings if not one.service.stopped}
-        lines |= {one.service: trouble_line(one) for one in reversed(troubles)}  # the worst one stays
+        lines |= {one.service: trouble_line(one) for one in reversed(troubles)}  # reversed, so the worst trouble wins
         self._progress.update(nodes, lines.values())
 
     def _line(self, one: _Standing) -> ProgressLine:
@@ -315,7 +328,9 @@ class HealthWait:
         )
 
     def _say_beside(self, others: Sequence[_Standing], report: HostReport) -> None:
-        """What fails nothing: other services in trouble, jobs that wait for their time, and ports at which connections wait."""
+        """Show notes that do not fail `up`: troubles of other services, scheduled runs, and ports with waiting
+        connections.
+        """
         now = self._context.wall()
         troubles = [trouble_of(one.service, one.own, one.convergence, now) for one in others]
         coming = [next_run_words(one.service) for one in others if status_of(one.service).next_at]
@@ -327,8 +342,11 @@ class HealthWait:
 
 
 async def once_it_answers(context: Context, missing: list[str], ask: Callable[[], Awaitable[T]]) -> T:
-    """What `ask` returns. While a cluster starts on a busy machine an answer may take longer than one call waits for it; it
-    is asked again as long as its host runs, and whoever waits sets the limit."""
+    """Call `ask` until it no longer raises a try-later error, and return its result.
+
+    A cluster that starts on a busy machine can be slower than one request's timeout. The retries last as long as the
+    host runs, so the caller must set a deadline.
+    """
     while True:
         try:
             return await ask()
@@ -340,7 +358,7 @@ async def once_it_answers(context: Context, missing: list[str], ask: Callable[[]
 
 
 async def status_now(context: Context) -> ClusterStatus | None:
-    """What is known now; None while nothing answers yet."""
+    """Return the cluster's status, or None if no node responds yet."""
     try:
         return await context.cluster.status()
     except Exception as error:
@@ -350,8 +368,7 @@ async def status_now(context: Context) -> ClusterStatus | None:
 
 
 def why_off(node: NodePower, report: HostReport) -> str:
-    """Why this node will not run by itself, with what brings it back; "" where it runs or is about to. A fault that ends by
-    itself is waited for."""
+    """Return why the node will not run without the user's help, with the fix, or "". Temporary faults do not count."""
     if node.power in _LOST:
         retry = f"; try again with: swarmtui start {node.name}" if node.power is Power.EXITED else ""
         return f"{node.name}: {node.text}{retry}"
@@ -361,12 +378,12 @@ def why_off(node: NodePower, report: HostReport) -> str:
 
 
 def is_away(node: NodePower, report: HostReport) -> bool:
-    """It is off, or a fault may keep it from the leader."""
+    """Whether the node is off, or a lasting fault may cut it off from the leader."""
     return bool(why_off(node, report) or _lasting_faults(node, report, "partition", "cut"))
 
 
 def _why_away(node: NodePower, report: HostReport, now: float) -> str:
-    """As `why_off`, for a node that is not ready while others are: it may be cut off from them."""
+    """Like `why_off`, but also report a network fault. Only for a node that is not ready."""
     cuts = _lasting_faults(node, report, "partition", "cut")
     if cuts and node.power is Power.RUNNING and not 0 <= now - node.since < START_S:
         return f"{node.name} is cut off ({cuts[-1].text}); reconnect it with: swarmtui heal"
@@ -380,7 +397,7 @@ def _lasting_faults(node: NodePower, report: HostReport, *kinds: str) -> list[Fa
 
 
 def _is_ready(node: NodeStatus) -> bool:
-    """It answers, and the managers have it as ready: what is stored may be from before a power cut."""
+    """Whether the node is stored as ready and also responds, since the stored status may predate a power cut."""
     return node.status == "ready" and node.state in (*LIVE_MANAGER_STATES, "learner", "worker")
 
 
@@ -393,7 +410,7 @@ def _why_not_ready(node: NodeStatus, power: NodePower | None) -> str:
 
 
 async def summary(context: Context, outcome: Outcome, refused: int) -> str:
-    """`shop is up: …`, which is said only if `up` succeeds. `refused` parts of the project were not applied."""
+    """Return the last line of `up`, such as "shop is up: …". `refused` is the number of changes that were rejected."""
     status = await context.cluster.status()
     ready = sum(_is_ready(node) for node in status.nodes)
     running = counted(status.tasks.get("running", 0), "task")

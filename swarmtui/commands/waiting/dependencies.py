@@ -20,7 +20,9 @@ _FATAL = (Kind.PAUSED, Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED)
 
 
 async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, quiet: bool) -> None:
-    """Waits for those of these services that others among them need to complete. Raises CommandFailed if one does not."""
+    """Wait for the given services that others among them need to complete. Raises CommandFailed if one fails or
+    stalls.
+    """
     poller = Poller()
     async for _ in poller:
         tables = await fetch(context, "service", "task", "node")
@@ -40,7 +42,9 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
 
 
 def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, known: Known) -> None:
-    """Records a poll of a service. While it waits for others, their progress is its own, and their failure raises CommandFailed."""
+    """Record a poll of a service, counting the progress of its unmet dependencies. Raises CommandFailed if one
+    fails.
+    """
     needed = _unmet_dependencies(service, known)
     _fail_for(needed, tables, known)
     one_shots = unfinished_one_shots([service, *needed], known) if needed and not tables.stale else set()
@@ -49,8 +53,10 @@ def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, 
 
 
 def unfinished_one_shots(dependents: Iterable[Service], known: Known) -> set[str]:
-    """The names of the services that must complete for these dependents, and have not. A dependent that is already running
-    counts too: Compose's `up` waits for a migration that runs again."""
+    """Return the names of the services that must complete for `dependents` and have not.
+
+    A dependent that is already running counts too, because Compose's `up` waits for a migration that runs again.
+    """
     return {
         dependency.service
         for service in dependents
@@ -70,11 +76,11 @@ def is_any_running(names: Iterable[str], known: Known) -> bool:
 
 
 def _unmet_dependencies(service: Service, known: Known) -> list[Service]:
-    """The services that it waits for, and those that they wait for in turn. None, unless one of its tasks is held back."""
+    """Return the service's unmet dependencies, direct and indirect, or [] if none of its tasks is held back."""
     if not any(task.desired_state is TaskState.READY for task in known.tasks(service.id)):
         return []
     found = [service]
-    for dependent in found:  # which grows
+    for dependent in found:  # the list grows during the loop
         for dependency in unmet(dependent.spec.depends_on, known):
             if (other := known.service(dependency.service)) is not None and other not in found:
                 found.append(other)
@@ -90,6 +96,6 @@ def _fail_for(services: Iterable[Service], tables: Tables, known: Known) -> None
 
 
 def _first_attempts(services: Iterable[Service], known: Known) -> list[Task]:
-    """The live tasks of these services, except those of a restart loop, whose changes are no progress."""
+    """Return the services' live tasks, except those in a restart loop, whose changes are not progress."""
     tasks = (task for service in services for task in known.tasks(service.id))
     return [task for task in tasks if not task.status.state.is_terminal and task.restarts < ENDS_MIN]

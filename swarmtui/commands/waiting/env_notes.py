@@ -1,7 +1,7 @@
 """Finds services whose tasks still run with values from before `.env` changed.
 
-`.env` is read whenever a task is started, and no task is restarted for it. What a task was given is asked of its process:
-a file that was written again with the same values changes nothing.
+`.env` is read when a task starts, and changing it restarts nothing. The values are compared with the environment of the
+task's process, so rewriting the file with the same values causes no warning.
 """
 
 from __future__ import annotations
@@ -19,15 +19,18 @@ from swarmtui.parsing.user_files import read_user_file
 from swarmtui.platforms.psutil_errors import UNREADABLE
 
 NAMES_SHOWN_MAX = 5
-_ALWAYS_OTHERS = ("PATH", "PYTHONUNBUFFERED", "PORT")  # tasks are given more than `.env` says of these
+_ALWAYS_OTHERS = ("PATH", "PYTHONUNBUFFERED", "PORT")  # the agent sets or extends these itself
 
 
 def outdated_by_env(
     path: Path, services: Iterable[Service], tasks: Mapping[str, Iterable[Task]], withheld: Collection[str] = ()
 ) -> list[str]:
-    """One sentence for each service that runs with other values than the env file at `path` has now; names alone, for values
-    may be secret. `tasks` by the id of their service. No task is given those that are `withheld`."""
-    if not path.is_file():  # a pipe is written anew for every reader
+    """Return a warning for each service that runs with values that differ from the env file at `path`.
+
+    Warnings name only the variables, because values may be secret. `tasks` is keyed by service ID. The `withheld`
+    variables are never passed to tasks.
+    """
+    if not path.is_file():  # a pipe has no stable content to compare
         return []
     try:
         changed_at = max(path.stat().st_mtime, path.stat().st_ctime)
@@ -52,12 +55,14 @@ def outdated_by_env(
 
 
 def _differing(text: str, named: Collection[str], pid: int) -> set[str]:
-    """The variables of the file that this process was given with another value, or not at all; none where that cannot be told."""
+    """Return the file's variables that are missing or different in the process. Empty if its environment is
+    unreadable.
+    """
     try:
         given = psutil.Process(pid).environ()
     except UNREADABLE:
         return set()
-    if "SWARMTUI_SERVICE" not in given:  # it has written over its environment, or is no task any more
+    if "SWARMTUI_SERVICE" not in given:  # the process has overwritten its environment, or the PID was reused
         return set()
     shell = {name: value for name, value in given.items() if name not in named}
     wanted = read_env_file(text, shell).variables

@@ -19,8 +19,10 @@ from swarmtui.objects.states import TaskState
 
 
 async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> None:
-    """Of one on a schedule only a run that an order has just begun is waited for. Raises CommandFailed if tasks have failed for
-    good, fail without end, or cannot start."""
+    """Wait until the job completes. For a scheduled job, wait only for a run that the user has just started.
+
+    Raises CommandFailed if tasks have failed for good, are in a crash loop, or cannot start.
+    """
     poller = Poller()
     async for _ in poller:
         service, tables = await _look(context, service)

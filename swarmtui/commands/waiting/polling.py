@@ -23,8 +23,9 @@ IMAGE_CHECK_S = 900.0  # allowed for an image's own health check, whose settings
 class Poller:
     """An endless `async for` loop that pauses between iterations and tracks when tasks last made progress.
 
-    The first iteration runs at once. The pause grows from `first_pause_s` to POLL_S. With `allows_slow_starts`, time
-    that the project itself asks for counts as progress."""
+    The first iteration runs at once. The pause grows from `first_pause_s` to POLL_S. `allows_slow_starts` makes a slow
+    start count as progress (see `observe`).
+    """
 
     def __init__(self, first_pause_s: float = POLL_S, *, allows_slow_starts: bool = True) -> None:
         self._allows_slow_starts = allows_slow_starts
@@ -50,8 +51,9 @@ class Poller:
         return trio.current_time() - self.progress_at >= limit_s
 
     def observe(self, tasks: Iterable[Task], *others: Hashable, one_shot_runs: bool = False) -> None:
-        """Record a poll's result. Any change counts as progress. So does a slow start: a task whose health check still has
-        time left, or a running service that others need to complete."""
+        """Record a poll's result. Any change counts as progress. So does a slow start: a task whose health check still
+        has time left, or a running service that others need to complete.
+        """
         now, tasks = trio.current_time(), list(tasks)
         seen = frozenset([*others, *((task.id, task.status.state, _progress(task)) for task in tasks)])
         starting = [task for task in tasks if task.status.state is TaskState.STARTING]
@@ -62,23 +64,23 @@ class Poller:
 
 
 def _progress(task: Task) -> str:
-    """The progress of the task's image pull."""
+    """Return the progress message of the task's image pull, or ""."""
     return task.status.message if task.status.state is TaskState.PREPARING else ""
 
 
 def _allowed_s(task: Task) -> float:
-    """How long a task may take to become healthy."""
+    """Return how long the task may take to become healthy."""
     container = task.spec.container_spec
     if is_unhealthy(task) or task.desired_state is not TaskState.RUNNING:
         return 0.0
     if (check := check_of(container)) is not None:
         return _verdict_s(pace_of(check))
     own = container.healthcheck
-    if not task.spec.is_container or (own is not None and own.test):  # it has no check
+    if not task.spec.is_container or (own is not None and own.test):  # the task has no health check
         return 0.0
     return IMAGE_CHECK_S if own is None else max(IMAGE_CHECK_S, _verdict_s(pace_of(own)))
 
 
 def _verdict_s(pace: Pace) -> float:
-    """The latest time at which `agent.health` finds a starting task unhealthy."""
+    """Return the longest time that `agent.health` can take to declare a starting task unhealthy."""
     return pace.start_period_s + pace.retries * pace.interval_s + pace.start_interval_s + pace.timeout_s

@@ -1,8 +1,7 @@
 """Waits for services to converge.
 
-docker's attached commands poll every 200 ms
-(docker/cli cli/command/service/progress) and then watch for five seconds more; here a service must hold for one, so
-that a program that ends at once is seen and a person does not wait for nothing.
+Docker's CLI watches a converged service for five more seconds (docker/cli, cli/command/service/progress). One second is
+enough here to notice a program that exits at once.
 """
 
 from __future__ import annotations
@@ -33,16 +32,18 @@ from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import config_of, current_update, is_automatic_rollback, is_only_restarted
 
 STEADY_S = 1.0
-EMPTY_GLOBAL_S = 2.0  # a global service without any task for this long fits no node
+EMPTY_GLOBAL_S = 2.0  # a global service that has no task after this long matches no node
 
 
 async def wait_for_services(
     context: Context, service_ids: Sequence[str], *, quiet: bool = False, until_updated: bool = False
 ) -> None:
-    """Shows progress until every one of these services runs as wanted, or has ended for good, and has held so for a
-    moment; `until_updated`: until the managers call its update over. Whoever waits may leave at any time, and the cluster goes on.
-    Raises CommandFailed as soon as tasks have failed that are not restarted, or fail again and again, when an update has paused or
-    was rolled back, and when nothing moves any more."""
+    """Show progress until each service has been running as specified for STEADY_S, or has exited for good.
+
+    With `until_updated`, also wait until the managers finish the update. Cancelling the wait does not affect the
+    cluster. Raises CommandFailed if tasks fail for good or in a loop, if an update is paused or rolled back, or if
+    progress stalls.
+    """
     for service_id in service_ids:
         await wait_for_service(context, service_id, UpdateVerdict(), quiet=quiet, until_updated=until_updated)
     if len(service_ids) > 1:
@@ -50,7 +51,7 @@ async def wait_for_services(
 
 
 async def wait_for_orders(context: Context, written: Sequence[Service], *, quiet: bool = False) -> None:
-    """As `wait_for_services`, for records that this command has written, and until their updates are over."""
+    """Wait for services that this command has just written, until their updates are over. See `wait_for_services`."""
     for service in written:
         await wait_for_service(context, service.id, UpdateVerdict(service.version), quiet=quiet, until_updated=True)
 
@@ -94,8 +95,11 @@ async def wait_for_service(
 
 
 class UpdateVerdict:
-    """What becomes of a service's update while somebody waits for it. `ordered_at` is the version of the record that they
-    changed: a rollback that began later is the result, even if it is over at the first look."""
+    """Tracks the result of a service's update during a wait.
+
+    `ordered_at` is the version of the service that the command wrote. A rollback that began after it is the result,
+    even if it has finished before the first poll.
+    """
 
     def __init__(self, ordered_at: float = math.inf) -> None:
         self.is_open = False
@@ -103,9 +107,9 @@ class UpdateVerdict:
         self._ordered_at = ordered_at
 
     def look(self, service: Service, own: Sequence[Task], standing: Convergence) -> None:
-        """Raises CommandFailed when it has paused."""
+        """Record a poll of the service. Raises CommandFailed if the update is paused."""
         self._ordered_at = min(self._ordered_at, service.version)
-        update = None if service.wants_none else current_update(service)  # there is no verdict without tasks
+        update = None if service.wants_none else current_update(service)  # an update without tasks has no result
         if update is not None and update.state.is_paused:
             raise CommandFailed(str(paused_update(service, update.message, own, standing)))
         self.is_open = update is not None
@@ -115,7 +119,7 @@ class UpdateVerdict:
 
 
 class _Wait:
-    """What a wait for one service remembers between two polls."""
+    """The state that a wait for one service keeps between polls."""
 
     def __init__(self, verdict: UpdateVerdict, until_updated: bool, still_s: float) -> None:
         self.poller = Poller()
@@ -133,14 +137,16 @@ class _Wait:
         return self._until_updated and self._verdict.is_open
 
     def fail_for_tasks(self, service: Service, own: Sequence[Task], standing: Convergence, wall: float) -> None:
-        """Raises CommandFailed if no use is in waiting. What failed before the wait may be mended now, and does not count."""
+        """Raise CommandFailed if the tasks cannot recover. Failures from before the wait do not count, as they may be
+        fixed.
+        """
         ends = ends_of(service, own)
         ended = {end.task_id for end in ends}
         self._ended_before = ended if self._ended_before is None else self._ended_before
         if self._verdict.is_open:
             return
         wanted = (task for task in own if task.desired_state is TaskState.RUNNING and is_clean(task, service))
-        if sick := next(filter(fails_health_check, wanted), None):  # and nothing replaces it
+        if sick := next(filter(fails_health_check, wanted), None):  # an unhealthy task that is not being replaced
             raise CommandFailed(f"{service.name} is {sick.status.error}; see: swarmtui logs {service.name}")
         if not ended <= self._ended_before:
             if (loop := crash_loop(ends, wall)) is not None and loop.failed:
@@ -156,7 +162,7 @@ class _Wait:
             self._steady_since = None
             return False
         self._steady_since = self._steady_since or now
-        is_checked = check_of(service.spec.task_template.container_spec) is not None  # and known to be well at once
+        is_checked = check_of(service.spec.task_template.container_spec) is not None  # a passed check needs no wait
         steady_s = 0.0 if is_checked or not standing.wanted else STEADY_S
         return now - self._steady_since >= steady_s and not self._awaits_verdict
 
@@ -178,7 +184,7 @@ class _Wait:
 
 
 def _pause_s(service: Service) -> float:
-    """How long the service's own settings let nothing happen: a task takes its time to stop, and then the next slot waits."""
+    """Return how long the service's settings allow no visible progress: the stop grace period plus the update delay."""
     return (service.spec.task_template.container_spec.stop_grace_period_ns + config_of(service).delay_ns) / SECOND_NS
 
 

@@ -1,7 +1,7 @@
 """Stops and starts services by changing their desired state, and waits for the result.
 
-All else that `stop` and `kill` do is a fault, which the managers mend. A stopped service keeps its spec, its count and its place in
-the cluster file; its published ports are free, so that the same program can be run by hand.
+Stopping or killing a node or task is a fault, which the managers repair; stopping a service is not. A stopped service
+keeps its spec and replica count. Its published ports are released, so that the user can run the same program by hand.
 """
 
 from __future__ import annotations
@@ -30,18 +30,18 @@ from swarmtui.objects.updates import started, stopped
 from swarmtui.project.selection import chosen
 from swarmtui.wire.host_calls import Power
 
-STOP_MARGIN_S = 5.0  # beyond the grace period of the tasks
+STOP_MARGIN_S = 5.0  # added to the tasks' stop grace period
 REPORT_TIMEOUT_S = 5.0
 
 
 async def stop_service(context: Context, service: Service) -> None:
-    """Returns when nothing of it runs any more."""
+    """Stop the service and wait until none of its tasks runs."""
     await _change(context, service, stopped)
     await until_stopped(context, service, see=f"swarmtui service ps {service.name}")
 
 
 async def warn_of_tasks_left(context: Context, service: Service) -> None:
-    """A paused or partitioned node does not hear of a stop, so its tasks go on using their data."""
+    """Warn about tasks on paused or partitioned nodes, which miss the stop and keep using their data."""
     tables = await fetch(context, "task", "node", service_id=service.id)
     down = down_nodes(tables.nodes)
     left = [task for task in tables.tasks if has_process(task) and task.node_id in down]
@@ -56,7 +56,7 @@ async def warn_of_tasks_left(context: Context, service: Service) -> None:
 
 
 async def until_stopped(context: Context, service: Service, see: str) -> None:
-    """Raises CommandFailed if its tasks take longer than they may."""
+    """Wait until no task of the service runs. Raises CommandFailed shortly after the stop grace period."""
     grace_s = service.spec.task_template.container_spec.stop_grace_period_ns / SECOND_NS
     with trio.move_on_after(grace_s + STOP_MARGIN_S):
         async for _ in Poller():
@@ -66,19 +66,21 @@ async def until_stopped(context: Context, service: Service, see: str) -> None:
 
 
 async def start_service(context: Context, service: Service, spec: ServiceSpec) -> None:
-    """Returns when it runs. One that was not stopped is started where nothing of it runs, or will by itself.
-    What it depends on is started first, if that was only left out by `up`."""
+    """Start the service and wait until it runs. This also revives a service whose tasks have all exited for good.
+
+    Dependencies that `up` left out are started first.
+    """
     if service.spec.depends_on:
         services = (await fetch(context, "service")).services
         needed = chosen({one.name: one.spec for one in services}, [one.service for one in service.spec.depends_on])
         await start_in_order(context, [one.name for one in services if one.left_out and one.name in needed])
     written = await _change(context, service, lambda now: started(now, spec if now.spec == service.spec else None))
-    if not (service.stopped and service.schedule):  # that one only goes on, and runs at its time
+    if not (service.stopped and service.schedule):  # a stopped scheduled job only resumes its schedule
         await wait_for_orders(context, [written])
 
 
 async def start_ended(context: Context, service: Service) -> bool:
-    """Starts the replicas that have ended for good beside others that run, and returns when they do. False if there are none."""
+    """Start the replicas that have exited for good and wait until they run. Return False if there are none."""
     tables = await fetch(context, "task", "node", service_id=service.id)
     if service.is_job or not convergence_of(service, tables.tasks, tables.nodes).ended:
         return False
@@ -87,7 +89,10 @@ async def start_ended(context: Context, service: Service) -> bool:
 
 
 async def until_replaced(context: Context, task: Task) -> None:
-    """Returns when a task that was told to stop has a running successor, whatever its restart policy says. A job's policy decides."""
+    """Wait until a task that was asked to stop has a running successor, and start one if the restart policy does not.
+
+    For a job, the restart policy alone decides.
+    """
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     with trio.move_on_after(grace_s + STOP_MARGIN_S) as waiting:
         async for _ in Poller():
@@ -102,7 +107,7 @@ async def until_replaced(context: Context, task: Task) -> None:
 
 
 async def start_or_say(context: Context, names: Collection[str], by_name: bool) -> None:
-    """At `up`: those of these services that are stopped are started if they were named, and waited for by the caller."""
+    """Start the stopped services among `names` if the user named them, without waiting. Otherwise only report them."""
     services = [service for service in (await fetch(context, "service")).services if service.name in names]
     if not by_name:
         say_stopped(context, services)
@@ -114,13 +119,16 @@ async def start_or_say(context: Context, names: Collection[str], by_name: bool) 
 
 
 async def start_if_all_stopped(context: Context, names: Collection[str]) -> None:
-    """Compose's `up` undoes a bare `stop`. A single service that was stopped, to be run by hand, stays stopped."""
+    """Start the services if all of them are stopped, as Compose's `up` does after a bare `stop`.
+
+    A single stopped service stays stopped, because the user may be running it by hand.
+    """
     if all(service.stopped for service in (await fetch(context, "service")).services if service.name in names):
         await start_in_order(context, names)
 
 
 async def start_in_order(context: Context, names: Collection[str]) -> None:
-    """Starts those that are stopped, each after what it depends on: else an earlier run of a job would count."""
+    """Start the stopped services in dependency order, so that an earlier run of a job cannot satisfy a dependent."""
     services = {
         one.name: one for one in (await fetch(context, "service")).services if one.name in names and one.stopped
     }
@@ -130,15 +138,19 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
 
 
 async def release_held(context: Context) -> None:
-    """Let the services that waited for the file run, also those that an interrupted `up` left waiting."""
+    """Release the services that were held until the file was applied, including any that an interrupted `up` left
+    held.
+    """
     for service in (await fetch(context, "service")).services:
         if service.held:
             await _change(context, service, lambda now: attrs.evolve(now, held=False))
 
 
 async def start_lost(context: Context, names: Collection[str]) -> set[str]:
-    """Starts those whose tasks died with their node and are not restarted, and says which. After a power cut a node may
-    report that only when `up` has applied the file."""
+    """Start the services whose tasks died with their node and are not restarted, and return their names.
+
+    After a power cut, a node may report such tasks only after `up` has applied the file.
+    """
     tables = await fetch(context, "service", "task", "node")
     tasks = tables.tasks_by_service()
     lost = {
@@ -156,7 +168,7 @@ async def start_lost(context: Context, names: Collection[str]) -> set[str]:
 
 
 def say_stopped(context: Context, services: Iterable[Service]) -> None:
-    """One line for each that is."""
+    """Show a note for each service that is stopped."""
     for service in services:
         if service.stopped:
             context.out.show(Note(f"{service.name} is stopped; start it with: swarmtui start {service.name}"))

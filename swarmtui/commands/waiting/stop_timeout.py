@@ -18,7 +18,7 @@ from swarmtui.wire.task_calls import SignalTask
 async def with_stop_timeout(
     context: Context, timeout_s: float | None, stop: Callable[[], Awaitable[None]], service_id: str
 ) -> None:
-    """Runs `stop`, which stops this service."""
+    """Run `stop`, and kill the service's tasks that are still stopping after `timeout_s`."""
     if timeout_s is None:
         await stop()
         return
@@ -38,7 +38,7 @@ async def with_stop_timeout(
 
 
 async def _kill(context: Context, service_id: str) -> None:
-    """Only tasks that were told to stop: any other would count as failed and be restarted."""
+    """Kill the service's tasks that are stopping. Killing any other task would count as a failure and restart it."""
     try:
         tables = await fetch(context, "task", "node", service_id=service_id)
         for task in tables.tasks:
@@ -46,5 +46,5 @@ async def _kill(context: Context, service_id: str) -> None:
             if is_stopping and task.node_id in tables.node_names:
                 await context.cluster.ask(tables.node_names[task.node_id], SignalTask(task.id, "kill"))
     except Exception as error:
-        if exit_code_of(error) is None:  # otherwise a node is gone, and the grace period still applies
+        if exit_code_of(error) is None:  # an unreachable node is fine: the grace period still applies
             raise

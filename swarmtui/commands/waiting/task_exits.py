@@ -20,17 +20,15 @@ _BY_ITSELF = (TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED)
 
 @attrs.define
 class Endings:
-    """`since`, in seconds since the epoch: what ended before is old. `options` say which exit ends the command."""
+    """Watches for task exits after `since`, a Unix time. `options` select the exit that ends the command."""
 
     _since: float
     _options: UpOptions
-    cannot_start: bool = attrs.field(
-        default=False, init=False
-    )  # the service that is waited for, if it does not run by now
+    cannot_start: bool = attrs.field(default=False, init=False)  # set if the project did not become healthy
     _told: set[str] = attrs.field(factory=set, init=False)
 
     async def watch(self, context: Context) -> int:
-        """Shows each end, and returns the exit code of the service that is waited for once it has one."""
+        """Show each task exit. Return the exit code once an exit ends the command."""
         while True:
             if (code := await self._look(context)) is not None:
                 return code
@@ -42,7 +40,7 @@ class Endings:
         except Exception as error:
             if exit_code_of(error) is None:
                 raise
-            return None  # no leader yet, or none now
+            return None  # there is no leader at the moment
         ended = [task for task in tables.tasks if self._has_ended(task)]
         for task in sorted(ended, key=lambda task: task.status.timestamp):
             if task.id not in self._told:
@@ -84,5 +82,5 @@ def _end(task: Task, tables: Tables) -> str:
     name, status = shown_name(task, tables.node_names), task.status
     if status.exit_code is None:
         return f"{name} stopped: {status.error or status.state.word.lower()}"
-    why = f": {status.error}" if status.error and not status.exit_code else ""  # of a failure its output has told
+    why = f": {status.error}" if status.error and not status.exit_code else ""  # a failed task's own output explains it
     return f"{name} exited with code {status.exit_code}{why}"
