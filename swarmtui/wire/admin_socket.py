@@ -1,11 +1,11 @@
-"""A Unix socket next to each TLS port, for the cluster owner's commands. TLS handshakes with seven nodes would double the
-time that `status` takes.
+"""A Unix socket next to each TLS port, for the cluster owner's commands. Linux only.
+
+It exists because TLS handshakes with seven nodes would double the time that `status` takes.
 
     digest of admin.pem -->                      both ends have checked the other's user (SO_PEERCRED)
                         <-- role and name        then frames, as over TLS
 
-So it admits no one whom TLS would refuse. Where anything is in the way the caller dials the port, and learns there what is wrong.
-Linux only.
+It admits no client that TLS would refuse. After any failure the client dials the TLS port, which reports the cause.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ from swarmtui.wire.roles import PeerRole
 from swarmtui.wire.stream import SocketStream
 
 DIGEST_BYTES = 32
-ANSWER_BYTES = 128  # padded with spaces, so that no frame is read with it; a Unix socket delivers so few in one piece
+ANSWER_BYTES = 128  # fixed, so that reading the greeting consumes no frame; it arrives in one piece
 
 
 @contextlib.contextmanager
 def listening(own: Identity, address: str) -> Iterator[trio.SocketListener | None]:
-    """For the process that has the port of this address. None where there can be no socket."""
+    """Listen on the admin socket that belongs to a TLS address. Yield None if the socket cannot be created."""
     listener = None
     if IS_LINUX:
         with contextlib.suppress(OSError):
@@ -49,7 +49,7 @@ def listening(own: Identity, address: str) -> Iterator[trio.SocketListener | Non
 
 
 async def admit(transport: trio.SocketStream, own: Identity, admin_pem: Path) -> tuple[SocketStream, Identity] | None:
-    """The stream and who is at its other end; None unless that is the admin. Has no timeout of its own."""
+    """Authenticate a client. Return its stream and identity, or None if it is not the admin. Has no timeout."""
     with contextlib.suppress(OSError):
         if is_own_user(transport.socket):
             shown = await transport.socket.recv(DIGEST_BYTES)
@@ -61,7 +61,7 @@ async def admit(transport: trio.SocketStream, own: Identity, admin_pem: Path) ->
 
 
 async def connect(address: str, credentials: Credentials, node_id: str) -> tuple[SocketStream, Identity] | None:
-    """The stream and who is at its other end; None if the port has to be dialled. Has no timeout of its own."""
+    """Connect to a node's admin socket. Return its stream and identity, or None to fall back to TLS. Has no timeout."""
     own = credentials.identity
     if not IS_LINUX or own.role is not PeerRole.ADMIN or own.until <= time.time():
         return None
@@ -70,7 +70,7 @@ async def connect(address: str, credentials: Credentials, node_id: str) -> tuple
         if not is_private(os.path.dirname(path)):
             return None
         sock.setblocking(False)
-        sock.connect(path)  # at once or not at all
+        sock.connect(path)  # a Unix socket connects or fails immediately
         if not is_own_user(sock):
             return None
         sock.send(credentials.digest)

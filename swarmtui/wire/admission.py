@@ -27,22 +27,20 @@ _CARRIES: tuple[frozenset[type], ...] = (
     _ENVELOPES,
     _ENVELOPES,
 )
-"""Which messages each channel is for, by its number."""
+"""The message types that each channel may carry, indexed by channel number."""
 
 
 class WrongChannel(Exception):
-    """A channel that is not for holders of this certificate."""
+    """The peer's role may not use this channel."""
 
 
 @attrs.frozen
 class Refusal:
-    """Input that was refused: whose, where from, and why. `peer` is None for somebody without a valid certificate."""
+    """A report of refused input. `peer` is None if the sender has no valid certificate."""
 
     peer: Identity | None
     address: str
-    rule: (
-        str  # not-tls, no-certificate, wrong-cluster, bad-frame, bad-message, channel, forged-sender, call, too-many …
-    )
+    rule: str
     reason: str
 
     def __str__(self) -> str:
@@ -50,14 +48,14 @@ class Refusal:
 
 
 class Admission:
-    """The rules for frames from one certified peer."""
+    """Checks the frames of one authenticated peer."""
 
     def __init__(self, local: Identity, peer: Identity) -> None:
         self._peer = peer
         self._readable = may_speak(peer.role, local.role)
 
     def channel(self, number: int) -> Channel:
-        """Raises BadFrame, WrongChannel."""
+        """Return the channel with this number if the peer may use it. Raises BadFrame, WrongChannel."""
         if number >= len(_CHANNELS):
             raise BadFrame(f"channel {number} does not exist")
         channel = _CHANNELS[number]
@@ -67,12 +65,12 @@ class Admission:
 
     @staticmethod
     def check_kind(channel: Channel, message: Message) -> None:
-        """Raises MalformedMessage for a message on a channel that is not for it."""
+        """Raise MalformedMessage if the channel may not carry this type of message."""
         if type(message) not in _CARRIES[channel]:
             raise MalformedMessage(f"{type(message).__name__} on the {channel.name.lower()} channel")
 
     def forgery(self, message: Message) -> str:
-        """As whom the peer speaks although it is somebody else; "" if it may say this."""
+        """Return the sender that the message falsely claims, or "" if the claim matches the peer's certificate."""
         if type(message) in _ENVELOPES:
             return ""
         peer = self._peer

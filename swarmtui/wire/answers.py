@@ -9,14 +9,14 @@ import attrs
 from swarmtui.wire.node_calls import Records, RecordsChanged
 
 RECORDS_PER_PART = 1_000
-RECORDS_MAX = 2_000_000  # of one joined answer
+RECORDS_MAX = 2_000_000  # in one joined answer
 
 PARTED = (Records, RecordsChanged)
-"""Answers that can be taken apart; of a RecordsChanged each part is a change that comes after the one before it."""
+"""The answer types that can be split. Each part of a RecordsChanged is a valid change that follows the previous one."""
 
 
 def halves(answer: Records | RecordsChanged) -> list[Records | RecordsChanged]:
-    """Two answers that say the same, one after the other."""
+    """Split an answer into two that, read in sequence, mean the same."""
     middle = len(answer.records) // 2
     first, second = answer.records[:middle], answer.records[middle:]
     if isinstance(answer, Records):
@@ -28,5 +28,5 @@ def halves(answer: Records | RecordsChanged) -> list[Records | RecordsChanged]:
 
 
 def join_records(parts: Sequence[Records]) -> Records:
-    """The answer that was taken apart."""
+    """Join the parts of a split answer."""
     return attrs.evolve(parts[0], records=tuple(record for part in parts for record in part.records))

@@ -14,9 +14,9 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from swarmtui.wire.roles import NotCertified, PeerRole
 
-AUTHORITY_VALIDITY_DAYS = 20 * 365  # as swarmkit's root
-CERTIFICATE_VALIDITY_DAYS = 90  # as swarmkit's nodes
-BACKDATED_HOURS = 1  # for readers of certificates other than us, whose clock may be a little behind
+AUTHORITY_VALIDITY_DAYS = 20 * 365  # same as swarmkit's root
+CERTIFICATE_VALIDITY_DAYS = 90  # same as swarmkit's nodes
+BACKDATED_HOURS = 1  # for third-party tools whose clock is slightly behind
 SUBJECT_NAMES = {
     NameOID.ORGANIZATION_NAME: "organizationName",
     NameOID.ORGANIZATIONAL_UNIT_NAME: "organizationalUnitName",
@@ -27,7 +27,7 @@ SUBJECT_NAMES = {
 
 @attrs.frozen
 class Certificate:
-    """A certificate and its private key, each PEM; `pem` is both, as `node.pem` holds them (0600)."""
+    """A certificate and its private key in PEM format. `pem` joins them, as stored in `node.pem` (mode 0600)."""
 
     certificate_pem: bytes
     key_pem: bytes = attrs.field(repr=False)
@@ -39,7 +39,7 @@ class Certificate:
 
 @attrs.frozen
 class Authority:
-    """The cluster's own authority. `key_pem` is the cluster's deepest secret: whoever has it can be anybody."""
+    """The cluster's certificate authority. Anyone who has `key_pem` can impersonate any member of the cluster."""
 
     cluster_id: str
     certificate_pem: bytes
@@ -47,7 +47,7 @@ class Authority:
 
     @classmethod
     def from_pem(cls, certificate_pem: bytes, key_pem: bytes) -> Authority:
-        """The authority that `ca.pem` and `ca.key` hold. Raises NotCertified."""
+        """Load the authority from the contents of `ca.pem` and `ca.key`. Raises NotCertified."""
         try:
             subject = x509.load_pem_x509_certificate(certificate_pem).subject
             serialization.load_pem_private_key(key_pem, None)
@@ -56,7 +56,7 @@ class Authority:
         return cls(_only(subject, NameOID.ORGANIZATION_NAME), certificate_pem, key_pem)
 
     def issue(self, role: PeerRole, node_id: str = "", name: str = "", *, now: float | None = None) -> Certificate:
-        """A certificate for a node, or for the admin, the observer or the host, who need no id. Its life begins at `now`."""
+        """Issue a certificate that is valid from `now`. The admin, the observer and the host need no `node_id`."""
         node_id = node_id or str(role)
         key = ec.generate_private_key(ec.SECP256R1())
         issuer = x509.load_pem_x509_certificate(self.certificate_pem)
@@ -80,7 +80,7 @@ class Authority:
 
 
 def create_authority(cluster_id: str, *, now: float | None = None) -> Authority:
-    """A new authority with a key of its own, for one cluster."""
+    """Create a self-signed authority with a new key."""
     key = ec.generate_private_key(ec.SECP256R1())
     subject = _subject(cluster_id, "authority", f"swarmtui {cluster_id}", "")
     certificate = (
@@ -95,7 +95,7 @@ def create_authority(cluster_id: str, *, now: float | None = None) -> Authority:
 
 
 def describe_certificate(pem: bytes) -> dict[str, Any]:
-    """Subject and dates of the first one, as the ssl module gives them. Raises NotCertified."""
+    """Return the subject and dates of the first certificate in `pem`, in `getpeercert` format. Raises NotCertified."""
     try:
         certificate = x509.load_pem_x509_certificate(pem)
     except ValueError as error:

@@ -1,7 +1,7 @@
-"""The whole client protocol: every call, every answer, and which certificate may make which call (`ALLOWED`).
+"""The client protocol: every call, every answer, and which role may make which call (`ALLOWED`).
 
-The codec knows each by its class's name. `rights` checks the table before a server looks at a call any further. The classes
-themselves are in `node_calls`, `key_calls`, `task_calls` and `host_calls`.
+The classes are defined in `node_calls`, `key_calls`, `task_calls` and `host_calls`. The codec transmits their names, so
+renaming one changes the protocol.
 """
 
 from __future__ import annotations
@@ -150,5 +150,7 @@ ALLOWED: Mapping[PeerRole, tuple[type, ...]] = {
     PeerRole.WORKER: (DrainTask,),
     PeerRole.TASK: (GetStatus, GetKey, GetKeys, Attest, ListRecords, WatchRecords, Propose),
 }
-"""Which call a certificate of each role may make. Managers may: they forward, once. A worker reaches managers through
-its agent session only. What a task may say in its calls is looked at as well (`rights`)."""
+"""The calls that each role may make. `responder` checks this table first, and `rights` restricts tasks further.
+
+A manager makes calls in order to forward them to the leader. A worker reaches managers only through its agent session.
+"""

@@ -1,13 +1,13 @@
 """Reads identities from the cluster's certificates and builds TLS contexts.
 
-A certificate says three things, and nothing else about its owner is believed: O is the cluster's id, OU the role, CN (and
-SAN, which a dialler checks) the node's id. Admin, observer and host are named by their role. The keys are ECDSA P-256.
+Only three fields of a certificate are trusted: O is the cluster ID, OU the role, and CN the node ID (repeated in the
+SAN, which the dialling side checks). The admin, the observer and the host use their role as their ID. Keys are ECDSA
+P-256.
 
-Clocks are wrong at times: set back by years, set right after them, stopped while the machine slept. So OpenSSL is told to
-look at no dates, and one is judged here: whoever dials in with a certificate that has ended is refused (`Identity.until`),
-for that is what a stolen copy is worth. "Not yet valid" says something of a clock and nothing of a person; the dates of the
-authority, which everybody was given by hand, say nothing at all; and a listener that could not renew its own in time is
-still the one that was meant.
+A wrong clock must not make the cluster unreachable, so OpenSSL's date checks are off. The only date check is that a
+listener refuses an expired client certificate (`Identity.until`), which limits the use of a stolen copy. The other
+dates add no security: "not yet valid" only indicates a wrong clock, the authority is distributed by hand, and a
+listener that failed to renew its certificate is still the right node.
 """
 
 from __future__ import annotations
@@ -27,19 +27,18 @@ from swarmtui.wire.authority import describe_certificate
 from swarmtui.wire.roles import NotCertified as NotCertified
 from swarmtui.wire.roles import PeerRole
 
-NO_CHECK_TIME = 0x200000  # X509_V_FLAG_NO_CHECK_TIME of OpenSSL, for which the ssl module has no name
-KEY_EXCHANGE = "prime256v1"  # the curve of the certificates: systems may prefer one that costs ten times as much
-READ_AGAIN_MAX = 5  # times, when the file was replaced while it was read
+NO_CHECK_TIME = 0x200000  # OpenSSL's X509_V_FLAG_NO_CHECK_TIME, which the ssl module does not export
+KEY_EXCHANGE = "prime256v1"  # the certificates' curve; a system's default can cost ten times as much
+READ_AGAIN_MAX = 5  # attempts to read a certificate file that is being replaced
 MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 
 HOST_ID = "host"
-"""The node id in the certificate of the host, which is no node."""
+"""The node ID in the host's certificate, although the host is not a node."""
 
 
 @attrs.frozen
 class Identity:
-    """Who a certificate says somebody is. `name` is for people only and never compared; `until` is when the certificate ends
-    (seconds since the epoch)."""
+    """The identity in a certificate. `name` is for display only. `until` is the expiry in seconds since the epoch."""
 
     cluster: str
     role: PeerRole
@@ -49,17 +48,17 @@ class Identity:
 
     @property
     def is_node(self) -> bool:
-        """True of managers and workers."""
+        """Whether this is a manager or a worker."""
         return self.role is PeerRole.MANAGER or self.role is PeerRole.WORKER
 
     @property
     def listens(self) -> bool:
-        """Others dial it."""
+        """Whether this peer accepts connections."""
         return self.is_node or self.role is PeerRole.HOST
 
     @property
     def is_on_node(self) -> bool:
-        """True of nodes and of their tasks (`node_id` is then the node's): those whose links can be broken."""
+        """Whether this is a node or one of its tasks, which share its `node_id`. Link faults apply only to these."""
         return self.is_node or self.role is PeerRole.TASK
 
     def __str__(self) -> str:
@@ -72,37 +71,41 @@ class Identity:
 
 
 Stamp = tuple[int, int, int]
-"""What a file that was replaced does not have again."""
+"""A file's device, inode and modification time, used to detect that it was replaced."""
 
 
 @attrs.define
 class Credentials:
-    """What one side of every connection needs: who it is, and a TLS context for each direction. Shared by all that dial
-    and listen, so that a new certificate counts for every connection from then on."""
+    """The local identity and its TLS contexts.
+
+    All listeners and dials of a process share one instance, so a renewed certificate applies to every new connection.
+    """
 
     identity: Identity
     client: ssl.SSLContext = attrs.field(repr=False)
-    server: ssl.SSLContext | None = attrs.field(repr=False)  # of those that listen: each costs a command milliseconds
-    digest: bytes = attrs.field(default=b"", repr=False)  # of certificate and key, for `admin_socket`
-    prefers_socket: bool = False  # to dial an `admin_socket` where there is one
+    # None for clients, since a context takes milliseconds to build.
+    server: ssl.SSLContext | None = attrs.field(repr=False)
+    digest: bytes = attrs.field(default=b"", repr=False)  # of the certificate and key, for `admin_socket`
+    prefers_socket: bool = False  # whether to try the `admin_socket` before TLS
     _files: tuple[Path, Path] | None = attrs.field(default=None, repr=False)
     _stamp: Stamp | None = attrs.field(default=None, repr=False)
 
     def become(self, other: Credentials) -> None:
-        """Show this certificate from now on; connections that stand keep the one that they were made with."""
+        """Use the other certificate for new connections. Open connections keep the old one."""
         self.identity, self.client, self.server = other.identity, other.client, other.server
         self.digest, self._files, self._stamp = other.digest, other._files, other._stamp
 
     def look(self) -> None:
-        """Before each connection: take the certificate that is in the file by now, for it is renewed while we run. Another
-        role's is only taken by `become`, when its owner has been told to act in that role. Never raises: what we have is
-        as good as it was."""
+        """Reload the certificate if its file was renewed. Called before each connection; keeps the old one on error.
+
+        A certificate with another identity is ignored: a node adopts a new role explicitly, through `become`.
+        """
         if self._files is None or (stamp := _stamp_of(self._files[0])) in (self._stamp, None):
             return
         try:
             found = load_credentials(*self._files)
         except OSError:
-            return  # no descriptor is left, say: the next connection looks again
+            return  # for example, no free descriptor; the next connection retries
         except NotCertified:
             self._stamp = stamp
             return
@@ -113,7 +116,7 @@ class Credentials:
 
 
 def load_credentials(certificate: Path, authority: Path) -> Credentials:
-    """From `node.pem` (certificate and key) and `ca.pem`. Raises NotCertified, OSError."""
+    """Load credentials from `node.pem` (certificate and key) and `ca.pem`. Raises NotCertified, OSError."""
     for _ in range(READ_AGAIN_MAX):
         stamp = _stamp_of(certificate)
         try:
@@ -122,23 +125,26 @@ def load_credentials(certificate: Path, authority: Path) -> Credentials:
             if _stamp_of(certificate) == stamp:
                 raise
         else:
-            if _stamp_of(certificate) == stamp:  # else it was replaced, and the key may be the other one's
+            if _stamp_of(certificate) == stamp:  # otherwise the key may belong to another certificate
                 found._files, found._stamp = (certificate, authority), stamp
                 return found
     raise NotCertified(f"{certificate} keeps changing while it is being read")
 
 
-_preloaded: dict[tuple[bytes, bytes], Credentials] = {}  # by what the two files hold
+_preloaded: dict[tuple[bytes, bytes], Credentials] = {}  # keyed by the contents of the two files
 
 
 def preload_credentials(certificate: Path, authority: Path) -> None:
-    """For the copies of this process: to make a TLS context takes a tenth of a short command. Raises NotCertified, OSError."""
+    """Cache credentials for forks of this process. Raises NotCertified, OSError.
+
+    Building a TLS context takes a tenth of the time of a short command.
+    """
     files = certificate.read_bytes(), authority.read_bytes()
     _preloaded[files] = load_credentials(certificate, authority)
 
 
 def _load(certificate: Path, authority: Path) -> Credentials:
-    trusted = authority.read_bytes()  # here, for OpenSSL does not say which file cannot be read
+    trusted = authority.read_bytes()  # read here because OpenSSL's errors do not name the file
     pem = certificate.read_bytes()
     if (found := _preloaded.get((pem, trusted))) is not None:
         return Credentials(found.identity, found.client, found.server, found.digest)
@@ -152,7 +158,7 @@ def _load(certificate: Path, authority: Path) -> Credentials:
 
 
 def digest_of(pem: bytes) -> bytes:
-    """As secret as the key in it."""
+    """Return the digest of a certificate and key. It must be kept as secret as the key."""
     return hashlib.blake2s(pem).digest()
 
 
@@ -165,14 +171,14 @@ def _stamp_of(file: Path) -> Stamp | None:
 
 
 def server_context(certificate: Path, authority: Path) -> ssl.SSLContext:
-    """Accepts TLS 1.3 only, and only from holders of a certificate of this authority."""
+    """Build a TLS 1.3 server context that requires a client certificate from this authority."""
     context = _context(ssl.PROTOCOL_TLS_SERVER, certificate, authority)
-    context.num_tickets = 0  # connections are kept; resumption would only cost two records each
+    context.num_tickets = 0  # connections are long-lived, so session resumption is not worth its two records
     return context
 
 
 def client_context(certificate: Path, authority: Path) -> ssl.SSLContext:
-    """Dials TLS 1.3 only; the other side must hold a certificate of this authority for the very id that is dialled."""
+    """Build a TLS 1.3 client context that requires a certificate from this authority for the dialled node ID."""
     context = _context(ssl.PROTOCOL_TLS_CLIENT, certificate, authority)
     context.check_hostname = True
     context.set_ecdh_curve(KEY_EXCHANGE)
@@ -193,8 +199,7 @@ def _context(protocol: int, certificate: Path, authority: Path) -> ssl.SSLContex
 
 
 def needs_renewal(file: Path, now: float) -> bool:
-    """True when its certificate is past half its life at `now` (seconds since the epoch), or before it: the clock was wrong then,
-    or is now. Also if it cannot be read."""
+    """Whether the certificate is unreadable, past half its lifetime, or not yet valid (a clock was or is wrong)."""
     try:
         certificate = describe_certificate(file.read_bytes())
     except (NotCertified, OSError):
@@ -204,13 +209,13 @@ def needs_renewal(file: Path, now: float) -> bool:
 
 
 def _seconds(date: str) -> float:
-    """As `ssl.cert_time_to_seconds`, which takes 8 ms to make its patterns: `Jan  5 09:34:43 2018 GMT`."""
+    """Parse a date like `Jan  5 09:34:43 2018 GMT`. `ssl.cert_time_to_seconds` takes 8 ms on its first call."""
     month, day, time, year, _ = date.split()
     return datetime.fromisoformat(f"{year}-{MONTHS.index(month) + 1:02}-{day:0>2}T{time}Z").timestamp()
 
 
 def identity_of(peer_certificate: Mapping[str, Any] | None) -> Identity:
-    """Who the other side is: `stream.getpeercert()` of a TLS stream after its handshake. Raises NotCertified."""
+    """Return the identity in a certificate as returned by `getpeercert`. Raises NotCertified."""
     if not peer_certificate:
         raise NotCertified("no certificate was presented")
     fields: dict[str, list[str]] = {}

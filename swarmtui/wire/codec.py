@@ -1,13 +1,14 @@
-"""Encodes and decodes messages as a small cattrs header and an optional raw payload.
+"""Encodes and decodes messages as a small msgpack head and an optional raw payload, the blob.
 
-    head length u32 | head | blob        head: msgpack [class name, fields], or [class name, fields, class name, fields]
-                                         where a message carries another (a Request its call, a Reply its answer)
+    head length u32 | head | blob
 
-The blob holds what this package never looks into: the entries of an Append in their own byte form, a snapshot's bytes, the
-transactions of a proposal. They are joined once by whoever made them and cost the codec nothing by the entry.
+The head is [class name, fields]. For a Request or Reply it is [class name, ID, inner class name, inner fields].
 
-A class must be in one of the unions `Message`, `Call` and `Answer`; reading is strict (a number where a text belongs is
-refused, never converted) because the core and the store believe what they are given.
+The blob holds data that is already encoded: the entries of an Append, a snapshot's bytes, the transactions of a
+proposal. The codec copies it whole and does no work per entry.
+
+A class must be in one of the unions `Message`, `Call` and `Answer`. Decoding is strict and never converts between
+types, because Raft and the store trust their input.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ from swarmtui.wire.node_calls import (
 
 Message = AnyMessage | AgentMessage | Request | Reply | Ended | Failed | Cancel | More | Hello | Goodbye
 
-OUTCOMES_MAX = 100_000  # of one answer
+OUTCOMES_MAX = 100_000  # in one answer
 REASON_OPERANDS_MAX = 20
 REASON_TEXT_MAX = 200  # characters
 
@@ -53,19 +54,19 @@ _unpack = msgspec.msgpack.Decoder().decode
 
 
 class MalformedMessage(Exception):
-    """Bytes that are no message this version reads, or a message that no bytes can hold."""
+    """The bytes are not a message that this version can decode, or the message cannot be encoded."""
 
 
 @attrs.frozen
 class _Form:
-    """How one class goes into a head and a blob: `write(message) -> fields, blob`, `read(fields, blob) -> message`."""
+    """The encoder and decoder of one class: `write(message) -> fields, blob` and `read(fields, blob) -> message`."""
 
     write: Callable[[Any], tuple[Any, bytes]]
     read: Callable[[Any, bytes], Any]
 
 
 def _plain(cls: type) -> _Form:
-    """All in the head."""
+    """Return a codec that puts all fields in the head."""
     write = converter.get_unstructure_hook(cls)
     read = converter.get_structure_hook(cls)
 
@@ -78,7 +79,7 @@ def _plain(cls: type) -> _Form:
 
 
 def _hooks_without(cls: type, *names: str) -> tuple[Callable[[Any], Any], Callable[[Any, Any], Any]]:
-    """cattrs' hooks of a class whose fields `names` are not written, and are read as they are."""
+    """Return cattrs hooks that omit the fields `names` when encoding and pass them through unchanged when decoding."""
     omitted: dict[str, Any] = {name: override(omit=True) for name in names}
     passed: dict[str, Any] = {name: override(struct_hook=lambda value, _: value) for name in names}
     write: Any = make_dict_unstructure_fn(cls, converter, _cattrs_omit_if_default=True, **omitted)
@@ -87,7 +88,7 @@ def _hooks_without(cls: type, *names: str) -> tuple[Callable[[Any], Any], Callab
 
 
 def _with_blob(cls: type, field: str, pack: Callable[[Any], bytes], unpack: Callable[[bytes], Any]) -> _Form:
-    """All in the head but one field, which is the blob."""
+    """Return a codec that puts one field in the blob and the others in the head."""
     write, read = _hooks_without(cls, field)
 
     def read_fields(fields: Any, blob: bytes) -> Any:
@@ -105,7 +106,7 @@ def _write_reason(why: Why) -> tuple[str, dict[str, Any]]:
 
 
 def _read_reason(said: Any, _: Any) -> Why:
-    """A name, and operands that are figures and short texts: which there are is for the peer to say."""
+    """Decode a Raft reason. The peer may use any name and operands, so only their types and sizes are checked."""
     name, operands = said
     if type(operands) is not dict or len(operands) > REASON_OPERANDS_MAX:
         raise MalformedMessage(f"a reason must be a name and at most {REASON_OPERANDS_MAX} operands")
@@ -126,13 +127,16 @@ converter.register_structure_hook(Why, _read_reason)
 
 
 def _proposed() -> _Form:
-    """Of transactions that were done there is one thing to say, the index that they were applied at; under load many share
-    an entry. So a run of them is [index, count], and only what is not simply done is said in full."""
+    """Return the codec of Proposed, which run-length encodes successes.
+
+    Under load many transactions share a log entry and so have the same outcome. A run of plain successes is encoded as
+    [index, count], and any other outcome in full.
+    """
     write, read = converter.get_unstructure_hook(Outcome), converter.get_structure_hook(Outcome)
 
     def write_fields(answer: Proposed) -> tuple[Any, bytes]:
         said: list[Any] = []
-        for _, run in groupby(answer.outcomes, id):  # the outcomes of one entry are the same object
+        for _, run in groupby(answer.outcomes, id):  # the transactions of one entry share one Outcome object
             same = list(run)
             index = _done_at(same[0])
             said += [(index, len(same))] if index is not None else [write(outcome) for outcome in same]
@@ -156,7 +160,7 @@ def _proposed() -> _Form:
 
 
 def _done_at(outcome: Outcome) -> int | None:
-    """The index, if there is nothing else to say of it."""
+    """Return the log index if the outcome is a plain success with no other details, otherwise None."""
     result = outcome.result
     if outcome.fate is not Fate.DONE or result is None or result.verdict is not Verdict.DONE:
         return None
@@ -171,7 +175,7 @@ _unpack_rows = msgspec.msgpack.Decoder(tuple[KeyValue | None, ...]).decode
 
 
 def _key_rows() -> _Form:
-    """The rows are the blob, as they are: reading looks at the type of each value."""
+    """Return the codec of KeyRows. The rows go in the blob, and msgspec checks their types when decoding."""
 
     def write_fields(answer: KeyRows) -> tuple[Any, bytes]:
         word = answer.attestation
@@ -188,7 +192,7 @@ def _key_rows() -> _Form:
 
 
 def _attestation() -> _Form:
-    """By itself, as within KeyRows: with every read, and small."""
+    """Return the codec of Attestation, a compact tuple because every quorum read sends some."""
 
     def read_fields(fields: Any, blob: bytes) -> Attestation:
         if blob:
@@ -231,21 +235,24 @@ _forms: dict[type, _Form] = {}
 
 def _form(cls: type) -> _Form:
     form = _forms.get(cls)
-    if form is None:  # at the first use: starting to listen shall not cost the making of eighty hooks
+    if form is None:  # built on first use, because building all eighty codecs would slow down startup
         form = _forms[cls] = _SPECIAL[cls]() if cls in _SPECIAL else _plain(cls)
     return form
 
 
 def prepare(*only: type) -> None:
-    """Make every hook now, at a cost of some 50 ms: for a process that shall answer its first message of a kind (the vote
-    request after a leader's death) as fast as its thousandth, or that is copied (the fork server). `only`: of these messages."""
+    """Build the codecs of the classes `only`, or of all classes (about 50 ms), ahead of their first use.
+
+    A manager needs this to answer its first vote request without delay, and the fork server to share them with its
+    forks.
+    """
     objects_codec.prepare()
     for cls in only or (*CALLS.values(), *ANSWERS.values(), *_BARE.values()):
         _form(cls)
 
 
 def encode_message(message: Message) -> bytes:
-    """A frame's body. Raises MalformedMessage for what bytes cannot hold."""
+    """Encode a message as a frame body. Raises MalformedMessage."""
     cls = message.__class__
     try:
         if isinstance(message, Request):
@@ -268,7 +275,7 @@ def encode_message(message: Message) -> bytes:
 
 
 def decode_message(body: bytes) -> Message:
-    """The message that `encode_message` wrote. Raises MalformedMessage, and nothing else, for any bytes."""
+    """Decode a frame body. Raises only MalformedMessage, whatever the input."""
     try:
         stop = 4 + _HEAD_LENGTH.unpack_from(body)[0]
         if stop > len(body):
@@ -279,7 +286,7 @@ def decode_message(body: bytes) -> Message:
         raise
     except (MalformedObject, MalformedEntry) as error:
         raise MalformedMessage(str(error)) from None
-    except Exception as error:  # cattrs and msgspec raise what their hooks raise: any of it means these bytes are bad
+    except Exception as error:  # cattrs and msgspec pass on any exception from a hook; all mean bad input
         raise MalformedMessage(_explain(body, error)) from None
 
 

@@ -1,12 +1,12 @@
 """Decides which clients keep a connection when the limit is reached.
 
-Nodes and the host always have theirs: there are few, and the cluster lives by them. All others share a number of slots.
-When none is free, whichever certificate holds the most gives one up: its connection that has been idle for longest, whose
-owner dials again if it has anything to say. So a program that forgets to close its connections, a task even, loses its
-own, and everybody else comes in.
+Nodes and the host are always admitted: they are few, and the cluster depends on them. All other peers share a fixed
+number of slots. When none is free, the identity with the most connections loses the one that has been idle longest. So
+a program that leaks connections loses only its own, and reconnects when it needs to.
 
-If all of those are at work, one that came late goes, so that who has been here for long may stay: for an admin always, since
-`status`, `heal` and `down` must get through whatever else an admin runs; for anybody else unless it would be its own.
+If none of that identity's connections is idle, one of its newest is closed, so that long-lived ones survive. If the
+newcomer has that same identity, it is refused instead. The admin is never refused, because `status`, `heal` and `down`
+must always work.
 """
 
 from __future__ import annotations
@@ -23,25 +23,25 @@ from swarmtui.wire.certificates import Identity
 from swarmtui.wire.connection import Connection
 from swarmtui.wire.rules import TOO_MANY
 
-PLACES_MAX = 2048  # of a node; a connection costs some 50 kB
-PLACES_OF_HOST_MAX = 256  # it takes orders, and needs its descriptors for published ports
-IDLE_S = 1.0  # unheard and with nothing under way for so long
-LATE_COMERS = 32  # of one certificate, among whom slots change when all of them are at work
+PLACES_MAX = 2048  # on a node; a connection takes about 50 kB
+PLACES_OF_HOST_MAX = 256  # the host needs its descriptors for published ports
+IDLE_S = 1.0  # a connection is idle after this long without input, if it has no call in progress
+LATE_COMERS = 32  # if none is idle, the oldest of an identity's newest so many connections is closed
 
 
 def slots_for(role: PeerRole) -> int:
-    """How many a listener of this role has, by what the process may have open."""
+    """Return the number of slots for a listener of this role, within the process's descriptor limit."""
     most = PLACES_OF_HOST_MAX if role is PeerRole.HOST else PLACES_MAX
     return min(most, descriptors.for_connections() // (3 if role is PeerRole.HOST else 1))
 
 
 class NoSlot(Exception):
-    """Too many connections; the text says how many, and whose."""
+    """No slot is free. The message gives the number of connections and who holds the most."""
 
 
 @attrs.frozen(eq=False)
 class ConnectionSlot:
-    """One connection's, from its admission to its end. `scope` is cancelled to end it."""
+    """The slot of one admitted connection. Cancelling `scope` closes the connection."""
 
     connection: Connection
     scope: trio.CancelScope
@@ -52,7 +52,7 @@ class ConnectionSlot:
 
 
 class ConnectionSlots:
-    """Those of one listener, in order of arrival. `dismissed` is told of each connection that had to go, and why."""
+    """The slots of one listener, in order of arrival. `dismissed` is called with each evicted connection and why."""
 
     def __init__(self, most: int, dismissed: Callable[[Connection, str], None]) -> None:
         self._most = most
@@ -61,7 +61,7 @@ class ConnectionSlots:
         self._held: Counter[Identity] = Counter()
 
     def take(self, connection: Connection) -> ConnectionSlot:
-        """One for this connection, from somebody else if need be. Raises NoSlot."""
+        """Allocate a slot for the connection, evicting another connection if necessary. Raises NoSlot."""
         place = ConnectionSlot(connection, trio.CancelScope())
         if _has_always(place.owner):
             return place
@@ -72,7 +72,7 @@ class ConnectionSlots:
         return place
 
     def give_back(self, place: ConnectionSlot) -> None:
-        """Its connection has ended, or is about to."""
+        """Free the slot of a connection that is closed or closing."""
         if place in self._taken:
             del self._taken[place]
             self._held[place.owner] -= 1

@@ -1,9 +1,8 @@
 """Injects link faults: drops or delays frames and connection attempts between nodes.
 
-A cut is silence: frames vanish, dials hang, and nothing that happens to the connection meanwhile is noticed, for an
-end-of-file would be news that a broken link does not carry. Both ends of a link hold the fault, each enforces it and its
-time limit by itself, by a clock that nobody sets. Keyed by the certified node id; admin, observer and host are never in the way of a fault, or nobody
-could heal it.
+A cut link is silent: frames vanish, dials hang, and even a closed connection goes unnoticed until the cut ends. Each
+end of a link enforces the fault and its time limit independently, on a monotonic clock. Faults are keyed by the node ID
+in the peer's certificate. They never affect the admin, the observer or the host, or they could not be healed.
 """
 
 from __future__ import annotations
@@ -18,12 +17,15 @@ import trio
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.node_calls import DELAY_MS_MAX, LinkFault
 
-FAULTS_MAX = 1000  # links of one node
+FAULTS_MAX = 1000  # per node
 
 
 class LinkFaults:
-    """The faults of one node's links. `wall` is the clock of `until`, read once, when a fault is set; `passing` only moves
-    forward and says when the time is up. `draw` gives numbers in [0, 1)."""
+    """The faults on one node's links.
+
+    `wall` is the clock of `LinkFault.until` and is read only when faults are set. From then on the monotonic clock
+    `passing` measures the time limit. `draw` returns random numbers in [0, 1).
+    """
 
     def __init__(
         self,
@@ -37,12 +39,12 @@ class LinkFaults:
         self._passing = passing
         self._draw = draw
         self._faults: dict[str, LinkFault] = {}
-        self._ends: dict[str, float] = {}  # of those with a time limit, by `passing`
+        self._ends: dict[str, float] = {}  # monotonic deadlines of the faults that have a time limit
         self._changed = trio.Event()
         self.set(faults)
 
     def set(self, faults: Iterable[LinkFault]) -> None:
-        """All faults from now on; what was set before is gone. Raises ValueError for numbers that cannot be."""
+        """Replace all faults. Raises ValueError if a value is out of range."""
         table = {fault.peer_id: _checked(fault) for fault in faults}
         if len(table) > FAULTS_MAX:
             raise ValueError(f"{len(table)} link faults, at most {FAULTS_MAX}")
@@ -53,11 +55,11 @@ class LinkFaults:
         self._changed = trio.Event()
 
     def current(self) -> tuple[LinkFault, ...]:
-        """Those in force now."""
+        """Return the faults that are in force."""
         return tuple(fault for peer_id in list(self._faults) if (fault := self.fault(peer_id)) is not None)
 
     def fault(self, peer_id: str) -> LinkFault | None:
-        """What is in force between this node and that one; its time limit is enforced here."""
+        """Return the fault on the link to a node, removing it if it has expired."""
         fault = self._faults.get(peer_id)
         if fault is not None and self._passing() >= self._ends.get(peer_id, math.inf):
             del self._faults[peer_id], self._ends[peer_id]
@@ -65,11 +67,11 @@ class LinkFaults:
         return fault
 
     def of(self, peer: Identity) -> LinkFault | None:
-        """The same by certificate: none for admin, observer and host."""
+        """Return the fault on the link to a peer. The admin, the observer and the host never have one."""
         return self.fault(peer.node_id) if self._faults and peer.is_on_node else None
 
     def delay_s(self, fault: LinkFault) -> float | None:
-        """How long a frame to that peer is held back: seconds, or None if it is lost."""
+        """Return the seconds by which to delay an outgoing frame, or None to drop it."""
         if fault.cut_out or (fault.loss and self._draw() < fault.loss):
             return None
         if not (fault.delay_ms or fault.jitter_ms):
@@ -77,12 +79,12 @@ class LinkFaults:
         return max(0.0, fault.delay_ms + fault.jitter_ms * (2 * self._draw() - 1)) / 1000
 
     def hears(self, peer_id: str) -> bool:
-        """False while nothing of that node may be noticed here."""
+        """Whether frames from the node get through."""
         fault = self.fault(peer_id)
         return fault is None or not fault.cut_in
 
     def reaches(self, peer_id: str) -> bool:
-        """False while a connection to or from that node cannot begin: it needs both directions."""
+        """Whether a connection to or from the node can be opened, which needs both directions."""
         fault = self.fault(peer_id)
         return fault is None or not (fault.cut_in or fault.cut_out)
 

@@ -12,30 +12,30 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.traffic import End, TrafficRule
 from swarmtui.wire.node_calls import LinkFault, RecordsChanged
 
-CONNECTION_DRAIN_S = 2.0  # the longest that a node waits for the answer to DrainTask
+CONNECTION_DRAIN_S = 2.0  # how long a node waits for the answer to DrainTask
 
 PowerAction = Literal["kill", "stop", "start", "restart", "pause", "resume"]
 
 
 @attrs.frozen
 class GetHost:
-    """The machine's side of the cluster. Answered by HostReport."""
+    """Request the state of the host and its node processes. Answered by HostReport."""
 
 
 class Power(enum.StrEnum):
-    """What the host knows of a node's process."""
+    """The state of a node's process, as known to the host."""
 
     RUNNING = "running"
     PAUSED = "paused"
     KILLED = "killed"
-    STOPPED = "stopped"  # in order, by us
-    EXITED = "exited"  # by itself, see `text`
-    REFUSED = "refused"  # its directory is gone or damaged: see `text`
+    STOPPED = "stopped"  # shut down cleanly by the host
+    EXITED = "exited"  # exited on its own; see `text`
+    REFUSED = "refused"  # cannot start because its directory is missing or damaged; see `text`
 
 
 @attrs.frozen
 class NodePower:
-    """The power of one node. `pid` is 0 while it has no process; `since` in seconds since the epoch."""
+    """The process state of one node. `pid` is 0 if it has no process. `since` is in seconds since the epoch."""
 
     node_id: str
     name: str
@@ -73,7 +73,7 @@ class Bypass:
 
 @attrs.frozen
 class FaultReport:
-    """One fault that is in force, as shown and undone. `id` rises. `kind`: kill, pause, stop, partition, cut, link, pace."""
+    """An injected fault that is in force. IDs increase. `kind` is kill, pause, stop, partition, cut, link or pace."""
 
     id: int
     kind: str
@@ -81,24 +81,27 @@ class FaultReport:
     since: float
     until: float | None
     nodes: tuple[str, ...]
-    pace: float | None = None  # of slow motion
-    order: str = ""  # the same for all faults that one command caused
-    traffic: TrafficRule | None = None  # what a network fault does to tasks; `nodes` is empty if it names services
-    held: int = 0  # connections between tasks that this cut holds now
-    bypasses: tuple[Bypass, ...] = ()  # seen since it began; short connections can go unnoticed
-    gaps: tuple[str, ...] = ()  # other traffic that it does not affect, one sentence each
+    pace: float | None = None  # the slow-motion factor
+    order: str = ""  # an ID shared by all faults that one command caused
+    traffic: TrafficRule | None = None  # the effect on traffic between tasks; `nodes` is empty if it names services
+    held: int = 0  # the number of connections between tasks that this cut is blocking
+    bypasses: tuple[Bypass, ...] = ()  # seen since the fault began; short connections can go unnoticed
+    gaps: tuple[str, ...] = ()  # other traffic that the fault does not affect, one sentence each
     stops_timers: bool = False
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """What this fault misses, and the remedy."""
+        """The traffic that this fault does not affect, with remedies."""
         return (*(bypass.text for bypass in self.bypasses), *self.gaps)
 
 
 @attrs.frozen
 class PublishedPort:
-    """A port that a service publishes here. `tasks` may answer there; `trouble` is why nobody listens, "" while somebody
-    does, or is about to."""
+    """A port that a service publishes on this host.
+
+    `tasks` counts the tasks that can serve it. `trouble` is why the host cannot listen on it, or "" if it does or soon
+    will.
+    """
 
     port: int
     service: str
@@ -109,49 +112,50 @@ class PublishedPort:
 
 @attrs.frozen
 class HostReport:
-    """Answer to GetHost: what is powered here, and what was broken here on purpose."""
+    """The answer to GetHost: the host's node processes, injected faults and published ports."""
 
     name: str
     cluster_id: str
     pid: int
     nodes: tuple[NodePower, ...]
     faults: tuple[FaultReport, ...]
-    links: Mapping[str, tuple[LinkFault, ...]]  # by the id of the node that enforces them
+    links: Mapping[str, tuple[LinkFault, ...]]  # keyed by the ID of the node that enforces them
     published: tuple[PublishedPort, ...]
     directory: str
-    version: str = ""  # of the program that runs here; "": older than this field
-    started_at: float = 0.0  # the last start of the cluster, in seconds since the epoch; 0: older than this field
+    version: str = ""  # the host's version; "" from a host that predates this field
+    started_at: float = 0.0  # when the cluster last started, in seconds since the epoch; 0 from older hosts
 
 
 @attrs.frozen
 class PowerNode:
-    """kill | stop | start | restart | pause | resume one node, by name. `for_s`: heal by itself after this many seconds.
-    Idempotent: asking for what already is answers Done."""
+    """Apply a PowerAction to the named node, and undo it after `for_s` seconds if given. Idempotent."""
 
     node: str
     action: str
     for_s: float | None = None
-    order: str = ""  # the same for all nodes of one command
+    order: str = ""  # an ID shared by all calls of one command
 
 
 @attrs.frozen
 class MakeNode:
-    """Make this node on this machine and start it; its record exists already. Without an address it gets a free port.
-    Answered by Done with the address as its text."""
+    """Create and start a node whose record already exists. Without an address it gets a free port.
+
+    Answered by Done, with the address as its text.
+    """
 
     entry: NodeEntry
 
 
 @attrs.frozen
 class ForgetNode:
-    """End this node's process and delete its directory: its record is gone and it can never come back."""
+    """End a removed node's process and delete its directory."""
 
     node: str
 
 
 @attrs.frozen
 class MoveNode:
-    """Let this node, which must not run, listen at this address from its next start on ("": on a free port)."""
+    """Change the address of a stopped node, effective at its next start. "" selects a free port."""
 
     node: str
     address: str
@@ -159,7 +163,7 @@ class MoveNode:
 
 @attrs.frozen
 class CutLinks:
-    """`partition`: groups of node names between which nothing passes. The host turns it into link faults."""
+    """Partition the cluster into these groups of node names. The host turns the partition into link faults."""
 
     groups: tuple[tuple[str, ...], ...]
     for_s: float | None = None
@@ -167,7 +171,7 @@ class CutLinks:
 
 @attrs.frozen
 class SetLink:
-    """One link, both directions unless `one_way`. `cut`, or a delay, jitter and loss."""
+    """Cut a link, or add delay, jitter and loss to it. Affects both directions unless `one_way`."""
 
     source: str
     target: str
@@ -181,7 +185,7 @@ class SetLink:
 
 @attrs.frozen
 class SetTraffic:
-    """`partition`, `cut` or `link` between services and slots. Nodes are not told of it."""
+    """Apply `partition`, `cut` or `link` to services and slots. The host enforces it without involving the nodes."""
 
     WORD: ClassVar[str] = "faults between services"
 
@@ -191,8 +195,10 @@ class SetTraffic:
 
 @attrs.frozen
 class SetPace:
-    """Slow motion by this factor (None: as it is), and then so many `steps` slower. With a `holder` it lasts while HoldPace
-    keeps coming. `stop` then makes the timers stand still."""
+    """Set the slow-motion factor (None keeps it), then go `steps` slower.
+
+    With a `holder`, slow motion lasts only while HoldPace calls keep arriving. `stop` also freezes the timers.
+    """
 
     factor: float | None = None
     steps: int = 0
@@ -203,14 +209,14 @@ class SetPace:
 
 @attrs.frozen
 class HoldPace:
-    """A sign of whoever holds slow motion. Refused once that has ended, or was set by somebody else."""
+    """Extend the holder's slow motion. Refused if slow motion has ended or another client has set it since."""
 
     holder: str
 
 
 @attrs.frozen
 class Heal:
-    """End every fault (of these nodes, services and slots, if any are named): links, pauses, kills."""
+    """End all link faults, pauses and kills, or only those of the named nodes, services and slots."""
 
     nodes: tuple[str, ...] = ()
     services: tuple[End, ...] = ()
@@ -218,25 +224,27 @@ class Heal:
 
 @attrs.frozen
 class Undo:
-    """End the last fault."""
+    """End the most recent fault."""
 
 
 @attrs.frozen
 class DrainTask:
-    """Forward no new connections to this task of the calling node, which is about to stop it. Answered by Done when its open
-    connections have closed."""
+    """Stop forwarding new connections to a task that the calling node is about to stop.
+
+    Answered by Done once the task's open connections have closed.
+    """
 
     task_id: str
 
 
 @attrs.frozen
 class ShutDown:
-    """`down`: stop everything, then the host itself."""
+    """Stop all nodes and then the host, for `down`."""
 
 
 @attrs.frozen
 class ReadJournal:
-    """Stream of JournalPiece: the journal of the node of this name, or ("") the host's own."""
+    """Request a stream of JournalPiece with the named node's journal, or the host's own if `node` is ""."""
 
     node: str = ""
     events_only: bool = False
@@ -244,10 +252,10 @@ class ReadJournal:
 
 @attrs.frozen
 class JournalPiece:
-    """Whole lines, as `objects.timed_lines` reads them."""
+    """Complete journal lines in the format of `objects.timed_lines`."""
 
     lines: bytes
 
 
 RECORDS_NOT_KEPT = RecordsChanged(-1, True, ())
-"""In the host's journal in the place of records, while there are too many."""
+"""The marker that the host's journal holds instead of records while there are too many to keep."""

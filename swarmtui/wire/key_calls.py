@@ -1,6 +1,7 @@
 """Request and response types for batched key reads and their confirmation (`swarmtui.raft.attestation`).
 
-They stand apart from `node_calls` for what they know of raft: who runs tasks shall not, and imports those.
+They are separate from `node_calls` because they import `raft`. The agent imports `node_calls` and must not import
+`raft`.
 """
 
 from __future__ import annotations
@@ -11,15 +12,18 @@ from swarmtui.objects.records import KeyValue
 from swarmtui.raft.attestation import Attestation as Attestation  # the answer to Attest
 from swarmtui.raft.attestation import may_serve
 
-KEYS_TOGETHER_MAX = 512  # that one GetKeys asks for
-ASKED_TOGETHER_MAX = 100  # managers, by one who reads from a quorum
-KEYS_BYTES_MAX = 4 * 1024 * 1024  # of values in one answer to it, but for a single one that is larger
+KEYS_TOGETHER_MAX = 512  # in one GetKeys
+ASKED_TOGETHER_MAX = 100  # managers in one quorum read
+KEYS_BYTES_MAX = 4 * 1024 * 1024  # bytes of values in one KeyRows; a single larger value is allowed
 
 
 @attrs.define
 class GetKeys:
-    """Many keys at once, linearizable: what `GetKey` says of each, with the cost of one call. At most KEYS_TOGETHER_MAX.
-    `asked`: unconfirmed and at once, for who asks these nodes (ids) to `Attest` as well (`KeyRows.may_be_served`)."""
+    """Read up to KEYS_TOGETHER_MAX keys linearizably in one call. Answered by KeyRows.
+
+    If `asked` lists node IDs, this is a quorum read: the manager answers immediately without confirming its state, and
+    the client confirms the rows by sending `Attest` to the other nodes (see `KeyRows.may_be_served`).
+    """
 
     keys: tuple[str, ...]
     timeout_s: float = 5.0
@@ -28,16 +32,18 @@ class GetKeys:
 
 @attrs.frozen
 class Attest:
-    """A manager's word for a read of all the nodes `asked` (ids), itself among them. Answered by Attestation, from memory."""
+    """Request a manager's Attestation for a quorum read from the nodes with the IDs `asked`. Answered from memory."""
 
     asked: tuple[str, ...]
 
 
 @attrs.define
 class KeyRows:
-    """A row for each key that was asked for, None where there is none, as of `index`; of the first keys only, if all have more
-    than KEYS_BYTES_MAX. `refused` is a sentence if they could not be read. `attestation`: they are unconfirmed, and it was
-    given in the same step."""
+    """The answer to GetKeys: one row per key as of `index`, with None for a missing key.
+
+    If the values exceed KEYS_BYTES_MAX, only the first keys have rows. `refused` explains a failed read. `attestation`
+    is set for a quorum read, and was taken atomically with the rows.
+    """
 
     index: int
     term: int
@@ -46,5 +52,5 @@ class KeyRows:
     attestation: Attestation | None = None
 
     def may_be_served(self, words: list[Attestation]) -> bool:
-        """Whether these, with its own, confirm the rows: see `raft.attestation`."""
+        """Whether the other managers' attestations and this answer's own confirm the rows (see `raft.attestation`)."""
         return self.attestation is not None and may_serve(self.index, [self.attestation, *words])

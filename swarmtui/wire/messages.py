@@ -9,15 +9,14 @@ from swarmtui.wire.calls import PROTOCOL_VERSION, Answer, Call
 
 @attrs.define
 class Hello:
-    """First message of both sides. A listener says it only to those whom it admits."""
+    """The first message of each side. A listener sends it only after admitting the peer."""
 
     protocol: int = PROTOCOL_VERSION
 
 
 @attrs.define
 class Goodbye:
-    """Last message of a side that ends the connection; the other side reports the reason. `rule` is a short fixed name, where
-    the other end decides by it (`rules`)."""
+    """The last message of the side that closes. `reason` is for display, and `rule` for code (see `rules`)."""
 
     reason: str
     rule: str = ""
@@ -25,7 +24,7 @@ class Goodbye:
 
 @attrs.define
 class Request:
-    """A call. `id` is the caller's, unique in its connection while the call is unanswered."""
+    """A call. The caller chooses `id`, which is unique among the connection's unanswered calls."""
 
     id: int
     call: Call
@@ -33,7 +32,7 @@ class Request:
 
 @attrs.define
 class Reply:
-    """An answer. `more`: an item of a stream, others follow."""
+    """An answer to the call `id`. `more` is set on an item of a stream, and on all but the last part of an answer."""
 
     id: int
     answer: Answer
@@ -42,14 +41,14 @@ class Reply:
 
 @attrs.define
 class Ended:
-    """The stream of this id is complete."""
+    """The stream of the call `id` is complete."""
 
     id: int
 
 
 @attrs.define
 class Failed:
-    """The call was not carried out, or its stream broke off. `rule` is a short fixed name, `reason` a sentence."""
+    """The call was refused or failed, or its stream broke off. `reason` is for display, and `rule` for code."""
 
     id: int
     rule: str
@@ -58,14 +57,14 @@ class Failed:
 
 @attrs.define
 class Cancel:
-    """The caller no longer wants answers to this id."""
+    """The caller no longer wants answers to the call `id`."""
 
     id: int
 
 
 @attrs.define
 class More:
-    """The caller has room for `count` further items of the stream of this id."""
+    """Flow control: the caller has room for `count` more items of the stream `id`."""
 
     id: int
     count: int

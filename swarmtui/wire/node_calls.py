@@ -1,7 +1,6 @@
 """Request and response types for calls to a node.
 
-A call is one attrs object with an answer type of its own. Calls marked `Stream` are answered by many items until either
-side ends them. Nothing here is sent or answered: the classes are data.
+Most calls have a single answer. A streaming call is answered by a series of items until either side ends it.
 """
 
 from __future__ import annotations
@@ -17,13 +16,12 @@ from swarmtui.objects.slow_motion import Stretch
 from swarmtui.objects.transactions import Bundle
 
 PROPOSAL_TIMEOUT_MAX_S = 60.0
-LOG_RANGE_MAX = 500  # entries a LogRange answer holds
-DELAY_MS_MAX = 60_000.0  # of a link fault, and of its jitter
+LOG_RANGE_MAX = 500  # entries in one answer to LogRange
+DELAY_MS_MAX = 60_000.0  # for a link fault's delay and jitter
 
 
 class Fate(enum.StrEnum):
-    """How a request ended. UNKNOWN: it may or may not happen later; nobody sends it again but its client, as the same
-    request of a session."""
+    """How a write ended. An UNKNOWN write may still be applied; only its client may retry it, in the same session."""
 
     DONE = "done"
     REFUSED = "refused"
@@ -32,27 +30,30 @@ class Fate(enum.StrEnum):
 
 @attrs.frozen
 class GetStatus:
-    """What this node says of itself. Answered by NodeReport, always, from memory."""
+    """Request a node's own view of its state. Always answered, from memory, by NodeReport."""
 
 
 @attrs.frozen
 class PeerReport:
-    """One other member of the consensus, as this node sees it; most of it is known to a leader only."""
+    """Another Raft member as seen by this node. Only a leader knows most of the fields."""
 
     node_id: str
     name: str
-    state: str  # probe | replicate | snapshot; "" unless this node leads
+    state: str  # probe | replicate | snapshot; "" unless this node is the leader
     match: int
     heard_s: float | None
     connected: bool
-    lag: int = 0  # entries that it does not have durably, as the leader knows
+    lag: int = 0  # entries that are not yet durable on the peer
     catch_up: str = ""  # a learner's progress: `round 2 to 9, last 730 ms`, `ready`, `retrying in 3.2 s`
 
 
 @attrs.frozen
 class NodeReport:
-    """One node's own view. `raft_role` is "" on a worker. `heard`: the voters (ids) it can vouch for, itself included;
-    `holds_quorum`: it leads, and a majority has answered within two heartbeats, half a second at least."""
+    """One node's own view of its state.
+
+    `raft_role` is "" on a worker. `heard` has the IDs of the voters that the node knows to be alive, including itself.
+    `holds_quorum` is true on a leader that a majority has answered within two heartbeats (at least half a second).
+    """
 
     node_id: str
     name: str
@@ -78,18 +79,22 @@ class NodeReport:
     started_at: float
     election_timeout_s: float
     disk: str = ""  # why the disk refuses writes, if it does
-    store_index: int = 0  # of a worker too: the index of what it was assigned
-    learners: tuple[tuple[str, str], ...] = ()  # (id, name): they receive the log and do not vote
-    pace: float = 1.0  # of slow motion, which stretches the time limits in calls as well
-    is_behind: bool = False  # its agent has no session, or task states that the leader has not acknowledged
+    store_index: int = 0  # on a worker, the index of its latest assignments
+    learners: tuple[tuple[str, str], ...] = ()  # (id, name) of members that receive the log but do not vote
+    pace: float = 1.0  # the slow-motion factor, which also stretches the timeouts in calls
+    is_behind: bool = False  # the agent has no session, or has task states that the leader has not acknowledged
 
 
 @attrs.define
 class Propose:
-    """Let these transactions be judged, each alone. A follower forwards once to the leader. `lost` is the id of a leader
-    whose connection has just ended under the caller: nothing is forwarded there by one who has not noticed yet (it waits a
-    moment for the next leader), for what is sent to a dying process is neither done nor refused. The log and a forward use
-    the very bytes of the bundle, and nobody looks into them on the way."""
+    """Submit transactions, each of which succeeds or fails independently. Answered by Proposed.
+
+    A follower forwards the call to the leader, at most once. The bundle's bytes are forwarded and logged without being
+    decoded.
+
+    `lost` is the ID of a leader whose connection to the caller has just broken. A follower that still follows that
+    leader waits briefly for a new one, because a write forwarded to a dying process would have an unknown outcome.
+    """
 
     bundle: Bundle
     timeout_s: float = 10.0
@@ -98,7 +103,7 @@ class Propose:
 
     @classmethod
     def of(cls, *transactions: Transaction, timeout_s: float = 10.0) -> Propose:
-        """Raises MalformedObject for one that bytes cannot hold."""
+        """Encode transactions as a Propose call. Raises MalformedObject if one cannot be encoded."""
         return cls(Bundle.of([encode(transaction) for transaction in transactions]), timeout_s)
 
     @property
@@ -108,9 +113,12 @@ class Propose:
 
 @attrs.define
 class Outcome:
-    """`result` with DONE and where the store refused; else `reason` is a sentence, `rule` its short name
-    (`rules`, a verdict of the store, or what nobody decides by: overload, disk, invalid …). `reachable` and `needed`
-    are the quorum's arithmetic where it matters."""
+    """The outcome of one transaction.
+
+    `result` is set if the store applied or rejected the transaction. For a failure, `reason` is a sentence and `rule` a
+    short name: one of `rules`, a store verdict, or a purely informative one such as overload, disk or invalid.
+    `reachable`, `needed` and `voters` are set if the quorum was the problem.
+    """
 
     fate: Fate
     result: Result | None = None
@@ -123,22 +131,22 @@ class Outcome:
 
 @attrs.define
 class Proposed:
-    """Answer to Propose: what became of each transaction, in their order."""
+    """The answer to Propose: the outcome of each transaction, in order."""
 
     outcomes: tuple[Outcome, ...]
 
 
 class Consistency(enum.StrEnum):
-    """How sure a read must be that nothing newer was acknowledged before it was asked for."""
+    """How up to date a read must be."""
 
-    LINEARIZABLE = "linearizable"  # ReadIndex, or refused
-    VIEW = "view"  # ReadIndex for one election timeout, else local and marked stale
-    STALE = "stale"  # local at once
+    LINEARIZABLE = "linearizable"  # confirmed by ReadIndex, or refused
+    VIEW = "view"  # tries ReadIndex for one election timeout, then returns local state marked stale
+    STALE = "stale"  # returns local state immediately
 
 
 @attrs.frozen
 class ListRecords:
-    """The objects of some tables (of `service_id` / `node_id` only, where given; `prefix` is of the id, for kv)."""
+    """List the records of some tables, optionally filtered by service, node or ID prefix. Answered by Records."""
 
     tables: tuple[str, ...]
     consistency: Consistency = Consistency.VIEW
@@ -150,7 +158,7 @@ class ListRecords:
 
 @attrs.frozen
 class Records:
-    """`refused` is a sentence if the consistency could not be had; `node` is the id of the manager that answers."""
+    """Records as of `index`, from the manager with the ID `node`. `refused` says why the consistency was not met."""
 
     index: int
     term: int
@@ -162,7 +170,7 @@ class Records:
 
 @attrs.frozen
 class GetKey:
-    """One key. Answered by Records, with one record or none."""
+    """Read one key. Answered by Records, with one record or none."""
 
     key: str
     consistency: Consistency = Consistency.LINEARIZABLE
@@ -171,7 +179,7 @@ class GetKey:
 
 @attrs.frozen
 class LogRange:
-    """Entries first..last of this node's own log, at most LOG_RANGE_MAX; what is compacted is missing."""
+    """Read up to LOG_RANGE_MAX entries of this node's log, from `first` to `last`. Compacted entries are omitted."""
 
     first: int
     last: int
@@ -179,7 +187,7 @@ class LogRange:
 
 @attrs.frozen
 class LogLine:
-    """`index`, `term`, `kind`, `text` (the decoded entry in one line), `bytes`, `committed` (on this node)."""
+    """One log entry, for display. `text` is a one-line summary, and `committed` is this node's view."""
 
     index: int
     term: int
@@ -187,26 +195,29 @@ class LogLine:
     text: str
     bytes: int
     committed: bool
-    holders: tuple[str, ...] = ()  # who had it when this node committed it as the leader, by name
-    counted_index: int = 0  # the entry whose copies it counted for that: this one or a later one; 0 if unknown
+    holders: tuple[str, ...] = ()  # names of the members that had the entry when this node committed it as leader
+    counted_index: int = 0  # the entry whose replicas were counted for that commit: this or a later one; 0 if unknown
     counted_term: int = 0
 
 
 @attrs.frozen
 class LogLines:
-    """Answer to LogRange. `last` and `commit` are the ends of the whole log here, whatever was asked for."""
+    """The answer to LogRange. `first`, `last` and `commit` describe the node's whole log, not the requested range."""
 
     lines: tuple[LogLine, ...]
-    first: int  # the first index that this node still holds
+    first: int
     last: int
     commit: int
 
 
 @attrs.frozen
 class Observe:
-    """Stream of Mark and Event: marks coalesced, at most 20 a second; events one by one from `after_seq` on (0: from
-    now; -1: all that the ring still holds). On overflow an event of kind `gap` names what was lost. Unless it shall `follow`
-    the stream ends with the last event that is held."""
+    """Request a stream of Mark and Event.
+
+    Marks are coalesced to at most 20 a second. Events start after `after_seq` (0: from now; -1: all that are still
+    buffered). After an overflow, an event of kind `gap` reports the loss. Without `follow`, the stream ends after the
+    buffered events.
+    """
 
     after_seq: int = 0
     marks: bool = True
@@ -215,7 +226,9 @@ class Observe:
 
 @attrs.frozen
 class Mark:
-    """Where a node stands, pushed on change. `truncated_from`: entries from here on were overwritten since the last mark."""
+    """A node's Raft state, sent when it changes. `truncated_from` is the first entry overwritten since the last
+    mark.
+    """
 
     node_id: str
     time: float
@@ -236,10 +249,13 @@ class Mark:
 
 @attrs.frozen
 class WatchRecords:
-    """Stream of RecordsChanged: first everything in these tables (`reset`), then changes as they are applied here; of
-    ids that begin with `prefix` only. Answered with local state; a slow reader gets a new `reset` instead of a queue.
-    `after`: not everything first, but what changed behind this index, if that is still remembered. `each`: every change by
-    itself, in order, and not only the latest of each object; and now and then how far that is, if nothing is to be told."""
+    """Request a stream of RecordsChanged for the records in `tables` whose ID starts with `prefix`.
+
+    The stream starts with all records (`reset`) and continues with changes as this node applies them. A slow reader
+    gets a new `reset` instead of a backlog. With `after`, it starts with the changes after that index if the node still
+    has them. With `each`, every change is sent in order instead of only each record's latest, and an idle stream
+    periodically reports its index.
+    """
 
     tables: tuple[str, ...]
     prefix: str = ""
@@ -249,20 +265,23 @@ class WatchRecords:
 
 @attrs.frozen
 class RecordsChanged:
-    """One step of WatchRecords: as of `index`. `reset`: everything there is, to take the place of what was told before. Where
-    each change is told, `removed` came after `records`, at the indexes `removed_at`."""
+    """One item of a WatchRecords stream, as of `index`.
+
+    With `reset`, `records` replaces everything received before. In a stream with `each`, the removals happened after
+    the changes in `records`, at the indexes `removed_at`.
+    """
 
     index: int
     reset: bool
     records: tuple[AnyRecord, ...]
     removed: tuple[tuple[str, str], ...] = ()  # (table, id)
-    more: bool = False  # the rest of it follows: what a reset does not name yet is not gone
+    more: bool = False  # more parts follow, so a record missing from this part of a reset may still exist
     removed_at: tuple[int, ...] = ()
 
 
 @attrs.frozen
 class Done:
-    """Answer to calls that either happen or not. `refused` is a sentence, empty when done."""
+    """The answer to a call that returns no data. `refused` is the reason for a failure, or "" on success."""
 
     text: str = ""
     refused: str = ""
@@ -270,7 +289,7 @@ class Done:
 
 @attrs.frozen
 class TransferLeadership:
-    """Hand leadership to the manager of this id; "" to the most advanced."""
+    """Transfer leadership to the manager with the ID `target`, or to the most up-to-date one if it is ""."""
 
     target: str = ""
 
@@ -282,8 +301,10 @@ class TakeSnapshot:
 
 @attrs.frozen
 class StreamState:
-    """Stream of StatePiece: everything in the store at one linearizable index, for a backup. It holds every secret.
-    `stale`: as it is here now, with no quorum asked."""
+    """Request the whole store at one linearizable index as a stream of StatePiece, for a backup. Includes all secrets.
+
+    With `stale`, the node sends its local state without consulting a quorum.
+    """
 
     timeout_s: float = 5.0
     stale: bool = False
@@ -291,7 +312,7 @@ class StreamState:
 
 @attrs.frozen
 class StatePiece:
-    """A part of a snapshot of the store at (index, term); `last` has no data and says that it was whole."""
+    """A piece of a store snapshot at (index, term). The `last` piece has no data and marks the snapshot as complete."""
 
     index: int
     term: int
@@ -301,33 +322,36 @@ class StatePiece:
 
 @attrs.frozen
 class LinkFault:
-    """What this node shall do to frames to and from `peer_id` (on all channels). `cut_out`, `cut_in`: silence in that
-    direction; a dial through a cut hangs. `until`: seconds since the epoch, enforced by the node itself; None: no limit."""
+    """A fault that a node applies to all frames to and from `peer_id`.
+
+    `cut_out` and `cut_in` drop all frames in that direction and make dials hang. The node ends the fault at `until`, in
+    seconds since the epoch, if given.
+    """
 
     peer_id: str
     cut_out: bool = False
     cut_in: bool = False
     delay_ms: float = 0.0
     jitter_ms: float = 0.0
-    loss: float = 0.0  # 0..1, of outgoing frames
+    loss: float = 0.0  # the share of outgoing frames to drop, from 0 to 1
     until: float | None = None
 
 
 @attrs.frozen
 class MayLeave:
-    """Would the cluster let this manager go now? Asked of the leader, changes nothing. `refused` holds the arithmetic."""
+    """Ask the leader whether this manager could be removed now. Changes nothing; `Done.refused` explains a no."""
 
     node_id: str
 
 
 @attrs.frozen
 class ReadRole:
-    """The host's word that this node's certificate, role or address on its disk are new: act on them."""
+    """Make the node reload its certificate, role and address, which the host has changed on disk."""
 
 
 @attrs.frozen
 class SetLinkFaults:
-    """All link faults of this node from now on, and its slow motion; replaces what was set before."""
+    """Replace all of the node's link faults and its slow-motion setting."""
 
     faults: tuple[LinkFault, ...]
     stretch: Stretch = Stretch()
@@ -335,9 +359,9 @@ class SetLinkFaults:
 
 @attrs.frozen
 class ExpireTimer:
-    """Let this manager's election timer run out now."""
+    """Make this manager's election timer expire now."""
 
 
 @attrs.frozen
 class StopNode:
-    """Leave in order: hand over leadership, stop the tasks, end with status 0."""
+    """Shut the node down cleanly: hand over leadership, stop its tasks and exit with status 0."""

@@ -1,13 +1,11 @@
 """Restricts the data that each role can read and write, in addition to `calls.ALLOWED`.
 
-A task's certificate reaches `kv` alone: its keys, and the leases that keys vanish with. It sees no service, no task, no
-node and no secret, and can change none. (Within `kv` all tasks are alike.)
+A task can access only `kv` and its leases, not services, tasks, nodes or secrets. All tasks have equal access to `kv`.
 
-An observer's certificate is for a screen that others see, or a program that draws one: it changes nothing, and reads all
-that there is except for passwords, as far as they lie where passwords belong: of environments it is shown the names, of
-secrets and configs that they exist. Commands with their arguments, what tasks write, and the values of `kv` it does read.
+An observer, such as a shared dashboard, can read but not write. It gets the names of environment variables without
+their values, and secrets and configs without their data. It does see command lines, task output and `kv` values.
 
-The data of a secret is in no answer to anybody, though it is encrypted.
+No answer to any role contains a secret's data, even though that data is encrypted.
 """
 
 from __future__ import annotations
@@ -31,7 +29,7 @@ _OF_TASKS = frozenset({KeyValue.TABLE, Lease.TABLE})
 
 
 def objection(role: PeerRole, call: Call) -> str:
-    """Why a holder of this role may not make this call, of a kind that it may make; "" if it may."""
+    """Return the reason why the role may not make a call with these arguments, or "" if it may."""
     if role is not PeerRole.TASK:
         return ""
     if isinstance(call, ListRecords | WatchRecords):
@@ -45,7 +43,7 @@ def objection(role: PeerRole, call: Call) -> str:
 
 
 def _objection_to_writes(bundle: Bundle) -> str:
-    """What was read is looked into, and nothing else of the call: these bytes are what would be applied."""
+    """Return the reason why a task may not submit this bundle, or "". Checks the exact bytes that would be applied."""
     if bundle.puts() is not None:
         return ""
     try:
@@ -55,7 +53,7 @@ def _objection_to_writes(bundle: Bundle) -> str:
 
 
 def _objection_to_write(encoded: bytes) -> str:
-    """Raises MalformedObject."""
+    """Return the reason why a task may not submit this transaction, or "". Raises MalformedObject."""
     transaction = decode(encoded, Transaction)
     for operation in transaction.operations:
         table = _written(operation)
@@ -80,7 +78,7 @@ def _written(operation: Operation) -> str:
 
 
 def shown(role: PeerRole, answer: A) -> A:
-    """The answer as a holder of this role gets it."""
+    """Return the answer without the data that this role may not see."""
     if isinstance(answer, Records | RecordsChanged):
         if role is PeerRole.OBSERVER:
             return attrs.evolve(answer, records=tuple(map(_without_passwords, answer.records)))
@@ -110,7 +108,7 @@ def _without_passwords(record: AnyRecord) -> AnyRecord:
 
 
 def _update_status(service: Service) -> UpdateStatus | None:
-    """An update names its spec by a digest, which must match the spec that is shown."""
+    """Return the update status with its digest recomputed, so that it matches the redacted spec."""
     if (update := current_update(service)) is None:
         return service.update_status
     return attrs.evolve(update, tasks=tasks_digest(_spec(service.spec)))

@@ -11,10 +11,10 @@ class PeerRole(enum.StrEnum):
     MANAGER = "manager"
     WORKER = "worker"
     ADMIN = "admin"
-    OBSERVER = "observer"  # looks at everything but passwords (`rights`), changes nothing
+    OBSERVER = "observer"  # read-only, and sees no passwords (see `rights`)
     HOST = "host"
-    TASK = "task"  # whatever runs as a task of a node
+    TASK = "task"  # any task that runs on a node
 
 
 class NotCertified(Exception):
-    """The other side's certificate does not say who it is, or not as this cluster says it."""
+    """A certificate is missing, unreadable, or does not hold a valid identity."""

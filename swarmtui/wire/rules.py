@@ -1,22 +1,22 @@
 """Machine-readable reasons (`rule`) for refusals and outcomes.
 
-The sentence beside a rule is for people and may be worded anew; these names are part of the protocol. A rule that nobody
-decides by has its name only where it is said, and a verdict of the store (`objects.operations.Verdict`) is its own rule.
+These names are part of the protocol, while the sentence that accompanies a rule may change. Only rules that code
+branches on are listed here. Each store verdict (`objects.operations.Verdict`) is also a rule.
 """
 
 from __future__ import annotations
 
-# raft gives these too, by the same names (`raft.reasons`): it imports nothing, so a test compares the two
-NO_QUORUM = "no-quorum"  # this manager hears too few others
+# `raft.reasons` uses the same names. It cannot import them from here, so a test checks that they match.
+NO_QUORUM = "no-quorum"  # this manager can reach too few others
 NO_LEADER = "no-leader"
 NOT_LEADER = "not-leader"
-WRONG_TERM = "wrong-term"  # it leads, and another term than was asked for
-TRANSFER = "transfer"  # it is handing leadership over
+WRONG_TERM = "wrong-term"  # the node is the leader, but not in the requested term
+TRANSFER = "transfer"  # the leader is transferring its leadership
 
-OVERWRITTEN = "overwritten"  # another entry took its place, the leader had lost its quorum: the next leader is asked
-LOST = "lost"  # of an unknown outcome: it left, and no answer came back
-NOT_A_MANAGER = "not-a-manager"  # a worker has no log to answer from
+OVERWRITTEN = "overwritten"  # a new leader replaced the entry; the write can be retried there
+LOST = "lost"  # the request was sent but no answer arrived, so the outcome is unknown
+NOT_A_MANAGER = "not-a-manager"  # a worker has no log or store to answer from
 
-INTERNAL = "internal"  # the call failed while it was carried out
-TOO_MANY = "too-many"  # connections: of a farewell
-TOO_LARGE = "too-large"  # it was carried out, and no frame holds the answer
+INTERNAL = "internal"  # the call raised an unexpected exception
+TOO_MANY = "too-many"  # in a Goodbye: too many connections
+TOO_LARGE = "too-large"  # the call was carried out, but its answer does not fit in a frame

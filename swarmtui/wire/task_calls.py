@@ -4,28 +4,28 @@ from __future__ import annotations
 
 import attrs
 
-OUTPUT_TAIL_MAX = 10_000_000  # lines, more than a task's files hold
+OUTPUT_TAIL_MAX = 10_000_000  # more lines than a task's output files can hold
 
 
 @attrs.frozen
 class TaskOutput:
-    """Stream of OutputLines of one task that runs or ran on this node."""
+    """Request a stream of OutputLines from a task that runs or ran on this node."""
 
     task_id: str
     follow: bool = False
     tail: int = 1000  # lines
-    since: float = 0.0  # seconds since the epoch; lines written before are left out
+    since: float = 0.0  # seconds since the epoch; earlier lines are omitted
 
 
 @attrs.frozen
 class OutputLine:
-    """One line that a task wrote. `time` in seconds since the epoch, as its launcher read it."""
+    """One line of a task's output. `time` is when the launcher read it, in seconds since the epoch."""
 
     time: float
     stream: str  # stdout | stderr
     text: str
-    partial: bool = False  # the line was too long or unfinished, and goes on in the next piece of this stream
-    raw: bytes = b""  # as it was written, where the text does not say it: no UTF-8, or blanks left out
+    partial: bool = False  # the line was too long or unfinished, and continues in this stream's next OutputLine
+    raw: bytes = b""  # the original bytes, if `text` differs from them (invalid UTF-8 or stripped whitespace)
 
     @property
     def written(self) -> bytes:
@@ -34,18 +34,21 @@ class OutputLine:
 
 @attrs.frozen
 class OutputLines:
-    """One step of TaskOutput."""
+    """One item of a TaskOutput stream."""
 
     task_id: str
     lines: tuple[OutputLine, ...]
-    missing: str = ""  # a sentence, if there is nothing (left) to show
-    caught_up: bool = False  # with this, all of the tail has been told; what follows was written later
+    missing: str = ""  # the reason, if no output is available
+    caught_up: bool = False  # this item completes the requested tail; later items are new output
 
 
 @attrs.frozen
 class SignalTask:
-    """Do this to a task that runs on this node: kill (SIGKILL of all its processes), stop (its stop signal, grace, kill),
-    pause, resume (SIGSTOP, SIGCONT of all its processes)."""
+    """Signal all processes of a task on this node.
+
+    `action` is kill (SIGKILL), stop (the stop signal, then SIGKILL after the grace period), pause (SIGSTOP) or resume
+    (SIGCONT).
+    """
 
     task_id: str
     action: str
@@ -53,7 +56,7 @@ class SignalTask:
 
 @attrs.frozen
 class EnterTask:
-    """What is around a process that runs as this task on this node; `attach`: with a way to its input and output."""
+    """Request the environment of a task on this node. With `attach`, also request a socket for its input and output."""
 
     task_id: str
     attach: bool = False
@@ -61,15 +64,18 @@ class EnterTask:
 
 @attrs.frozen
 class TaskSurroundings:
-    """Answer to EnterTask. The variables as NAME=value and the directory are the kernel's bytes. `socket`: where one who attaches
-    connects on this machine, once. Of a container there are only its engine's address and its id. `refused` is a sentence, empty when
-    done."""
+    """The answer to EnterTask.
+
+    `environment` (NAME=value) and `directory` are raw bytes. `socket` is a local socket that accepts one attaching
+    client. For a container, only `engine` (its address) and `container` (its ID) are set. `refused` is the reason for a
+    failure.
+    """
 
     environment: tuple[bytes, ...] = ()
     directory: bytes = b""
     socket: str = ""
-    is_terminal: bool = False  # what it reads from and writes to
-    reads: bool = False  # what is written by who attaches
+    is_terminal: bool = False  # the task's input and output are a terminal
+    reads: bool = False  # the task reads the attached client's input
     engine: str = ""
     container: str = ""
     refused: str = ""
