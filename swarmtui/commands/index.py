@@ -17,7 +17,7 @@ FILE = os.path.join(os.path.dirname(__file__), "index.json")
 
 
 class Word(NamedTuple):
-    """A parameter as it is written and explained: the fields of `command.Parameter`."""
+    """The fields of a `command.Parameter` that parsing and help need."""
 
     name: str
     help: str = ""
@@ -35,7 +35,7 @@ class Word(NamedTuple):
 
 
 class Entry(NamedTuple):
-    """A command as it is written and explained: the fields of `command.Command`."""
+    """The fields of a `command.Command` that parsing and help need."""
 
     name: tuple[str, ...]
     summary: str
@@ -61,19 +61,19 @@ COMMON = (
 
 
 def common_of(command: Entry | Command) -> list[Word]:
-    """The options that every command has, but for those whose flags it uses itself."""
+    """Return the options common to all commands, except those whose flags this command defines itself."""
     own = {name for parameter in command.parameters for name in parameter.flags}
     return [parameter for parameter in COMMON if not own & set(parameter.flags)]
 
 
 def text_of(commands: Mapping[tuple[str, ...], Command], groups: Mapping[str, str]) -> str:
-    """The index of these, a line each."""
+    """Render the contents of `index.json`, with one line per command."""
     lines = [json.dumps(_filled(Entry, command), ensure_ascii=False) for command in commands.values()]
     return f'{{"groups": {json.dumps(groups)}, "commands": [\n' + ",\n".join(lines) + "\n]}\n"
 
 
 def _filled(kind: type[Entry | Word], thing: Any) -> dict[str, Any]:
-    """The fields of this kind that say something."""
+    """Return the fields of a command or parameter that differ from their defaults."""
     values = {name: getattr(thing, name) for name in kind._fields if name != "has_reader"}
     if kind is Entry:
         values["parameters"] = [_filled(Word, parameter) for parameter in thing.parameters]
@@ -97,4 +97,4 @@ def _entry(name: list[str], parameters: list[dict[str, Any]] | None = None, **fi
 
 
 GROUPS, INDEX = _read()
-"""The nouns with a line each, and every command by its words, in the order in which help lists them."""
+"""The summary of each command group, and every command by name, in the order of `--help`."""

@@ -61,11 +61,11 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("aliases", "scale, unpause"),
     ("raft", "raft log, raft state, raft transfer, raft snapshot, raft snapshot save"),
 )
-"""The modules with the commands of each, in the order in which help lists them."""
+"""Each module of `verbs` with the commands that it defines, in the order of `--help`."""
 
 
 class _Registry(Mapping[tuple[str, ...], Command]):
-    """Every command by its words."""
+    """Maps command names to commands, importing each module on first use."""
 
     def __init__(self) -> None:
         self._homes = {tuple(words.split()): module for module, text in MODULES for words in text.split(", ")}
@@ -89,7 +89,6 @@ class _Registry(Mapping[tuple[str, ...], Command]):
 
 
 REGISTRY: Mapping[tuple[str, ...], Command] = _Registry()
-"""Every command by its words, in the order in which help lists them."""
 
 GROUPS: Mapping[str, str] = {
     "service": "Manage services",

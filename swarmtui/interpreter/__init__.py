@@ -1,9 +1,11 @@
 """Parses, completes and runs command lines and formats their output, for the shell and the console's `:` line.
 
-grammar, help_text            parse a command line; format `--help`
+grammar, global_options       parse a command line
+compose_alternatives          what to suggest for unsupported Compose commands and options
+help_text                     formats `--help`
 completion, completion_names  Tab completion
 execution                     runs a command against a connected cluster
-stopped_cluster               runs the commands that also work without one
+stopped_cluster               runs the commands that also work on a stopped cluster
 captured_run, answer          run a command for the console and capture its output
 formats, terminal, streams    render output and write it
 progress                      draws progress lines

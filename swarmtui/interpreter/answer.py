@@ -7,9 +7,10 @@ import attrs
 
 @attrs.frozen
 class Answer:
-    """How a command ended: its exit code as on the command line, what it printed, and its one line of error.
+    """A command's exit code, output lines and error message.
 
-    With a `question`, nothing was changed: the command must be confirmed first."""
+    If `question` is set, nothing was changed and the user must confirm the command first.
+    """
 
     exit_code: int
     lines: tuple[str, ...] = ()

@@ -34,11 +34,11 @@ if TYPE_CHECKING:
 
 ORDER_SECONDS = 60.0
 OUTPUT_WIDTH_MIN = 74  # columns
-PAGE_FRAME_WIDTH = 6  # columns around the page that shows it
+PAGE_FRAME_WIDTH = 6  # columns taken by the frame of the console's output page
 
 
 class WithoutProgress(Terminal):
-    """What a command shows, but for how far it is: that is seen on the screen behind it."""
+    """A terminal that drops progress items, since the console already shows the tasks starting."""
 
     def show(self, item: Item) -> None:
         if not isinstance(item, Progress):
@@ -46,11 +46,11 @@ class WithoutProgress(Terminal):
 
 
 def refusal_of_other_cluster(words: Sequence[str], directory: Path | None) -> Answer | None:
-    """Refuses words that the shell would not run on the console's cluster, which is in `directory`."""
+    """Return an error if the command line selects a cluster other than the console's, which is in `directory`."""
     try:
         parsed = parse(words)
     except UsageProblem:
-        return None  # running them says why
+        return None  # running the command reports the usage error
     if parsed.help is not None:
         return None
     if parsed.project or parsed.docker or not _selects_only(parsed, directory):
@@ -75,7 +75,7 @@ def _selects_only(parsed: Parsed, directory: Path | None) -> bool:
 async def run_order(
     cluster: Cluster, words: Sequence[str], *, stays: bool = True, request_log: RequestLog | None = None
 ) -> Answer:
-    """Run it in trio. Every failure is an answer with the exit code of the command line."""
+    """Run a command line on this cluster and capture its output. Failures are returned, never raised."""
     if refused := refusal_of_other_cluster(words, cluster.directory):
         return refused
 
@@ -90,7 +90,10 @@ async def run_order(
 
 
 async def run_docker_order(swarm: DockerSwarm, words: Sequence[str], agreed: str = "") -> Answer:
-    """Runs a command on a Docker swarm. A change only returns its question, unless that is the one the user `agreed` to."""
+    """Run a command line on a Docker swarm and capture its output.
+
+    A command that needs confirmation only returns its question, unless the user has already `agreed` to that question.
+    """
     from swarmtui.commands.docker_swarm.dispatch import run_on_docker
 
     unanswered: list[str] = []
@@ -116,7 +119,7 @@ async def _capture(
     time_limit: Callable[[], AbstractContextManager[trio.CancelScope]],
     docker: str = "",
 ) -> Answer:
-    """`docker` is the context that the console is connected to, if any."""
+    """Parse a command line, call `run` and collect the output. `docker` is the console's Docker context, if any."""
     try:
         parsed = parse(words)
     except UsageProblem as error:
@@ -125,7 +128,7 @@ async def _capture(
         return Answer(0, tuple(parsed.help.splitlines()))
     command = parsed.command
     is_elsewhere = parsed.project or parsed.docker not in ("", docker) or (docker and parsed.cluster)
-    is_refused = docker and command is not None and command.on_docker is None  # `run` says why
+    is_refused = docker and command is not None and command.on_docker is None  # `run` reports a more specific error
     if command is None or is_elsewhere or not (command.in_console or is_refused):
         return Answer(
             2, error=f"`{' '.join(words)}` is not available in the console: quit with q and run it in the shell"
@@ -153,10 +156,10 @@ async def _capture(
 
 
 def command_words() -> tuple[str, ...]:
-    """The words of every command that the console offers."""
+    """Return the names of the commands that the console offers."""
     return tuple(command.words for command in REGISTRY.values() if command.in_console)
 
 
 def docker_command_words() -> tuple[str, ...]:
-    """The words of every command that the console offers on a Docker swarm."""
+    """Return the names of the commands that the console offers on a Docker swarm."""
     return tuple(command.words for command in REGISTRY.values() if command.in_console and command.on_docker)

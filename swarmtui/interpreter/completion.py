@@ -1,6 +1,6 @@
 """Computes Tab completions for the shell scripts in `commands.verbs.completion`.
 
-Commands and options come from the index, names from the cluster that is meant (`completion_names`).
+Commands and options come from the index, and object names from the selected cluster (`completion_names`).
 """
 
 from __future__ import annotations
@@ -13,27 +13,32 @@ from swarmtui.commands.index import COMMON, GROUPS, INDEX, Entry, Word, common_o
 from swarmtui.interpreter.completion_names import Answer, names_of
 from swarmtui.interpreter.global_options import DOCKER_OPTIONS, GLOBAL_OPTIONS
 
-BREAKS = "=:"  # where bash divides a word: it puts an answer behind the last of them
-FILE = Answer("", "file")  # any may stand here
+BREAKS = "=:"  # bash splits words at these characters and replaces only the last part
+FILE = Answer("", "file")  # tells the shell to complete file names
 Names = Callable[[str, str, str], Iterable[Answer]]
-"""What there is of a kind in a cluster, and begins so: (cluster, "" for the one that is meant here; kind; beginning)."""
+"""Looks up names by (cluster, kind, prefix). The cluster "" is that of the working directory."""
 
 
 def answer(words: Sequence[str]) -> int:
-    """`swarmtui __complete SHELL WORD…`, of which the last is being written; bash gives the whole line as one. Prints a line for
-    each answer: the word, and behind a tab what it is."""
+    """Run `swarmtui __complete SHELL WORD…`: print each completion of the last word, a tab, and its description.
+
+    Bash passes the whole command line as one word.
+    """
     shell, *words = words
     behind = 0
     if shell == "bash":
         words = split_line(words[0])
         behind = max((words[-1].rfind(mark) + 1 for mark in BREAKS), default=0) if words else 0
-    for found in filter(lambda found: found.word.isprintable(), answers(words, names_of)):  # a key may hold anything
+    for found in filter(lambda found: found.word.isprintable(), answers(words, names_of)):  # keys may contain newlines
         sys.stdout.write(f"{found.word[behind:]}\t{found.text}\n")
     return 0
 
 
 def split_line(line: str) -> list[str]:
-    """The words behind the program's name; the last is "" where a new one begins, and may lack its closing quote."""
+    """Split a partial command line, without the program name.
+
+    The last word may lack its closing quote, and is "" after a trailing space.
+    """
     for end in ("", "'", '"'):
         try:
             words = shlex.split(f"{line}{end}")[1:]
@@ -44,7 +49,7 @@ def split_line(line: str) -> list[str]:
 
 
 def answers(words: Sequence[str], names: Names) -> list[Answer]:
-    """What the last of these words may become."""
+    """Return the completions of the last word."""
     if not words:
         return []
     *before, begun = words
@@ -53,7 +58,7 @@ def answers(words: Sequence[str], names: Names) -> list[Answer]:
 
 def _every(before: list[str], begun: str, names: Names) -> Iterator[Answer]:
     cluster = ""
-    while before and before[0].startswith("-"):  # what stands before the command
+    while before and before[0].startswith("-"):  # the global options
         flag, equals, value = before.pop(0).partition("=")
         option = _option_of(flag, GLOBAL_OPTIONS)
         if option is not None and not option.is_flag:
@@ -77,7 +82,7 @@ def _every(before: list[str], begun: str, names: Names) -> Iterator[Answer]:
 
 
 def _no_names(cluster: str, kind: str, begun: str) -> Iterable[Answer]:
-    """A Docker swarm is not asked for names, because a press of Tab must not log in to another machine."""
+    """Offer no names for a Docker swarm, because pressing Tab must not log in to another machine."""
     return ()
 
 
@@ -94,10 +99,10 @@ def _commands_after(prefix: tuple[str, ...]) -> Iterator[Answer]:
 def _of_command(entry: Entry, before: Sequence[str], begun: str, names: Names, cluster: str) -> Iterator[Answer]:
     options = [*(word for word in entry.parameters if word.flags), *common_of(entry)]
     values: list[str] = []
-    waiting: Word | None = None  # for its value
+    waiting: Word | None = None  # an option whose value comes next
     for word in before:
         if waiting is not None:
-            if word == "=":  # as bash divides --option=value
+            if word == "=":  # bash splits --option=value into three words
                 continue
             cluster = word if waiting.name == "cluster" else cluster
             waiting = None
@@ -129,14 +134,14 @@ def _option_of(word: str, options: Iterable[Word]) -> Word | None:
 
 
 def _flags(options: Iterable[Word], written: Sequence[str]) -> Iterator[Answer]:
-    """The long form of each; one that was written already only if it may be repeated."""
+    """Yield the long form of each option, except for non-repeatable options that are already on the line."""
     for option in options:
         if option.repeated or not set(option.flags) & set(written):
             yield Answer(option.flags[-1], option.help)
 
 
 def _position(entry: Entry, position: int) -> Word | None:
-    """The parameter that the next word without a dash is."""
+    """Return the positional parameter at this position, if there is one."""
     places = [word for word in entry.parameters if not word.flags and not word.rest]
     if position < len(places):
         return places[position]
@@ -144,7 +149,7 @@ def _position(entry: Entry, position: int) -> Word | None:
 
 
 def _values(parameter: Word, begun: str, names: Names, cluster: str) -> Iterator[Answer]:
-    """Its metavar names in small letters the words that it takes, as in `manager|worker`."""
+    """Yield a parameter's possible values. Lower-case words in its metavar, as in `manager|worker`, are literals."""
     yield from (Answer(word) for word in parameter.metavar.split("|") if word == word.lower())
     if parameter.completes == "file":
         yield FILE

@@ -1,4 +1,4 @@
-"""Fetches names from a running cluster for completion. What takes long to import is imported only where one seems to run."""
+"""Fetches names from a running cluster for completion. Slow imports are delayed until a cluster seems to be running."""
 
 from __future__ import annotations
 
@@ -9,20 +9,20 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
 
-ANSWER_LIMIT_S = 2.0  # for the cluster: a person waits for the word
+ANSWER_LIMIT_S = 2.0  # short, because the user is waiting at the prompt
 ROLES = ("leader", "follower", "worker")
-HOST_FILE = os.path.join(".swarmtui", "host.json")  # there while a cluster runs
+HOST_FILE = os.path.join(".swarmtui", "host.json")  # exists while a cluster is running
 
 
 class Answer(NamedTuple):
-    """A word that fits, and what it is."""
+    """A completion and its description."""
 
     word: str
     text: str = ""
 
 
 def names_of(cluster: str, kind: str, begun: str) -> Iterator[Answer]:
-    """None where nothing runs or answers: whoever gives the order is told why."""
+    """Yield the names of objects of this kind. Yield nothing if the cluster is not running or does not respond."""
     if kind == "cluster":
         from swarmtui.client.discovery import list_clusters
 
@@ -46,7 +46,7 @@ def _docker_contexts() -> list[str]:
 
 
 def seems_to_run() -> bool:
-    """The cluster of this directory or above, or the packaged default one."""
+    """Whether the cluster of this directory or a parent, or the built-in default cluster, seems to be running."""
     place = _here()
     while not os.path.exists(os.path.join(place, HOST_FILE)):
         if place == os.path.dirname(place):
@@ -56,7 +56,7 @@ def seems_to_run() -> bool:
 
 
 def _here() -> str:
-    """The directory we are in; the topmost one if it was deleted."""
+    """Return the working directory, or the root if it was deleted."""
     try:
         return os.getcwd()
     except FileNotFoundError:
@@ -64,7 +64,7 @@ def _here() -> str:
 
 
 def _default_seems_to_run() -> bool:
-    """It lies where `platformdirs` says, which takes long to import: on Linux or on macOS."""
+    """Check the Linux and macOS state directories directly, because `platformdirs` is slow to import."""
     states = (os.environ.get("XDG_STATE_HOME") or "~/.local/state", "~/Library/Application Support")
     return any(os.path.exists(os.path.expanduser(f"{state}/swarmtui/demo/{HOST_FILE}")) for state in states)
 
@@ -98,7 +98,7 @@ async def _ask(cluster: str, kind: str, begun: str) -> list[Answer]:
 
 
 async def names_in(cluster: Cluster, kind: str, begun: str) -> list[Answer]:
-    """Nodes, services, tasks, stacks, keys, secrets, configs, or all that can be a target."""
+    """Fetch the names of the nodes, services, tasks, stacks, keys, secrets or configs, or of all possible targets."""
     from swarmtui.objects.records import Node, Service, Task
     from swarmtui.wire.node_calls import Consistency
 

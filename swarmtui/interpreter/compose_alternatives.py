@@ -18,7 +18,7 @@ ARGUMENTS: Mapping[str, str] = {
     "down": "to stop one service: swarmtui stop SERVICE; to remove it: swarmtui rm --stop SERVICE",
     "kill": "to kill all services: swarmtui stop --timeout 0",
 }
-"""For commands that refuse Compose's service names, or need one where Compose does not."""
+"""Advice for commands that take no service names where Compose does, or require one where Compose does not."""
 
 _ORPHANS = "use: swarmtui up -d --remove-orphans"
 _REPLICA = "name the replica, as in web.2"
@@ -75,7 +75,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "--quiet": "redirect the build output with 2> FILE",
     },
 }
-"""By command; "" is for the options before the command."""
+"""Advice by command and flags. The command "" holds the global options."""
 
 
 def alternative(command: str, flag: str) -> str | None:

@@ -21,13 +21,12 @@ def working_directory() -> Path:
 
 
 def reads_project(command: Command) -> bool:
-    """Whether it has the project options as its own, besides those that may stand before any command."""
+    """Whether the command also accepts the project options after its name."""
     return FILE_OPTIONS[0] in command.parameters
 
 
 def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]:
-    """Applies the options that select a project or a cluster, wherever they stand: returns the place for `select`,
-    and the command's arguments."""
+    """Merge the project and cluster options from before and after the command name into the place and the arguments."""
     values, arguments = dict(parsed.project), parsed.arguments
     if parsed.command is not None and reads_project(parsed.command):
         for option in FILE_OPTIONS:
@@ -44,7 +43,9 @@ def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]
 
 
 async def run_connected(command: Command, context: Context, arguments: Arguments) -> None:
-    """Asks for confirmation if the context can, runs the command, and adds recovery advice to a no-quorum error."""
+    """Run a command, confirming it first if it is risky and the user can be prompted. Add advice to no-quorum
+    errors.
+    """
     try:
         if command.effect is None:
             await command.run(context, arguments)
@@ -53,12 +54,12 @@ async def run_connected(command: Command, context: Context, arguments: Arguments
 
             await obey(context, command, arguments)
     except Exception as error:
-        from swarmtui.commands.query.quorum_advice import with_way_back  # nor this
+        from swarmtui.commands.query.quorum_advice import with_way_back  # imported only on failure
 
         raise await with_way_back(context, error) from None
 
 
 def internal_error_text(error: BaseException) -> str:
-    """Describes an unexpected exception in one line."""
+    """Describe an unexpected exception in one line."""
     message = str(error).strip().partition("\n")[0][:ERROR_LENGTH_MAX] or "no message"
     return f"internal error: {type(error).__name__}: {message}"

@@ -1,3 +1,3 @@
-"""The exit codes of the command line; the client's and the commands' own errors carry theirs (3: unknown, 4: try later)."""
+"""The CLI's own exit codes. Errors carry further ones: 3 for an unknown outcome, and 4 for "try again later"."""
 
 DONE, FAILED, USAGE, INTERRUPTED = 0, 1, 2, 130

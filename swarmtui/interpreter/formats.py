@@ -1,7 +1,7 @@
-"""Renders command output for `--format table|json|plain|TEMPLATE`.
+r"""Renders command output for `--format table|json|plain|TEMPLATE`.
 
-A template knows `{{.Field}}` (nested with dots), `{{json .Field}}`, `\\t` and `\\n`, and text; `table TEMPLATE` adds headings,
-as docker's does. Anything more is refused before the command runs.
+A template may contain `{{.Field}}` (nested with dots), `{{json .Field}}`, `\\t`, `\\n` and text. As in Docker, `table
+TEMPLATE` adds headings. Any other syntax is rejected before the command runs.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from swarmtui.util.screen_text import one_line
 if TYPE_CHECKING:
     from swarmtui.commands.framework.output import Column, Listing, Row
 
-CELL_WIDTH_MIN = 10  # columns: docker's tabwriter.NewWriter(out, 10, 1, 3, ' ', 0)
+CELL_WIDTH_MIN = 10  # as in Docker's tabwriter.NewWriter(out, 10, 1, 3, ' ', 0)
 CELL_PADDING = 3
 SHRUNK_WIDTH_MIN = 8
 
@@ -28,7 +28,7 @@ _FIELD = re.compile(r"\s*(json\s+)?((?:\.[A-Za-z][A-Za-z0-9_]*)+|(?<=\s)\.)\s*")
 
 
 class InvalidFormat(ValueError):
-    """The format is none that is known here."""
+    """The value of `--format` is invalid."""
 
 
 class Style(enum.StrEnum):
@@ -39,23 +39,23 @@ class Style(enum.StrEnum):
 
 
 class Field(NamedTuple):
-    """What stands between braces; the empty path is the whole value."""
+    """A `{{…}}` tag in a template. An empty path refers to the whole value."""
 
     path: tuple[str, ...]
     as_json: bool = False
 
 
 class Format(NamedTuple):
-    """How to write. `parts` are a template's: texts and fields. `headings`: a template under `table`."""
+    """A parsed `--format`. `parts` are a template's texts and fields; `headings` is set for `table TEMPLATE`."""
 
     style: Style = Style.TABLE
     parts: tuple[str | Field, ...] = ()
     headings: bool = False
-    ascii_only: bool = False  # the stream cannot say more: JSON escapes the rest
+    ascii_only: bool = False  # the stream is not UTF-8, so JSON escapes non-ASCII characters
 
 
 def parse_format(text: str | None) -> Format:
-    """`--format`'s value. Raises InvalidFormat."""
+    """Parse the value of `--format`. Raises InvalidFormat."""
     if text is None or text == "":
         return Format()
     if text in (Style.TABLE, Style.JSON, Style.PLAIN):
@@ -96,17 +96,17 @@ def _unescaped(text: str) -> str:
 
 
 def escape_non_ascii(text: str) -> str:
-    """Uses the one escape that TOML and YAML both have for every character."""
+    r"""Escape non-ASCII characters as `\\UXXXXXXXX`, which both TOML and YAML understand."""
     return "".join(character if character.isascii() else f"\\U{ord(character):08x}" for character in text)
 
 
 def to_json(value: Any, ascii_only: bool = False) -> str:
-    """One line of JSON; text outside ASCII stays readable where it can."""
+    """Encode a value as one line of JSON."""
     return json.dumps(value, ensure_ascii=ascii_only, separators=(",", ":"), default=str)
 
 
 def fill(parts: Sequence[str | Field], value: Mapping[str, Any]) -> str:
-    """A template filled in. A field that does not exist is WrongUsage, with those that do."""
+    """Render a template. Raises WrongUsage, which lists the available fields, if a field does not exist."""
     return "".join(part if isinstance(part, str) else _field(part, value) for part in parts)
 
 
@@ -130,7 +130,7 @@ def _field(field: Field, value: Mapping[str, Any]) -> str:
 
 
 def listing_lines(listing: Listing, form: Format, *, quiet: bool, width: int | None) -> list[str]:
-    """A listing as lines. `width` is the screen's, where there is one to fit."""
+    """Render a listing as lines. A table is shrunk to fit `width`, if given."""
     if quiet:
         return [str(row.values[listing.quiet]) for row in listing.rows]
     if form.style is Style.JSON:
@@ -161,7 +161,7 @@ def _as_cells(row: Row) -> Mapping[str, Any]:
 
 
 def heading_of(path: Sequence[str]) -> str:
-    """`CurrentState` as a heading: `CURRENT STATE`."""
+    """Derive a heading from a field name: `CurrentState` becomes `CURRENT STATE`."""
     return re.sub(r"(?<=[a-z])(?=[A-Z])", " ", path[-1] if path else "").upper()
 
 
@@ -170,7 +170,7 @@ def _shrinkable(columns: Sequence[Column]) -> tuple[int, ...]:
 
 
 def table_lines(rows: Sequence[Sequence[str]], shrinkable: Sequence[int], width: int | None) -> list[str]:
-    """Docker's spacing: every column but the last as wide as its widest cell and three, at least ten."""
+    """Align rows as Docker does: each column but the last is padded by three spaces and is at least ten wide."""
     count = max((len(row) for row in rows), default=0)
     widths = [max((cell_width(row[column]) for row in rows if column < len(row)), default=0) for column in range(count)]
     if width is not None:
@@ -187,7 +187,7 @@ def table_lines(rows: Sequence[Sequence[str]], shrinkable: Sequence[int], width:
 
 
 def _shrink(widths: list[int], shrinkable: Sequence[int], width: int) -> None:
-    """Narrows the columns that may be cut until the line fits, or until they are as narrow as they may be."""
+    """Reduce the widths of the shrinkable columns until the line fits or they reach their minimum."""
     for column in shrinkable:
         total = sum(max(cell + CELL_PADDING, CELL_WIDTH_MIN) for cell in widths[:-1]) + widths[-1]
         if total > width:
@@ -206,7 +206,7 @@ def _cut(text: str, width: int) -> str:
 
 
 def cell_width(text: str) -> int:
-    """Columns on a screen: wide characters take two, combining ones none."""
+    """Return the text's width on a terminal, where wide characters take two columns and combining ones none."""
     if text.isascii():
         return len(text)
     return sum(

@@ -1,4 +1,4 @@
-"""Reads the options that stand before the command, as in `swarmtui -f compose.yaml -p shop up`."""
+"""Parses the options that precede the command, as in `swarmtui -f compose.yaml -p shop up`."""
 
 from __future__ import annotations
 
@@ -35,7 +35,10 @@ CHOICES = {"ansi": ("auto", "never"), "progress": ("auto", "plain")}
 
 
 def split_global_options(words: list[str]) -> tuple[dict[str, Any], list[str]]:
-    """Returns their values by name, and the words from the command or the first unknown option on. Raises ValueError."""
+    """Return the global options by name, and the arguments from the command or first unknown option onward.
+
+    Raises ValueError.
+    """
     values: dict[str, Any] = {}
     rest = list(words)
     while rest:

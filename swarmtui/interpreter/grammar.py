@@ -1,10 +1,8 @@
-"""Parses command lines, for both the shell and the console's `:` line.
+"""Parses command lines, for both the shell and the console's `:` line. Nothing here runs a command, prints or exits.
 
-`parse(["service", "scale", "web=5"])` gives a `Parsed`; `UsageProblem` says in one sentence what is wrong with the words and
-which help to read. Neither runs, prints or exits. click reads the options of one command at a time, made from its
-`Parameter`s when it is asked for; the nouns and verbs themselves are looked up here, so that a typo gets its nearest word.
-
-All of it reads the index of commands. A command itself is imported when it is to run, or to read a value.
+`parse(["service", "scale", "web=5"])` returns a `Parsed` or raises `UsageProblem`. Command names are looked up here, so
+that a typo gets a suggestion; click then parses the options of that one command. Parsing uses the command index, and
+imports the command itself only if a parameter has its own `reader`.
 """
 
 from __future__ import annotations
@@ -35,7 +33,7 @@ COMPOSE_PROGRAMS = ("compose", "docker-compose")
 
 
 class UsageProblem(Exception):
-    """The words are no order: one sentence, and the help to read."""
+    """The command line is invalid. The message ends by naming the `--help` to read."""
 
     exit_code = 2
 
@@ -46,8 +44,9 @@ class UsageProblem(Exception):
 
 
 class Parsed(NamedTuple):
-    """What the words ask for. `help` holds the text to show instead of running `command`; without either, the order was
-    bare `swarmtui`."""
+    """A parsed command line. If `help` is set, it is printed and nothing runs. A bare `swarmtui` has no name or
+    help.
+    """
 
     name: tuple[str, ...] = ()
     values: Mapping[str, Any] = {}
@@ -77,7 +76,7 @@ def _command(name: tuple[str, ...]) -> Command:
 
 
 def split_line(line: str) -> list[str]:
-    """The words of the console's `:` line, without a `swarmtui` in front. Raises UsageProblem."""
+    """Split the console's `:` line into arguments, dropping a leading `swarmtui`. Raises UsageProblem."""
     try:
         words = shlex.split(line)
     except ValueError as error:
@@ -88,7 +87,7 @@ def split_line(line: str) -> list[str]:
 
 
 def parse(words: Sequence[str]) -> Parsed:
-    """The order that these words are. Raises UsageProblem."""
+    """Parse a command line. Raises UsageProblem."""
     try:
         options, words = split_global_options(list(words))
     except ValueError as error:
@@ -128,13 +127,13 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
 
 
 def _attached_by_default(command: Entry) -> Entry:
-    """On a Docker swarm every command waits for its result, including `stack deploy`."""
+    """Turn `--detach` off by default: on a Docker swarm every command waits for its result, even `stack deploy`."""
     parameters = (one._replace(default=False) if one.name == "detach" else one for one in command.parameters)
     return command._replace(parameters=tuple(parameters))
 
 
 def _find(words: list[str]) -> tuple[Entry | None, list[str]]:
-    """The command that the first words name, and the words after it; None for a group alone."""
+    """Split the arguments into the command that they name and the rest. The command is None for a bare group."""
     prefix: tuple[str, ...] = ()
     while True:
         command = INDEX.get(prefix)
@@ -158,7 +157,7 @@ def _find(words: list[str]) -> tuple[Entry | None, list[str]]:
 
 
 def words_after(prefix: tuple[str, ...]) -> tuple[str, ...]:
-    """The words that may follow these: `("service",)` gives its verbs."""
+    """Return the subcommands of a command prefix such as `("service",)`."""
     length = len(prefix)
     found = (name[length] for name in INDEX if name[:length] == prefix and len(name) > length)
     return tuple(dict.fromkeys(found))
@@ -176,8 +175,10 @@ def _nearest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str])
 
 
 def _may_be_meant(word: str, name: tuple[str, ...]) -> bool:
-    """Nothing that breaks or destroys is proposed to somebody who looks for something else, as `stop` for `top`: a slip of
-    the finger keeps the first letter."""
+    """Whether to suggest this command for a mistyped word.
+
+    A harmful command is suggested only if the first letter matches, so that `top` never suggests `stop`.
+    """
     if word[:1] == name[-1][:1] or name not in INDEX:
         return True
     return INDEX[name].risk not in ("fault", "destroys")
@@ -225,7 +226,7 @@ def _parsed(command: Entry, words: list[str], cluster: str | None, form: str | N
         values[rest_parameter.name] = after
     own_cluster = values.pop("cluster", None)
     cluster = cluster if own_cluster is None else own_cluster
-    if cluster == "":  # as from a variable that is not set: another cluster would be taken
+    if cluster == "":  # probably an unset shell variable, which must not select the default cluster
         raise UsageProblem("--cluster needs a value", command.name)
     form = values.pop("format", None) or form
     values.pop("help", None)
@@ -233,7 +234,10 @@ def _parsed(command: Entry, words: list[str], cluster: str | None, form: str | N
 
 
 def _switched(command: Entry, words: list[str]) -> tuple[list[str], dict[str, bool]]:
-    """Docker's `--detach=false`, which click does not know: the other words, and the flags that are set so or are on by default."""
+    """Extract flags written as in Docker's `--detach=false`, which click cannot parse.
+
+    Return the remaining arguments, and the values of those flags and of the flags that are on by default.
+    """
     options = {name: one for one in (*command.parameters, *common_of(command)) for name in one.flags}
     switched = {one.name: True for one in command.parameters if one.is_flag and one.default}
     others: list[str] = []
@@ -253,8 +257,10 @@ def _switched(command: Entry, words: list[str]) -> tuple[list[str], dict[str, bo
 
 
 def _divided(command: Entry, words: list[str]) -> tuple[list[str], tuple[str, ...]]:
-    """The command's own words, and those of the program that follow its last place. Without places, the program's
-    words begin at the first one that is not an option of the command."""
+    """Split the arguments into the command's own and those of the program to run.
+
+    The program starts after the last positional parameter or, if there is none, at the first unknown argument.
+    """
     options = {name: parameter for parameter in (*command.parameters, *common_of(command)) for name in parameter.flags}
     places = sum(not parameter.flags and not parameter.rest for parameter in command.parameters)
     position = 0
@@ -269,7 +275,7 @@ def _divided(command: Entry, words: list[str]) -> tuple[list[str], tuple[str, ..
 
 
 def _takes_next_word(word: str, options: Mapping[str, Word]) -> bool:
-    """True for `--user` and `-Tu`, false for `-uroot`."""
+    """Whether the option's value is the next argument: true for `--user` and `-Tu`, false for `-uroot`."""
     is_short = word.startswith("-") and not word.startswith("--")
     flags = [f"-{letter}" for letter in word[1:]] if is_short else [word]
     with_value = [flag in options and not options[flag].is_flag for flag in flags]
@@ -307,7 +313,7 @@ def _format(text: str | None, help_words: Sequence[str]) -> Format:
 
 
 def _is_utf8(word: str) -> bool:
-    """False where the shell handed over bytes that Python had to escape."""
+    """Whether the argument was valid UTF-8. Python decodes invalid bytes to surrogates."""
     return not any("\ud800" <= character <= "\udfff" for character in word)
 
 
@@ -316,7 +322,7 @@ def _lower(text: str) -> str:
 
 
 class _Read(click.ParamType):  # type: ignore[type-arg] # generic only since click 8.5
-    """A parameter's own reader as click's type: its ValueError becomes a usage error."""
+    """A click type that parses with a parameter's `reader` and turns its ValueError into a usage error."""
 
     def __init__(self, command: Entry, word: Word) -> None:
         self.name = word.metavar or word.name

@@ -44,7 +44,7 @@ SECTIONS: Mapping[str, tuple[str, ...]] = {
 
 
 def usage(command: Entry | Command) -> str:
-    """`swarmtui service scale [OPTIONS] SERVICE=REPLICAS...`"""
+    """Return a usage line such as `swarmtui service scale [OPTIONS] SERVICE=REPLICAS...`."""
     words = [PROGRAM, *command.name]
     if any(parameter.flags for parameter in command.parameters):
         words.append("[OPTIONS]")
@@ -62,7 +62,7 @@ def usage(command: Entry | Command) -> str:
 
 
 def command_help(command: Entry | Command) -> str:
-    """The help of one command, as docker lays it out."""
+    """Format the help of one command in Docker's layout."""
     formatter = click.HelpFormatter(max_width=HELP_WIDTH_MAX, width=_width())
     formatter.write(f"Usage:  {usage(command)}\n\n")
     formatter.write_text(command.summary)
@@ -100,7 +100,7 @@ def _option_help(parameter: Word | Parameter) -> str:
 
 
 def group_help(prefix: tuple[str, ...] = ()) -> str:
-    """The help of `swarmtui` itself, or of one noun."""
+    """Format the help of `swarmtui` itself or of a command group."""
     formatter = click.HelpFormatter(max_width=HELP_WIDTH_MAX, width=_width())
     formatter.write(f"Usage:  {' '.join((PROGRAM, *prefix))} COMMAND\n\n")
     if prefix:
@@ -124,7 +124,7 @@ def group_help(prefix: tuple[str, ...] = ()) -> str:
 
 
 def _summary(word: str) -> str:
-    """The line for a top-level command. `config` is both a command and a group, and gets both summaries."""
+    """Return the summary of a top-level command. `config` is both a command and a group, and gets both summaries."""
     parts = [INDEX[(word,)].summary] if (word,) in INDEX else []
     if word in GROUPS:
         verbs = [name[1] for name in INDEX if len(name) == 2 and name[0] == word]

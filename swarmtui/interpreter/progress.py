@@ -1,7 +1,7 @@
 """Draws progress on standard error.
 
-A terminal gets a block of lines at the bottom, which is redrawn in place. The block is cut to the terminal's current size, because
-a line that has wrapped or scrolled away cannot be erased. A pipe gets one line for each change.
+A terminal gets a block of lines at the bottom, which is redrawn in place. The block is cut to the terminal's current
+size, because a line that has wrapped or scrolled away cannot be erased. A pipe gets one line for each change.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.interpreter.formats import table_lines
 from swarmtui.util.screen_text import one_line
 
-SLOTS_SHOWN_MAX = 20  # a line each, as docker: beyond, only the sum
-DEFAULT_COLUMNS, DEFAULT_ROWS = 80, 24  # if the terminal does not say
+SLOTS_SHOWN_MAX = 20  # as in Docker, only the total is shown for more slots
+DEFAULT_COLUMNS, DEFAULT_ROWS = 80, 24  # used if the terminal does not report its size
 SPINNER_STEP_S = 0.1
 
 _UP = "\x1b[{count}F"
@@ -36,11 +36,11 @@ _SIGNS: Mapping[SlotMark, str] = {SlotMark.RUNNING: "✔", SlotMark.FAILED: "✘
 _ASCII_SIGNS: Mapping[SlotMark, str] = {SlotMark.RUNNING: "+", SlotMark.FAILED: "x"}
 _BY_URGENCY = (SlotMark.FAILED, SlotMark.MOVING, SlotMark.WAITING, SlotMark.RUNNING)
 
-_Row = tuple[str, SlotMark | None]  # a text, and the mark that gives it its colour
+_Row = tuple[str, SlotMark | None]  # a line of text and the mark that determines its colour
 
 
 class PlainProgress:
-    """For a pipe, a file or a terminal that cannot move its cursor."""
+    """Prints a line for each change of progress, for a pipe, a file or a terminal without cursor movement."""
 
     def __init__(self, stream: IO[str]) -> None:
         self._stream = stream
@@ -67,7 +67,7 @@ class PlainProgress:
 
 
 class LiveProgress:
-    """For a terminal. Call `erase` before writing anything else to it."""
+    """Redraws progress in place on a terminal. Call `erase` before writing anything else to the terminal."""
 
     def __init__(
         self,
@@ -82,9 +82,9 @@ class LiveProgress:
         self._default_size = os.terminal_size((columns or DEFAULT_COLUMNS, DEFAULT_ROWS))
         self._spinner, self._signs = (_ASCII_SPINNER, _ASCII_SIGNS) if ascii_only else (_SPINNER, _SIGNS)
         self._drawn: list[_Row] = []
-        self._project: ProjectProgress | None = None  # unless it is done
+        self._project: ProjectProgress | None = None  # the latest project progress, until it is done
         self._began = 0.0
-        self._took_s: dict[str, float] = {}  # of the lines that have finished
+        self._took_s: dict[str, float] = {}  # duration of each finished line, by name
 
     def show(self, progress: Progress | ProjectProgress) -> None:
         size = self._size()
@@ -109,12 +109,12 @@ class LiveProgress:
             self._drawn = []
 
     def redraw(self) -> None:
-        """Draws a project's lines again, below what was written since `erase`."""
+        """Draw the project's progress again, below whatever was written since `erase`."""
         if self._project is not None:
             self.show(self._project)
 
     def close(self) -> None:
-        """A project's lines stay on the screen: after an error they show how far it came."""
+        """End the display. A project's lines stay on the screen, so that they show how far a failed command got."""
         if self._project is not None:
             self.show(ProjectProgress(self._project.title, self._project.lines, done=True))
         self.erase()
@@ -150,7 +150,7 @@ class LiveProgress:
         return f"{colour}{text}{_RESET}" if colour else text
 
     def _to_top(self) -> str:
-        """If the terminal has become narrower, it has wrapped the lines that no longer fit."""
+        """Return the escape sequence that moves the cursor to the top of the block, allowing for rewrapped lines."""
         columns = self._size().columns
         count = sum(max(1, -(-sum(map(_cells, text)) // columns)) for text, _ in self._drawn)
         return _UP.format(count=count)
@@ -176,7 +176,7 @@ def _slot_rows(progress: Progress, height: int) -> list[_Row]:
 
 
 def _most_urgent(lines: Sequence[ProgressLine], count: int) -> list[ProgressLine]:
-    """In their original order."""
+    """Return the `count` most urgent lines, in their original order."""
     chosen = set(sorted(lines, key=lambda line: _BY_URGENCY.index(line.mark))[:count])
     return [line for line in lines if line in chosen]
 

@@ -1,6 +1,7 @@
 """Runs `ps`, `logs`, `cp`, `stop` and `rm` while the project's cluster is not running.
 
-`up` in the foreground ends by stopping the cluster. As with Compose, its stopped containers and their output remain until `down`.
+`up` in the foreground ends by stopping the cluster. As with Compose, its stopped containers and their output remain
+until `down`.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ _TEARDOWN = ("stop", "rm")
 
 
 async def run_without_cluster(context: Context, command: Command, arguments: Arguments, directory: Path) -> bool:
-    """Returns False, having done nothing, if the command needs the cluster to run."""
+    """Run a command on a stopped cluster. Return False, having done nothing, if it needs a running one."""
     if command.words not in _HANDLERS or is_held(directory):
         return False
     if (run := LastRun.load(directory)) is not None:
@@ -39,7 +40,7 @@ async def run_without_cluster(context: Context, command: Command, arguments: Arg
 
 
 def tear_down_nothing(context: Context, command: Command, arguments: Arguments, why: str) -> bool:
-    """As in Compose, `stop` and `rm` succeed in a project that is down. Returns False for any other command."""
+    """Let `stop` and `rm` succeed in a project that is down, as in Compose. Return False for any other command."""
     if command.words not in _TEARDOWN:
         return False
     if names := (*arguments.texts("targets"), *arguments.texts("names")):
@@ -54,7 +55,7 @@ def tear_down_nothing(context: Context, command: Command, arguments: Arguments, 
 
 @attrs.frozen
 class _WithoutNotes:
-    """The advice of `ps` is meant for a cluster that runs."""
+    """An output that drops notes, because the advice of `ps` applies only to a running cluster."""
 
     _out: Output
 

@@ -8,8 +8,10 @@ from typing import IO
 
 
 def open_missing_streams() -> None:
-    """Standard streams that were closed (`>&-`) become the null device: else the next file or socket opened would take
-    their numbers, and be written to."""
+    """Open the null device for any closed standard stream (`>&-`).
+
+    Otherwise the next file or socket would get that descriptor, and our output would be written to it.
+    """
     while (descriptor := os.open(os.devnull, os.O_RDWR)) <= 2:
         os.set_inheritable(descriptor, True)
     os.close(descriptor)
@@ -19,12 +21,12 @@ def open_missing_streams() -> None:
 
 
 def silence(stream: IO[str]) -> None:
-    """Nobody reads any more: what is still buffered goes nowhere, and the interpreter's last flush finds no broken pipe."""
+    """Redirect a stream to the null device after a broken pipe, so that Python's final flush does not fail."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
 
 
 def replace_unsayable() -> None:
-    """What a stream's encoding cannot say is replaced, never an error."""
+    """Make the standard streams replace characters that they cannot encode, instead of raising."""
     for stream in (sys.stdout, sys.stderr):
         reconfigure = getattr(stream, "reconfigure", None)
         if reconfigure is not None:

@@ -1,8 +1,7 @@
 """Writes command results to standard output, and notes and progress to standard error.
 
-A table is cut to the width of
-a terminal, never in a pipe. What a stream's encoding cannot say is replaced, never an error. Of what programs print only
-colours reach a terminal (`screen_text`); into a pipe or a file it goes as it is.
+On a terminal, tables are truncated to its width, and all escape sequences except colours are removed from task output
+(`screen_text`). A pipe or file gets the output unchanged.
 """
 
 from __future__ import annotations
@@ -35,15 +34,16 @@ from swarmtui.interpreter.streams import replace_unsayable
 from swarmtui.util.screen_text import for_terminal, one_line
 
 PROGRAM = "swarmtui"
-INSPECT_INDENT = 4  # docker's
+INSPECT_INDENT = 4  # as in Docker
 
 _FRESH_SCREEN = "\x1b[H\x1b[J"
 _RESET = "\x1b[0m"
-_SHADES = ("36", "33", "32", "35", "34", "96", "93", "92", "95", "94")  # red says that something is wrong
+# ANSI colours, without red, which would suggest an error.
+_SHADES = ("36", "33", "32", "35", "34", "96", "93", "92", "95", "94")
 
 
 class OutputLost(CommandFailed):
-    """Standard output takes nothing more: a full disk, a device that is gone. What was ordered may well be done."""
+    """Writing to standard output failed, for example on a full disk. The command itself may have succeeded."""
 
     @classmethod
     def of(cls, error: OSError) -> OutputLost:
@@ -52,7 +52,7 @@ class OutputLost(CommandFailed):
 
 @attrs.define
 class Terminal:
-    """Writes what commands show. `width` None: standard output is no terminal, nothing is cut or left out."""
+    """The `Output` that writes to text streams. `width` is None if standard output is not a terminal."""
 
     out: IO[str]
     error: IO[str]
@@ -60,9 +60,9 @@ class Terminal:
     quiet: bool = False
     width: int | None = None
     error_is_terminal: bool = False
-    redraws: bool = False  # and one that obeys cursor movements
-    colours: bool = False  # of progress
-    shades: bool = False  # of answers
+    redraws: bool = False  # standard error supports cursor movement
+    colours: bool = False  # use colours in progress lines
+    shades: bool = False  # use colours for the prefixes of task output
     _live: LiveProgress = attrs.field(init=False)
     _plain: PlainProgress = attrs.field(init=False)
 
@@ -74,7 +74,7 @@ class Terminal:
         try:
             self._show(item)
         except BrokenPipeError:
-            raise  # whoever reads has had enough: no failure
+            raise  # the reader closed the pipe, as `head` does, which is not a failure
         except OSError as error:
             raise OutputLost.of(error) from error
 
@@ -107,11 +107,11 @@ class Terminal:
             case Failure():
                 self._say(f"{PROGRAM}: {one_line(item.text)}")
         self.out.flush()
-        if not isinstance(item, Document):  # below a flood of task output, the next update draws it
+        if not isinstance(item, Document):  # task output can come in floods, so leave the redraw to the next update
             self._live.redraw()
 
     def fail(self, text: str) -> None:
-        """The one line that says what happened and what next; of several errors each has its own, indented below the first."""
+        """Print an error message. Lines after the first are indented."""
         self._live.close()
         if text:
             lines = [one_line(line) for line in text.split("\n") if line.strip()]
@@ -160,7 +160,7 @@ class Terminal:
             )
 
     def _bytes(self, data: bytes) -> None:
-        """A value as it is; on a terminal as text with a line's end, so that the prompt stands on a line of its own."""
+        """Write raw bytes. On a terminal, decode them and end with a newline so that the prompt gets its own line."""
         if self.width is not None:
             self._write(data.decode(errors="replace").removesuffix("\n"))
         else:
@@ -177,7 +177,7 @@ class Terminal:
         self.error.flush()
 
     def _fit(self, value: Any) -> Any:
-        """What a template is filled with: each text by itself, so that none writes over its neighbour."""
+        """Sanitise each string in a template's values separately, so that none can overwrite its neighbour."""
         if self.width is None:
             return value
         if isinstance(value, str):
@@ -188,7 +188,7 @@ class Terminal:
 
 
 def _put(stream: IO[str], data: bytes) -> None:
-    """Bytes as they are, where the stream takes them."""
+    """Write bytes unchanged, or decoded if the stream accepts only text."""
     buffer = getattr(stream, "buffer", None)
     if buffer is None:
         stream.write(data.decode(errors="replace"))
@@ -199,7 +199,7 @@ def _put(stream: IO[str], data: bytes) -> None:
 
 
 def shell_terminal(form: Format, *, quiet: bool, environment: Mapping[str, str]) -> Terminal:
-    """The terminal of this process's standard streams."""
+    """Create the `Terminal` for this process's standard streams."""
     replace_unsayable()
     says_everything = codecs.lookup(sys.stdout.encoding or "ascii").name == "utf-8"
     is_smart = environment.get("TERM", "").lower() not in DUMB_TERMINALS

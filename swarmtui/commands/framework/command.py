@@ -25,34 +25,34 @@ if TYPE_CHECKING:
     from swarmtui.wire.node_calls import Consistency, Records
 
 Reader = Callable[[str], Any]
-"""From the word that was written to the value; raises ValueError with what would be valid."""
+"""Parses an argument. Raises ValueError with a message that describes the valid values."""
 
 
 class Risk(enum.StrEnum):
-    """What an order may do, in rising order."""
+    """How much harm a command can do, in ascending order."""
 
     READ = "read"
-    CHANGE = "change"  # of wanted state; undone by another order
-    FAULT = "fault"  # breaks something on purpose; `undo` and `heal` end it
+    CHANGE = "change"  # changes the desired state; another command can undo it
+    FAULT = "fault"  # injects a fault, which `undo` or `heal` ends
     DESTROYS = "destroys"  # cannot be undone
 
 
 class Needs(enum.StrEnum):
-    """What must be there before the command runs."""
+    """What a command requires before it can run."""
 
     NOTHING = "nothing"
     CLUSTER = "cluster"  # a client connected to the cluster
 
 
 class Completes(enum.StrEnum):
-    """What a parameter names: what the palette offers for it."""
+    """The kind of object that a parameter names, which determines its completions."""
 
     NOTHING = ""
     NODE = "node"
     SERVICE = "service"
     STACK = "stack"
     TARGET = "target"
-    TASK = "task"  # or a service, which stands for one
+    TASK = "task"  # a task or a service
     KEY = "key"
     SECRET = "secret"
     CONFIG = "config"
@@ -61,7 +61,7 @@ class Completes(enum.StrEnum):
 
 @attrs.frozen(kw_only=True)
 class Parameter:
-    """One parameter. Without `flags` it is positional; `rest` takes every word after `--`."""
+    """A command's option, or without `flags` a positional parameter. A `rest` parameter takes all that follows `--`."""
 
     name: str
     help: str = ""
@@ -73,8 +73,8 @@ class Parameter:
     required: bool = True  # positional parameters only
     repeated: bool = False
     rest: bool = False
-    bare: bool = False  # of `rest`: its words need no -- in front, and all that follows is theirs
-    is_bytes: bool = False  # may hold what is no UTF-8: its bytes are taken as they are
+    bare: bool = False  # with `rest`: the `--` is optional
+    is_bytes: bool = False  # accepts arguments that are not valid UTF-8
     completes: Completes = Completes.NOTHING
 
 
@@ -112,7 +112,7 @@ def option(
     completes: Completes = Completes.NOTHING,
     name: str = "",
 ) -> Parameter:
-    """`option("-f --filter", …)`; its name is the long flag's unless given."""
+    """Define an option, as in `option("-f --filter", …)`. `name` defaults to the long flag."""
     words = tuple(flags.split())
     return Parameter(
         name=name or words[-1].lstrip("-").replace("-", "_"),
@@ -134,13 +134,15 @@ def flag(flags: str, text: str, *, name: str = "") -> Parameter:
 
 
 YES = flag("-y --yes", "Do not ask for confirmation")
-"""Every command with an `effect` has it, and so does every command that changes a Docker swarm."""
+"""Accepted by every command that has an `effect` or changes a Docker swarm."""
 
 
 @attrs.frozen
 class Arguments:
-    """The values of a command's parameters, read by name and type. An option that was not written is None (or its
-    default), so that `update` changes only what was asked for."""
+    """The parsed values of a command's parameters, by name.
+
+    An omitted option is None or its default, so that `update` changes only the fields that the user specified.
+    """
 
     values: Mapping[str, Any]
 
@@ -155,12 +157,12 @@ class Arguments:
         return bool(self.values.get(name))
 
     def get(self, name: str) -> Any:
-        """The value, or None where nothing was written."""
+        """Return the value, or None if the parameter was omitted."""
         value = self.values.get(name)
         return None if value == () else value
 
 
-DUMB_TERMINALS = ("dumb", "unknown")  # what TERM is called where no cursor can be moved
+DUMB_TERMINALS = ("dumb", "unknown")  # values of TERM for terminals without cursor movement
 
 
 @attrs.frozen
@@ -182,16 +184,16 @@ class ProjectOptions:
 
     @property
     def paths(self) -> tuple[str, ...]:
-        """The files, or else the directory, which stands for its default files."""
+        """The files of -f, or else the project directory, in which the default files are looked up."""
         return self.files or ((self.directory,) if self.directory else ())
 
 
-DELETED_DIRECTORY = Path(os.devnull) / "deleted-directory"  # as `Place.start`: no relative path leads to a file
+DELETED_DIRECTORY = Path(os.devnull) / "deleted-directory"  # `Place.start` if the working directory is gone
 
 
 @attrs.frozen
 class Place:
-    """Where an order was given: which cluster was named, from which directory, with which variables."""
+    """The environment in which a command was invoked. `selector` is --cluster, and `start` the working directory."""
 
     selector: str | None
     start: Path
@@ -202,7 +204,7 @@ class Place:
 
     @property
     def has_screen(self) -> bool:
-        """Whether the console can draw there: a shell inside an editor is a terminal, and a dumb one."""
+        """Whether the terminal can display the console. An editor's shell window, for example, cannot."""
         return self.is_terminal and self.environment.get("TERM", "").lower() not in DUMB_TERMINALS
 
 
@@ -214,13 +216,16 @@ class StateReader(Protocol):
 
 
 class FollowUp:
-    """What a command leaves to the shell; `follow_ups` has the kinds."""
+    """An action that the CLI runs after the command returns. The subclasses are in `follow_ups`."""
 
 
 @attrs.define(kw_only=True)
 class Context:
-    """What a command has to work with. `found` is the cluster of a command that needs one; `follow_up` is set by a
-    command that ends in the console; `interrupted` is what Ctrl-C would leave behind now."""
+    """Everything that a running command uses besides its arguments.
+
+    `found` is the connected cluster, if the command needs one. A command sets `follow_up` to open the console
+    afterwards, and `interrupted` to the message to print if the user presses Ctrl-C.
+    """
 
     out: Output
     place: Place
@@ -230,9 +235,9 @@ class Context:
     swarm_reader: StateReader | None = None
     follow_up: FollowUp | None = None
     interrupted: str = ""
-    read_input: Callable[[int], bytes] = lambda limit: b""  # at most so many bytes: it may never end
-    confirm: Callable[[str], bool] | None = None  # asks a person; None: nobody is there to be asked
-    stays: bool = False  # whoever gave the order stays connected after it, as the console does
+    read_input: Callable[[int], bytes] = lambda limit: b""  # reads at most `limit` bytes of standard input
+    confirm: Callable[[str], bool] | None = None  # prompts the user; None when not interactive
+    stays: bool = False  # the caller stays connected after the command, as the console does
     wall: Callable[[], float] = time.time
     request_log: RequestLog = attrs.field(factory=RequestLog)
 
@@ -257,7 +262,7 @@ QuorumEffect = Callable[["View", Arguments], "Effect"]
 
 
 def docker_handler(name: str) -> Run:
-    """Returns the handler MODULE.FUNCTION of `commands.docker_swarm`, which is imported only when it runs."""
+    """Return the handler MODULE.FUNCTION of `commands.docker_swarm`, which is imported only when it runs."""
     module, function = name.split(".")
 
     async def run(context: Context, arguments: Arguments) -> None:
@@ -268,12 +273,12 @@ def docker_handler(name: str) -> Run:
 
 @attrs.frozen(kw_only=True)
 class Command:
-    """One order, by its `name` ("service", "ls").
+    """The definition of a command, with a `name` such as ("service", "ls").
 
-    `undo` says in words how it is taken back, and `interrupted` what Ctrl-C leaves behind, where the order goes on by
-    itself once it has reached the cluster. `effect`, where it may cost the quorum or a last replica, computes what it
-    would do from what is known now. `brief`: it reads, or makes one write, and ends; unless it follows what happens, a
-    warm process may run it (`cli/warm`). With --docker, `on_docker` runs instead of `run`; a command without it is refused.
+    `undo` tells the user how to revert the command. `interrupted` is printed after Ctrl-C, for commands whose work
+    continues in the cluster. `effect` predicts whether the command would cost the quorum or a service's last replica. A
+    `brief` command only reads or makes one write, so the warm process may run it unless it follows a stream. With
+    --docker, `on_docker` runs instead of `run`; a command without `on_docker` is refused.
     """
 
     name: tuple[str, ...]
@@ -290,7 +295,7 @@ class Command:
     needs: Needs = Needs.CLUSTER
     in_console: bool = True  # offered after `:` and in the palette
     examples: tuple[str, ...] = ()
-    foreign: Mapping[str, str] = {}  # docker's options that it refuses, and why
+    foreign: Mapping[str, str] = {}  # unsupported Docker options, each with the reason
 
     @property
     def words(self) -> str:

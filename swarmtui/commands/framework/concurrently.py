@@ -1,4 +1,4 @@
-"""Runs calls concurrently, keeps their results in sequence, and unwraps the first error from its group."""
+"""Runs several calls concurrently and collects their results."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 
 async def together(*asks: Callable[[], Awaitable[Any]]) -> list[Any]:
-    """The results of all, side by side. The first failure cancels the others and is raised."""
+    """Run the calls concurrently and return their results in order. The first error cancels the rest and is raised."""
     results: list[Any] = [None] * len(asks)
 
     async def keep(position: int, ask: Callable[[], Awaitable[Any]]) -> None:

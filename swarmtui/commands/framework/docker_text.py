@@ -7,16 +7,16 @@ import itertools
 from swarmtui.objects.specs import EndpointSpec, PortConfig
 from swarmtui.util.screen_text import one_line as one_line
 
-ID_SHOWN = 12  # characters of an id in tables
+ID_SHOWN = 12  # characters of an ID that tables show
 
 
 def counted(number: int, noun: str) -> str:
-    """`1 task`, `2 tasks`, `0 tasks`."""
+    """Format a count, such as `1 task` or `2 tasks`."""
     return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
 def human_duration(seconds: float) -> str:
-    """A duration as docker says it (docker/go-units duration.go)."""
+    """Format a duration as Docker does (docker/go-units, duration.go)."""
     whole = int(max(0.0, seconds))
     minutes, hours = whole // 60, int(seconds / 3600 + 0.5)
     days = hours // 24
@@ -38,7 +38,7 @@ def human_duration(seconds: float) -> str:
 
 
 def human_bytes(count: int, step: int = 1024) -> str:
-    """`12.4MiB`, and `1.23MB` where `step` is 1000: as docker says sizes (docker/go-units size.go)."""
+    """Format a size as Docker does (docker/go-units, size.go): `12.4MiB`, or `1.23MB` if `step` is 1000."""
     size, units = float(count), "BKMGTP"
     while size >= step and len(units) > 1:
         size, units = size / step, units[1:]
@@ -51,7 +51,7 @@ def human_bytes(count: int, step: int = 1024) -> str:
 
 
 def ago(then: float, now: float) -> str:
-    """`3 minutes ago`; empty for a time that never was."""
+    """Format a past time as `3 minutes ago`. Return "" if the time is unset."""
     return f"{human_duration(now - then).lower()} ago" if then else ""
 
 
@@ -60,7 +60,10 @@ def short_id(id: str, no_trunc: bool = False) -> str:
 
 
 def port_words(endpoint: EndpointSpec, default_address: str = "*") -> str:
-    """`*:8080->80/tcp`, or `*:8080->auto/tcp` where each task has its own port. Three or more consecutive ports form a range."""
+    """Format ports as `*:8080->80/tcp`, or as `*:8080->auto/tcp` if each task has its own port.
+
+    Three or more consecutive ports are shown as a range.
+    """
 
     def run_of(item: tuple[int, PortConfig]) -> tuple[str, str, int, int]:
         position, port = item

@@ -1,8 +1,7 @@
-"""Predicts how a command affects the quorum, and which services would lose their last running task. Pure arithmetic.
+"""Predicts how a command affects the quorum, and which services would lose their last running task. Does no I/O.
 
-One for every way to give an order: a key of the console, its `:` line and the shell. A person is asked only where
-`Effect.needs_confirmation`. `Effect.text` is one sentence, with the figures:
-`n1 is the leader; reachable voters 3 of 5 -> 2 of 5; 3 needed: writes stop until a node comes back`.
+The shell and the console share these predictions, and prompt the user only if `Effect.needs_confirmation`. An example
+of `Effect.text`: `n1 is the leader; reachable voters 3 of 5 -> 2 of 5; 3 needed: writes stop until a node comes back`.
 """
 
 from __future__ import annotations
@@ -27,19 +26,19 @@ if TYPE_CHECKING:
 
 @attrs.frozen
 class View(Names):
-    """What is known of the cluster when an order is looked at: enough to find its targets and work out its effect."""
+    """A snapshot of the cluster that suffices to resolve a command's targets and predict its effect."""
 
     status: ClusterStatus
     nodes: tuple[Node, ...] = ()
     services: tuple[Service, ...] = ()
     tasks: tuple[Task, ...] = ()
     stale: bool = False
-    cuts: frozenset[frozenset[str]] = frozenset()  # the pairs of nodes (names) that do not hear each other
+    cuts: frozenset[frozenset[str]] = frozenset()  # pairs of node names whose link is cut
 
 
 @attrs.frozen
 class Voters:
-    """How many managers can be reached before a step and after it, of how many, and how many a write needs."""
+    """The number of reachable managers before and after a command, the total, and the number that a write needs."""
 
     before: int
     after: int
@@ -49,7 +48,7 @@ class Voters:
 
 @attrs.frozen
 class Ending:
-    """A service of which nothing would run any more. `comes_back`: the managers start its tasks again by themselves."""
+    """A service that would lose all its running tasks. `comes_back` is true if the managers would replace them."""
 
     service: str
     running: int
@@ -59,7 +58,9 @@ class Ending:
 
 @attrs.frozen
 class Effect:
-    """What an order would do. `text` is empty where it does nothing worth saying; `voters` is None where it costs none."""
+    """The predicted effect of a command. `text` is empty if it is harmless, and `voters` is None if no voter is
+    lost.
+    """
 
     text: str = ""
     loses_quorum: bool = False
@@ -68,7 +69,7 @@ class Effect:
 
     @property
     def last_replicas(self) -> tuple[str, ...]:
-        """Services that would run nowhere."""
+        """The names of the services that would lose their last running task."""
         return tuple(ending.service for ending in self.endings)
 
     @property
@@ -77,21 +78,21 @@ class Effect:
 
 
 def losing_nodes(view: View, names: Collection[str], task_ids: Collection[str] = (), *, pauses: bool = False) -> Effect:
-    """What it would do if these nodes were gone (killed, stopped, paused), and these tasks with them."""
+    """Predict the effect of killing, stopping or pausing these nodes and tasks."""
     up = _voters_up(view)
     lost = [name for name in names if name in up]
     before = _reachable(view)
     after = max(0, before - _most_heard(up, view.cuts) + _most_heard(up.difference(lost), view.cuts))
     on_nodes = _tasks_on(view, names)
     endings = _endings(view, on_nodes | set(task_ids))
-    if pauses:  # to the managers, a paused task on a healthy node still runs
+    if pauses:  # the managers do not replace a paused task on a healthy node
         moved = _endings(view, on_nodes)
         endings = tuple(one if one in moved else attrs.evolve(one, comes_back=False) for one in endings)
     return _effect(view, before, after, lost, "a node comes back", endings)
 
 
 def ending_services(view: View, services: Collection[Service], how_long: str = "permanently") -> Effect:
-    """What it would do if nothing of these services were wanted any more."""
+    """Predict the effect of stopping all tasks of these services."""
     ids = {service.id for service in services}
     ended = {task.id for task in view.tasks if task.service_id in ids}
     endings = tuple(attrs.evolve(ending, comes_back=False) for ending in _endings(view, ended, of_any_mode=True))
@@ -104,7 +105,7 @@ def _tasks_end(count: int) -> str:
 
 
 def leaving(view: View, names: Collection[str]) -> Effect:
-    """What it would do if these nodes were managers no more."""
+    """Predict the effect of demoting these managers."""
     voters = {node.name for node in view.status.nodes if node.role == "manager"}
     lost = sorted(voters & set(names))
     if not lost:
@@ -120,7 +121,7 @@ def leaving(view: View, names: Collection[str]) -> Effect:
 
 
 def joining(view: View, names: Collection[str]) -> Effect:
-    """What it would do if these running nodes became managers."""
+    """Predict the effect of promoting these running nodes."""
     voters = {node.name for node in view.status.nodes if node.role == "manager"}
     new = set(names) - voters
     if not new:
@@ -131,15 +132,17 @@ def joining(view: View, names: Collection[str]) -> Effect:
 
 
 def removing(view: View, names: Collection[str]) -> Effect:
-    """What it would do if these nodes were in the swarm no more: as `leaving`, and their tasks end."""
+    """Predict the effect of removing these nodes from the swarm: managers are demoted, and all their tasks end."""
     effect = leaving(view, names)
     endings = _endings(view, _tasks_on(view, names))
     return attrs.evolve(effect, text="; ".join(filter(None, [effect.text, _until_moved(endings)])), endings=endings)
 
 
 def splitting(view: View, groups: Sequence[Collection[str]]) -> Effect:
-    """What it would do if nothing passed between these groups of nodes; nodes not named belong to the last group, and
-    to one group the rest is the other."""
+    """Predict the effect of a partition between these groups of nodes.
+
+    Unlisted nodes join the last group or, if there is only one group, form a second one.
+    """
     up = _voters_up(view)
     sides = [set(group) for group in groups]
     rest = {node.name for node in view.status.nodes}.difference(*sides)
@@ -154,7 +157,9 @@ def splitting(view: View, groups: Sequence[Collection[str]]) -> Effect:
 
 
 def cutting(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
-    """What it would do if nothing passed on these links (one direction is enough to lose an answer)."""
+    """Predict the effect of cutting these links. A one-way cut counts fully, as it drops the request or the
+    response.
+    """
     up = _voters_up(view)
     cut = frozenset(map(frozenset, pairs))
     before = _reachable(view)
@@ -164,7 +169,7 @@ def cutting(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
 
 
 def draining(view: View, names: Collection[str]) -> Effect:
-    """A drain moves tasks and costs no voter. It has an effect only on services that no other node can take."""
+    """Predict the effect of draining these nodes, which affects only the services that no other node can run."""
     gone = {*names, *(node.name for node in view.status.nodes if node.state in ("down", "stopped"))}
     others = [node for node in view.nodes if node.name not in gone and is_available(node)]
     placements = {service.name: service.spec.task_template.placement for service in view.services}
@@ -181,7 +186,7 @@ def draining(view: View, names: Collection[str]) -> Effect:
 
 
 def standing(view: View) -> str:
-    """`5 of 5 managers reachable, 3 needed: 2 may fail`."""
+    """Describe the quorum, as in `5 of 5 managers reachable, 3 needed: 2 may fail`."""
     quorum = view.status.quorum
     return (
         f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {spare_words(view.status)}"
@@ -189,8 +194,10 @@ def standing(view: View) -> str:
 
 
 def spare_words(status: ClusterStatus) -> str:
-    """How many more managers may fail: `2 may fail`, `at risk`, `no quorum`; `no leader`, `electing`, and `unknown`
-    where the silent ones could have a leader."""
+    """Describe how many more managers may fail: `2 may fail`, `at risk`, `no quorum`, `no leader` or `electing`.
+
+    Return `unknown` if the managers that did not respond could have a leader among them.
+    """
     quorum = quorum_of(status)
     if quorum.health is Health.UNKNOWN:
         return "unknown"
@@ -221,13 +228,13 @@ def _effect(
 
 
 def _reachable(view: View) -> int:
-    """How many managers a write can reach now. `status` asks each by itself and counts those as well that hear nobody."""
+    """Count the managers that a write can reach. `status` polls each one directly, so it also counts isolated ones."""
     reachable = view.status.quorum.reachable
     return min(reachable, _most_heard(_voters_up(view), view.cuts)) if view.cuts else reachable
 
 
 def _most_heard(names: Collection[str], cuts: Collection[frozenset[str]]) -> int:
-    """The most of these managers that any of them could lead, itself among them."""
+    """Return the size of the largest group that one of these managers can reach, including itself."""
     return max((sum(frozenset((name, other)) not in cuts for other in names) for name in names), default=0)
 
 
@@ -253,8 +260,10 @@ def _tasks_on(view: View, names: Collection[str]) -> set[str]:
 
 
 def _endings(view: View, ended: set[str], *, of_any_mode: bool = False) -> tuple[Ending, ...]:
-    """Services that run now, and only as these tasks (ids). A global one wants no task on a node that is gone, so with
-    its nodes it loses nothing."""
+    """Return the running services that would have no task left without the task IDs in `ended`.
+
+    Global services are skipped unless `of_any_mode`, because they need no task on a node that is gone.
+    """
     running: dict[str, list[str]] = {}
     for task in view.tasks:
         if _runs(task):

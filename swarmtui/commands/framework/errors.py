@@ -4,25 +4,25 @@ from __future__ import annotations
 
 
 class CommandFailed(Exception):
-    """The order was refused or failed, and nothing was changed."""
+    """The command was refused or failed, and nothing was changed."""
 
     exit_code = 1
 
 
 class WrongUsage(CommandFailed):
-    """The words are no order."""
+    """The command line is invalid."""
 
     exit_code = 2
 
 
 class TryLater(CommandFailed):
-    """No cluster or no quorum now."""
+    """No cluster is running, or it has no quorum."""
 
     exit_code = 4
 
 
 class FailedWith(CommandFailed):
-    """The one thing that was asked failed, with the exit code of its own error."""
+    """A failure with an explicit exit code, usually that of the underlying error."""
 
     def __init__(self, text: str, exit_code: int) -> None:
         super().__init__(text)
@@ -30,13 +30,13 @@ class FailedWith(CommandFailed):
 
 
 class SomeFailed(FailedWith):
-    """Several targets were ordered and some failed; each was shown already, so there is nothing left to say."""
+    """Some of a command's targets failed. It has no message, because each failure was already printed."""
 
     def __init__(self, exit_code: int = 1) -> None:
         super().__init__("", exit_code)
 
 
 def exit_code_of(error: BaseException) -> int | None:
-    """The exit code of an expected error, of here or of the client; None for one that nobody expected."""
+    """Return the exit code of an expected error, or None for an unexpected one."""
     code = getattr(error, "exit_code", None)
     return code if isinstance(code, int) else None

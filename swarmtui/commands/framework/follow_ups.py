@@ -24,7 +24,7 @@ class OpenConsole(FollowUp):
 
 @attrs.frozen
 class MakeRecording(FollowUp):
-    """Record what the console observes, with no screen."""
+    """Record the events that the console would show, without opening it."""
 
     directory: Path
     file: Path
@@ -50,7 +50,7 @@ class MakeDockerRecording(FollowUp):
 
 @attrs.frozen
 class OpenReplay(FollowUp):
-    """Play a recording. With `frame`, columns and rows, only one is drawn: into the file `save`, else as text."""
+    """Play a recording. With `frame` (columns, rows), render a single frame to the file `save` or print it as text."""
 
     file: Path
     at: str = ""

@@ -16,7 +16,7 @@ async def for_each(
     *,
     before_raising: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
-    """Does `act` for every word and goes on after one that failed; the worst exit code stands at the end."""
+    """Call `act` for each target, continuing after failures. If any failed, raise with the highest exit code."""
     failures: list[tuple[str, int]] = []
     for word in dict.fromkeys(words):
         try:

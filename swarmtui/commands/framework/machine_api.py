@@ -24,82 +24,84 @@ if TYPE_CHECKING:
 
 
 class Machine(Protocol):
-    """Directories, files, processes, and the host that runs a cluster's nodes."""
+    """Gives commands access to this machine's files and processes, including the host that runs the nodes."""
 
     def find(self, selector: str | None, start: Path, *, stopped_default: bool = False) -> Path:
-        """The `.swarmtui/` that is meant; raises the client's NoCluster, and CopiedCluster for a copy of another one's."""
+        """Return the selected cluster's `.swarmtui/`. Raises NoCluster, or CopiedCluster if it is a copy."""
         ...
 
     def clusters(self) -> Sequence[FoundCluster]: ...
     def default_base(self) -> Path:
-        """Where the data of the packaged default cluster lies."""
+        """Return the data directory of the built-in default cluster."""
         ...
 
     def default_text(self) -> str:
-        """The packaged default's cluster.toml."""
+        """Return the cluster.toml of the built-in default cluster."""
         ...
 
     def create(
         self, cluster_file: ClusterFile, base: Path, files: Sequence[Path], backup: Backup | None = None
     ) -> Manifest | None:
-        """None if somebody else's `up` was first: then theirs is there. A copied directory gives way to what is made of it."""
+        """Create a cluster's directory, replacing a copied one. Return None if a concurrent `up` created it first."""
         ...
 
     def original_of(self, directory: Path) -> Path | None:
-        """The `.swarmtui/` that this one was copied from; None if it is a cluster's own."""
+        """Return the `.swarmtui/` that this directory was copied from, or None if it is not a copy."""
         ...
 
     def read_backup(self, path: Path) -> Backup:
-        """The whole file, checked; of a copied `.swarmtui/` what its most advanced manager holds."""
+        """Read and verify a backup file. For a copied `.swarmtui/`, read the state of its most up-to-date manager."""
         ...
 
     def file_of_backup(self, backup: Backup) -> ClusterFile:
-        """The nodes and settings that the saved cluster had."""
+        """Return the nodes and settings of the cluster that was backed up."""
         ...
 
     def manifest(self, directory: Path) -> Manifest: ...
     def is_running(self, directory: Path) -> bool: ...
     async def ensure_host(self, directory: Path, timeout_s: float = 0.0) -> None:
-        """Starts the host unless it runs. `timeout_s` extends the time that it has to start."""
+        """Start the host process unless it is running. `timeout_s` extends the time that it has to start."""
         ...
 
     def register(self, directory: Path) -> str:
-        """Lets the cluster be found by its name from anywhere; returns why that cannot be, "" if it can."""
+        """Register the cluster so that it can be found by name. Return "" on success, or else the reason."""
         ...
 
     async def wake_host(self, directory: Path) -> bool:
-        """There is a host that can be asked to shut down: one that starts is awaited, one that was stopped goes on."""
+        """Return whether a host process can receive a shutdown request. Wait for a starting one; resume a stopped
+        one.
+        """
         ...
 
     def force_shutdown(self, directory: Path) -> None:
-        """Shut down, to a host that does not answer."""
+        """Shut down a host process that does not respond."""
         ...
 
     async def end_leftovers(self, directory: Path) -> Sequence[str]:
-        """Ends what runs without a host; returns what that was."""
+        """Terminate the processes that outlived their host, and return a description of each."""
         ...
 
     async def wait_gone(self, directory: Path, limit_s: float) -> bool: ...
     def remove(self, directory: Path) -> None: ...
     def survey(self, directory: Path) -> Sequence[Survey]:
-        """What is left of every manager here; those that run are only named."""
+        """Inspect the stored state of every manager. Running managers are listed without their state."""
         ...
 
     def force_new_cluster(self, directory: Path, node: str) -> Epoch:
-        """Makes this manager, which must not run, the only one."""
+        """Make this manager the only member of the cluster. It must not be running."""
         ...
 
     def connect(self, directory: Path) -> AbstractAsyncContextManager[Cluster]: ...
     async def accepts(self, port: int) -> bool:
-        """Something listens on this port."""
+        """Whether this port accepts connections."""
         ...
 
     def holder_of(self, port: int) -> str:
-        """Which process does, "" if that is not known."""
+        """Describe the process that listens on this port, or return "" if it is unknown."""
         ...
 
     def cluster_at_port(self, port: int) -> Path | None:
-        """The `.swarmtui/` of the cluster whose host or task listens there."""
+        """Return the `.swarmtui/` of the cluster whose host or task listens on this port."""
         ...
 
     async def run_program(
@@ -110,31 +112,34 @@ class Machine(Protocol):
         left_s: Callable[[], float] | None = None,
         directory: str = "",
     ) -> int:
-        """Its exit code. Cancelled: it is ended first. `left_s`: how long it may go on yet, asked again and again."""
+        """Run a program and return its exit code. On cancellation, terminate it first.
+
+        `left_s` is polled for the time that the program may still run.
+        """
         ...
 
     async def process_ended(self, pid: int) -> None:
-        """Returns when it has."""
+        """Wait until the process has exited."""
         ...
 
     async def usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
-        """What the tasks with these first processes use, without those that have ended."""
+        """Return the resource usage of the tasks with these main processes, omitting those that have exited."""
         ...
 
     def memory_bytes(self) -> int:
-        """All that there is."""
+        """Return the machine's total memory."""
         ...
 
     async def attach(self, socket: str, *, is_terminal: bool, keys: bytes | None) -> int:
-        """Connects this terminal to a task until that has ended, and gives its exit code; or until `keys` are typed."""
+        """Attach this terminal to a task until it exits or the user types `keys`. Return the exit code."""
         ...
 
     def as_user(self, user: str, command: Sequence[str]) -> tuple[str, ...]:
-        """The command as tasks of this user run. Raises CommandFailed."""
+        """Wrap a command so that it runs as `user`, as a task would. Raises CommandFailed."""
         ...
 
     def one_off(
         self, service: ServiceSpec, command: Sequence[str], project: Project, shell: Mapping[str, str]
     ) -> AbstractContextManager[Program]:
-        """A program with the surroundings of this service's tasks. Raises FailedWith."""
+        """Prepare a program to run in the environment of this service's tasks. Raises FailedWith."""
         ...

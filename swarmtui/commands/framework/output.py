@@ -17,12 +17,12 @@ from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 class Column:
     heading: str
     field: str
-    shrinks: bool = False  # may be cut where the screen is narrow
+    shrinks: bool = False  # may be truncated on a narrow screen
 
 
 @attrs.frozen
 class Row:
-    """One object of a listing. `cells` are what a table shows where it differs from the value, by field."""
+    """One row of a listing. `cells` overrides, by field, the text that a table shows for a value."""
 
     values: Mapping[str, Any]
     cells: Mapping[str, str] = {}
@@ -38,32 +38,35 @@ class Row:
 
 @attrs.frozen
 class Listing:
-    """A table: JSON prints one object a row. `quiet` names the field that `-q` prints alone."""
+    """A table, which JSON prints as one object per row. `quiet` names the only field that `-q` prints."""
 
     columns: tuple[Column, ...]
     rows: Sequence[Row]
     quiet: str = "ID"
-    live: bool = False  # on a terminal it stands in the place of the one before
+    live: bool = False  # replaces the previous listing on a terminal
 
 
 @attrs.frozen
 class Document:
-    """One object. `text` is what people read (lines); `data` the bytes as they are, which a pipe gets instead; JSON and templates use `value`, and
-    leave out what has an empty one."""
+    """A single object with a representation for each output format.
+
+    `text` is the human-readable form. A pipe gets the raw `data` instead, if there is any. JSON and templates use
+    `value`, and skip the document if it is empty.
+    """
 
     value: Mapping[str, Any]
     text: str = ""
     data: bytes | None = None
-    own: int = 0  # so many letters at the beginning of the text are ours, and no program writes over them
-    shade: int | None = None  # which colour those have on a terminal, counted from 0
+    own: int = 0  # length of our own prefix in `text`, which a task's control characters must not overwrite
+    shade: int | None = None  # index of the prefix's colour on a terminal
     to_error: bool = False  # a line that its task wrote to standard error
-    goes_on: bool = False  # a piece, which people are shown with the last one, whole
+    goes_on: bool = False  # part of a long line; text formats skip it and print the whole line with the last part
     escapable: bool = False  # TOML or YAML with all non-ASCII text in double quotes, where escapes can replace it
 
 
 @attrs.frozen
 class Inspection:
-    """Objects in the shape of the Engine API: one JSON array, or a template for each. `pretty` is the text for people."""
+    """Objects in the Engine API's format, printed as a JSON array, through a template, or as the text `pretty`."""
 
     objects: Sequence[Mapping[str, Any]]
     pretty: str = ""
@@ -71,7 +74,7 @@ class Inspection:
 
 @attrs.frozen
 class Line:
-    """A line of the answer, such as the name of what was done. JSON shows `{field: text}`."""
+    """One line of a command's result, such as the name of a created object. JSON shows `{field: text}`."""
 
     text: str
     field: str = "Name"
@@ -79,45 +82,45 @@ class Line:
 
 @attrs.frozen
 class Note:
-    """One line beside the answer: a warning, `stale: …`. Never part of the answer itself."""
+    """A warning or remark for standard error, such as `stale: …`."""
 
     text: str
 
 
 @attrs.frozen
 class Failure:
-    """One of several targets failed; the others go on."""
+    """The failure of one target, after which the command continues with the others."""
 
     text: str
 
 
 @attrs.frozen
 class Progress:
-    """Where a waiting command stands. Each replaces the one before it; `done` is the last."""
+    """The progress of a waiting command. Each item replaces the previous one, and the last has `done` set."""
 
     title: str
     slots: tuple[SlotProgress, ...]
     running: int
     wanted: int
     done: bool = False
-    text: str = ""  # what is waited for besides
-    unit: str = "tasks"  # what is counted
-    word: str = "ready"  # as what
+    text: str = ""  # anything else that the command is waiting for
+    unit: str = "tasks"  # as in "2 out of 3 tasks"
+    word: str = "ready"  # as in "2 of 3 ready"
 
 
 @attrs.frozen
 class ProgressLine:
-    """How far a service or the cluster is. The mark RUNNING means that it has reached its goal."""
+    """The progress of one service or of the cluster. The mark RUNNING means that it has reached its goal."""
 
     name: str
     mark: SlotMark
-    state: str  # `starting`, `healthy`: a pipe gets a line whenever this changes
+    state: str  # such as `starting` or `healthy`; a pipe gets a line whenever this changes
     detail: str = ""
 
 
 @attrs.frozen
 class ProjectProgress:
-    """Where `up` or `down` stands. Each replaces the one before it; `done` is the last."""
+    """The progress of `up` or `down`. Each item replaces the previous one, and the last has `done` set."""
 
     title: str
     lines: tuple[ProgressLine, ...]
@@ -128,14 +131,14 @@ Item = Listing | Document | Inspection | Line | Note | Failure | Progress | Proj
 
 
 class Output(Protocol):
-    """Where items go. `show` never blocks for long and never fails for what it is shown."""
+    """The destination of a command's output. `show` never blocks for long and accepts any item."""
 
     def show(self, item: Item) -> None: ...
 
 
 @attrs.define
 class Recorder:
-    """An output that keeps what it is shown: for tests, and for the console's one-line answers."""
+    """An output that collects its items in a list."""
 
     items: list[Item] = attrs.field(factory=list)
 

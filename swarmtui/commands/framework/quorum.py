@@ -1,7 +1,7 @@
-"""Computes quorum and fault tolerance for `status` and the console. Pure.
+"""Computes quorum and fault tolerance for `status` and the console. Does no I/O.
 
-N voters need N // 2 + 1 for a write and so tolerate (N - 1) // 2 failures; every voter that is already missing is one of those.
-The callers count the voters: `client.quorum` from one round of answers, the console from the streams that it follows.
+N voters need N // 2 + 1 for a write, and so tolerate (N - 1) // 2 failures, including those that have already happened.
+The callers count the voters: `client.quorum` by polling them, and the console from its event streams.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ if TYPE_CHECKING:
 
 
 class Health(enum.Enum):
-    UNKNOWN = "UNKNOWN"  # too few answer us: we cannot say
+    UNKNOWN = "UNKNOWN"  # too few managers respond
     HEALTHY = "HEALTHY"
     MAY_FAIL = "MAY FAIL"  # shown with its number: `1 MAY FAIL`
     AT_RISK = "AT RISK"
-    NO_LEADER = "NO LEADER"  # enough voters are up, none leads, and none asks for votes yet
+    NO_LEADER = "NO LEADER"  # enough voters are up, but there is no leader or candidate yet
     ELECTING = "ELECTING"
     NO_QUORUM = "NO QUORUM"
 
@@ -37,8 +37,11 @@ class Health(enum.Enum):
 
 @attrs.frozen
 class Quorum:
-    """`up`: the voters that the leader reaches or, with no leader, the most that any side can bring together.
-    `held`: a leader reaches a quorum, so writes are taken. `has_candidate`: a manager asks for votes or pre-votes."""
+    """The state of the managers' quorum.
+
+    `up` counts the voters that the leader reaches or, without a leader, the largest connected group. `held` is true if
+    a leader reaches a quorum, and `has_candidate` if a manager is requesting votes or pre-votes.
+    """
 
     voters: int
     up: int
@@ -64,7 +67,7 @@ class Quorum:
         if not self.held:
             return Health.ELECTING if self.has_candidate else Health.NO_LEADER
         if self.up == self.voters:
-            return Health.HEALTHY  # of one or two managers none may fail, and there is nothing to fix
+            return Health.HEALTHY  # even with one or two managers, where none may fail
         return Health.MAY_FAIL if self.may_fail else Health.AT_RISK
 
     @property
@@ -75,7 +78,7 @@ class Quorum:
 
     @property
     def sentence(self) -> str:
-        """`5 of 5 up, 3 needed: 2 may fail`."""
+        """A description such as `5 of 5 up, 3 needed: 2 may fail`."""
         if self.health is Health.UNKNOWN:
             return (
                 f"{self.up} of {self.voters} answer, {self.needed} needed: not known" if self.up else "no node answers"

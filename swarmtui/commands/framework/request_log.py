@@ -1,4 +1,4 @@
-"""Records a client's reads and writes of keys and what it was told, for a lesson to display."""
+"""Records a client's key-value requests and their outcomes, for a lesson to display."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from swarmtui.objects.records import KeyValue
 
 REQUESTS_MAX = 10
-LETTERS_MAX = 16  # of a key or value
+LETTERS_MAX = 16  # characters shown of a key or value
 UNSET = "unset"
 
 
@@ -45,7 +45,7 @@ class Request:
 
 @attrs.define
 class RequestLog:
-    """The latest requests, oldest first. In `nursery`, a request can wait for its response after its command has returned."""
+    """The latest requests, oldest first. Requests that outlive their command wait for their response in `nursery`."""
 
     requests: deque[Request] = attrs.field(factory=lambda: deque(maxlen=REQUESTS_MAX))
     nursery: trio.Nursery | None = None

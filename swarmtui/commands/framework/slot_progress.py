@@ -6,8 +6,6 @@ import attrs
 
 
 class SlotMark(enum.StrEnum):
-    """How far a slot is, for its progress line."""
-
     WAITING = "waiting"
     MOVING = "moving"
     RUNNING = "running"
@@ -16,7 +14,7 @@ class SlotMark(enum.StrEnum):
 
 @attrs.frozen
 class SlotProgress:
-    name: str  # 1, 2 … of a replicated service, a node's name of a global one
+    name: str  # the slot number, or the node name for a global service
     mark: SlotMark
-    text: str  # `running`, `pending: no suitable node (…)`
-    trouble: bool = False  # the text says what went wrong: said also where there is no room for every slot
+    text: str  # such as `running` or `pending: no suitable node (…)`
+    trouble: bool = False  # `text` describes a problem, so it is shown even when the slots are only summarised

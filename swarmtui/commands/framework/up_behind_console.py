@@ -9,17 +9,17 @@ import attrs
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import ProjectProgress, Recorder
 
-PATIENCE_S = 5.0  # for all to be well: what is not well by then is seen best in the console
+PATIENCE_S = 5.0  # how long to wait for health; after that, the console shows what is wrong
 
 Steps = Callable[[Context, float, Callable[[], None]], Awaitable[None]]
-"""Starts the cluster and applies the file, says so by the call, and waits so many seconds for health."""
+"""Starts the cluster, applies the project, invokes the callback, then waits up to the given seconds for health."""
 
 
 class RestOfUp:
-    """What it says is kept in `said`, and printed once the console has left the terminal."""
+    """The remaining steps of `up`. Their output is buffered in `said` and printed after the console has closed."""
 
     def __init__(self, context: Context, project_words: tuple[str, ...], steps: Steps) -> None:
-        self.project_words = project_words  # with these, another `up` selects the same services
+        self.project_words = project_words  # arguments that make another `up` select the same services
         self.said = Recorder()
         self.error: Exception | None = None
         self._context = attrs.evolve(context, out=self.said, confirm=None)
@@ -30,15 +30,15 @@ class RestOfUp:
         self._is_applied = True
 
     async def run(self) -> None:
-        """With an `error` afterwards, the console is to close."""
+        """Run the steps. If `error` is set afterwards, the console must close."""
         try:
             await self._steps(self._context, PATIENCE_S, self._applied)
         except Exception as error:
-            if not self._is_applied:  # later it may be the user's doing, who has the keys by then
+            if not self._is_applied:  # later errors may be caused by what the user does in the console
                 self.error = error
 
     async def finish(self, context: Context, arguments: Arguments) -> None:
-        """The console is closed. Who left it at once gets the whole cluster all the same."""
+        """Print the buffered output once the console has closed, and finish the steps if the user quit early."""
         for item in self.said.items:
             if not isinstance(item, ProjectProgress):
                 context.out.show(item)

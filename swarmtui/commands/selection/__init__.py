@@ -1,9 +1,9 @@
-"""Decides which project, files and cluster a command means, for the shell and the console alike.
+"""Selects the project, files and cluster that a command acts on, for both the shell and the console.
 
 project       `select`, which makes that decision: start here
 scopes        what each command may select
 surroundings  the projects in the current directory and its parents, and the files of a cluster
 files         finds project files by name or by searching upward, and checks their owners
 variables     reads a project's variables from `.env` and `--env-file`
-includes      finds out whether a project includes or extends a file
+includes      determines whether a project includes or extends a file
 """

@@ -1,8 +1,8 @@
 """Finds project files, by name or by searching upward, and checks that they can be trusted.
 
-A project's commands run as the user who says `up`. So a file that was only found must belong to that user or to root.
-In the current directory it may be any user's, as in a container that shares a project, unless everyone may write there.
-A file that is named with -f is always trusted.
+A project's commands run as the user who runs `up`, so a file found by searching must belong to that user or to root. A
+file in the current directory may have any owner, as in a container with a mounted project, unless the directory is
+world-writable. A file named with -f is always trusted.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ OVERRIDE_FILES = (
     "docker-compose.override.yml",
 )
 STANDARD_INPUT = "-"
-PIPED_NAME = "(standard input).yaml"  # stands for it among the project's files
+PIPED_NAME = "(standard input).yaml"  # the file name used for a project read from standard input
 COMPOSE_FILE, SEPARATOR = "COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR"
 NO_PROJECT = f"no {CLUSTER_FILE_NAME}, Compose file or Procfile in this directory or its parents"
 
 
 @attrs.frozen
 class FoundFiles:
-    """The result of a search, before the owners are checked. `is_listed`: COMPOSE_FILE names them."""
+    """The files found by a search, before their owners are checked. `is_listed` is true if COMPOSE_FILE named them."""
 
     paths: tuple[Path, ...]
     is_listed: bool = False
@@ -50,14 +50,14 @@ class FoundFiles:
         return self.is_listed or self.paths[0].name in COMPOSE_FILES
 
     def trusted(self, start: Path) -> tuple[Path, ...]:
-        """The files to read, with the override file. Raises CommandFailed if one may be anybody's."""
+        """Return the files to read, including the override file. Raises CommandFailed if one has an untrusted owner."""
         for path in self.paths:
             _check_owner(path, start)
         return self.paths if self.is_listed or len(self.paths) > 1 else with_override(self.paths[0])
 
 
 def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None) -> tuple[Path, ...]:
-    """The files of -f. A directory stands for its default files, and `-` for a file in `piped_in` or `start`."""
+    """Resolve the arguments of -f. A directory means its default files; `-` gets a path in `piped_in` or `start`."""
     paths: list[Path] = []
     for name in filter(None, names):
         if name == STANDARD_INPUT:
@@ -72,10 +72,11 @@ def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None)
 
 
 def located(name: str, start: Path) -> Path:
-    """The absolute path of an existing file or directory.
+    """Return the absolute path of an existing file or directory.
 
-    A symbolic link to a file stands for its target, unless the link's directory is a project of its own: it has a
-    cluster, or lies below the target's directory."""
+    A symbolic link to a file is resolved, unless the link's directory is a project of its own, which means that it has
+    a cluster or lies below the target's directory.
+    """
     path = start / os.path.expanduser(name)
     if not os.path.exists(path):
         raise CommandFailed(f"no such file: {name}")
@@ -86,7 +87,7 @@ def located(name: str, start: Path) -> Path:
 
 
 def with_override(path: Path) -> tuple[Path, ...]:
-    """A Compose file with a default name, followed by its override file if there is one."""
+    """Return the path and, for a Compose file with a default name, its override file if there is one."""
     override = _first_in(path.parent, OVERRIDE_FILES) if path.name in COMPOSE_FILES else None
     if override is None:
         return (path,)
@@ -100,7 +101,7 @@ def file_in(base: Path) -> Path | None:
 
 
 def upward(start: Path, below: Path | None = None) -> Iterator[Path]:
-    """`start` and its parents, ending before `below`."""
+    """Yield `start` and its parents, stopping before `below`."""
     for base in (start, *start.parents):
         if base == below:
             return
@@ -108,9 +109,10 @@ def upward(start: Path, below: Path | None = None) -> Iterator[Path]:
 
 
 def search(directories: Sequence[Path], env_files: EnvFiles) -> FoundFiles | None:
-    """The default files of the first directory that has any. COMPOSE_FILE replaces them, unless they are a cluster.toml.
+    """Return the default files of the first directory that has any, or the files that COMPOSE_FILE names.
 
-    Raises CommandFailed if COMPOSE_FILE or an env file names a missing file."""
+    A cluster.toml takes precedence over COMPOSE_FILE. Raises CommandFailed if a named file or env file is missing.
+    """
     found = next(filter(None, map(file_in, directories)), None)
     if found is None or found.name != CLUSTER_FILE_NAME:
         is_compose = found is None or found.name in COMPOSE_FILES
@@ -135,7 +137,7 @@ def _listed(variables: Mapping[str, str], base: Path) -> FoundFiles | None:
 
 
 def _own_dot_env(base: Path, shell: Mapping[str, str]) -> Mapping[str, str]:
-    """Another user's `.env` must not choose the files."""
+    """Read `.env` only if it belongs to this user or root, because another user must not choose the project files."""
     try:
         found = (base / ".env").stat()
     except OSError:

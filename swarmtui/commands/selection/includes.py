@@ -1,4 +1,4 @@
-"""Finds out whether a project includes or extends a file, which makes that file's directory a part of it."""
+"""Determines whether a project includes or extends a file, which makes that file's directory part of the project."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ _MAY_REFER = re.compile("include|extends", re.IGNORECASE)
 
 
 def is_part_of(file: Path, project: Sequence[Path], piped: Mapping[Path, str], env_files: EnvFiles) -> bool:
-    """Whether `file` is read with the `project`'s files. Raises CommandFailed if they are too broken to tell.
+    """Whether the project's files include or extend `file`. Raises CommandFailed if they cannot be parsed far enough.
 
-    A symbolic link to one of them is not a part: Compose makes a separate project of it."""
+    A symbolic link to a project file does not count, because Compose treats it as a separate project.
+    """
     base, read = project[0].parent, list(project)
 
     def read_file(name: str) -> str:

@@ -1,10 +1,10 @@
-"""Decides which project, files and cluster a command means. The first rule that applies wins:
+"""Selects the project, files and cluster that a command acts on. The first rule that applies wins:
 
-    --cluster, SWARMTUI_CLUSTER   that cluster, with the files that it keeps
+    --cluster, SWARMTUI_CLUSTER   that cluster, with the files that it was created from
     -f, --project-directory       those files, and the cluster beside the first one
-    -p                            the cluster with that name; for a command that reads the project, it only names a new one
-    a nested project              that project, if the command's scope says so (`scopes`)
-    a cluster here or above       that cluster, with the files that it keeps
+    -p                            the cluster with that name; if the command reads the project, a name for a new one
+    a nested project              that project, depending on the command's scope (`scopes`)
+    a cluster here or above       that cluster, with the files that it was created from
     a project here or above       that project's default files
     otherwise                     the built-in default cluster
 
@@ -41,13 +41,13 @@ class ProjectNotStarted(NoCluster):
 
 @attrs.frozen
 class Selection:
-    """What a command means. Only the scopes FILES and PROJECT get files."""
+    """The cluster and files that a command acts on. Only the scopes FILES and PROJECT select files."""
 
     directory: Path  # the cluster's `.swarmtui/`, which need not exist for those two scopes
     files: tuple[Path, ...] = ()
     piped: Mapping[Path, str] = {}  # the text of the file that came from standard input
     defaults: tuple[Path, ...] = ()  # the files that the directory's project would have without a cluster or -f
-    is_named: bool = False  # `files` are those of -f
+    is_named: bool = False  # `files` were named with -f
     is_packaged: bool = False  # the built-in default cluster
 
     @property
@@ -58,10 +58,11 @@ class Selection:
 def select(
     context: Context, scope: Scope, options: ProjectOptions | None = None, *, stopped_default: bool = False
 ) -> Selection:
-    """Raises NoCluster or CommandFailed if the command must not run.
+    """Select a command's cluster and files. Raises NoCluster or CommandFailed if the command must not run.
 
-    `options` default to those before the command. With `stopped_default`, the built-in default cluster is found even
-    if it does not run."""
+    `options` defaults to the global options. With `stopped_default`, the built-in default cluster is selected even if
+    it is not running.
+    """
     selector = _Selector(context, options or context.place.project)
     if scope is Scope.FILES:
         return selector.default_project()
@@ -121,7 +122,7 @@ class _Selector:
         return Selection(found.base / DIRECTORY_NAME, paths, self._piped(paths), defaults=paths)
 
     def _project_of(self, directory: Path) -> Selection:
-        """The project of an existing cluster."""
+        """Select the project files of an existing cluster."""
         found, piped = self._around.files_of(directory)
         paths = found.trusted(directory.parent if self._context.place.selector else self._start) if found else ()
         return Selection(directory, paths, piped, self._around.defaults(directory.parent))
@@ -156,14 +157,17 @@ class _Selector:
         return directory
 
     def _selector_outside_task(self) -> str | None:
-        """In a task, SWARMTUI_CLUSTER leads to the task's credentials. They are good for `kv`, but are no project."""
+        """Return the cluster selector, or None if it points at a task's credentials.
+
+        Inside a task, SWARMTUI_CLUSTER names a directory of credentials, which suffices for `kv` but is not a project.
+        """
         selector = self._context.place.selector
         if not selector or (layout := Layout(self._start / selector)).directory.name == DIRECTORY_NAME:
             return selector
         return None if os.path.isfile(layout.manifest) and not os.path.isdir(layout.nodes) else selector
 
     def _selected(self, selector: str) -> Path:
-        """The cluster of --cluster, which is used whoever owns it. The other options may only confirm it."""
+        """Return the cluster named by --cluster, regardless of its owner. Other options must not contradict it."""
         base = self._named_base() if self._options.paths else None
         if base and Path(self._start, selector).resolve() not in (base, base / DIRECTORY_NAME):
             raise WrongUsage("--cluster selects an existing cluster and cannot be combined with -f")
@@ -177,7 +181,7 @@ class _Selector:
         return directory
 
     def _named_base(self) -> Path:
-        """The directory that -f and --project-directory name."""
+        """Return the project directory given by -f and --project-directory."""
         bases = set()
         for name in (*self._options.files[:1], self._options.directory):
             if name and name != STANDARD_INPUT:
@@ -193,7 +197,9 @@ class _Selector:
         return bases.pop() if bases else self._around.here()
 
     def _named_cluster(self) -> Path:
-        """The cluster of -f or -p. Of several with one name, the one around the current directory wins."""
+        """Return the cluster named by -f or -p. If several have that name, prefer the one in or above this
+        directory.
+        """
         name = self._options.name
         if self._options.paths:
             directory = self._named_base() / DIRECTORY_NAME
@@ -234,19 +240,23 @@ class _Selector:
         return self._instead_of(directory, scope) or directory
 
     def _instead_of(self, directory: Path, scope: Scope) -> Path | None:
-        """The cluster of a project that is nearer than this cluster. Raises NoCluster if that project has none, and the
-        command must not go past it."""
+        """Return the cluster of a project that is nearer than the cluster in `directory`, if there is such a project.
+
+        Raises NoCluster if that project has no cluster and the scope forbids using the one above it.
+        """
         is_above = self._start.is_relative_to(directory.parent)  # otherwise it is the built-in default cluster
         found = self._around.found_in(self._around.upward(directory))
         if scope is not Scope.OWN_CLUSTER and not (found and discovery.holds_cluster(found.base / DIRECTORY_NAME)):
-            return None  # whether that project is included makes no difference, and takes long to find out
+            return None  # skip the slow check for includes, which could not change the result
         if (project := self._around.nested_project(directory) if is_above else found) is None:
             return None
         refusal = no_cluster_yet(project.paths[0], directory)
         return self._cluster_of(project, NoCluster(refusal) if is_above else _not_started(project, refusal))
 
     def _cluster_of(self, project: FoundFiles, missing: NoCluster) -> Path:
-        """The search for a cluster has missed this one if COMPOSE_FILE leads to another directory."""
+        """Return the project's cluster or raise `missing`. The upward search misses it if COMPOSE_FILE leads
+        elsewhere.
+        """
         directory = project.base / DIRECTORY_NAME
         discovery.check_trusted(directory)
         if not discovery.holds_cluster(directory):
@@ -255,7 +265,7 @@ class _Selector:
 
 
 def _not_started(project: FoundFiles, text: str) -> NoCluster:
-    """As in Compose, `down` succeeds in a Compose project that has nothing to take down."""
+    """Return the error for a project without a cluster. As in Compose, `down` treats ProjectNotStarted as success."""
     is_clean = project.is_compose and not os.path.exists(project.base / DIRECTORY_NAME)
     return ProjectNotStarted(text) if is_clean else NoCluster(text)
 

@@ -1,7 +1,7 @@
-"""Says for each command what it may select.
+"""Defines what each command may select.
 
-The scopes differ in a nested project: a subdirectory with a project file of its own, which has no cluster yet and
-which the project above it does not include.
+The scopes differ in a nested project: a subdirectory that has its own project file but no cluster yet, and that the
+project above it does not include.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from swarmtui.commands.framework.command import Arguments, Command
 class Scope(enum.Enum):
     NOTHING = enum.auto()  # uses neither a project nor a cluster
     FILES = enum.auto()  # reads the nearest project's default files, whichever cluster exists
-    PROJECT = enum.auto()  # reads the project, whose cluster may not exist yet; a nested project is itself
+    PROJECT = enum.auto()  # reads the project, nested or not, whose cluster may not exist yet
     OWN_CLUSTER = enum.auto()  # stops, deletes or changes something; refused in a nested project
     NEAREST_CLUSTER = enum.auto()  # reads or adds something; from a nested project it reaches the cluster above
 
@@ -47,7 +47,7 @@ _DOCKER_VERBS = {"info", "version", "events", "ls", "list", "ps", "inspect", "lo
 
 
 def scope_of(command: Command, arguments: Arguments) -> Scope:
-    """A command that is missing from the table gets the scope that can do no harm."""
+    """Return a command's scope. A command that is missing from the table gets the most restrictive one."""
     if command.words == "stack deploy" and arguments.flag("prune") and not arguments.text("stack"):
         return Scope.OWN_CLUSTER  # it would remove the services of the project above
     if command.words == "docker" and _DOCKER_VERBS.intersection(arguments.texts("args")[:2]):

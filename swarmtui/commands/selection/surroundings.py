@@ -1,4 +1,4 @@
-"""Looks at the directories around a command: which projects are there, and which of them belongs to a cluster."""
+"""Finds the projects in the current directory and its parents, and the project files of a cluster."""
 
 from __future__ import annotations
 
@@ -29,10 +29,11 @@ class Surroundings:
         return files.search(self.upward(), self._env_files)
 
     def files_of(self, directory: Path) -> tuple[FoundFiles | None, Mapping[Path, str]]:
-        """A cluster's files, and the text of one that came from standard input.
+        """Return a cluster's project files, and the text of any that came from standard input.
 
-        The directory's defaults replace files that are gone or were only those of a `run`. A cluster that was created
-        without a file takes only a cluster.toml: any other file may be there for another tool."""
+        The directory's default files replace files that no longer exist or were used only by `run`. A cluster that was
+        created without a file adopts only a cluster.toml, because any other file may be meant for another tool.
+        """
         base, kept = directory.parent, read_kept_files(directory, self._context.machine.manifest(directory))
         paths = tuple(base / name for name in kept.names)
         piped = {base / PIPED_NAME: kept.piped_text} if kept.piped_text else {}
@@ -55,7 +56,7 @@ class Surroundings:
         return ()
 
     def nested_project(self, cluster: Path) -> FoundFiles | None:
-        """A project that is nearer than this cluster, and is not a part of the cluster's own."""
+        """Return the project that is nearer than this cluster and is not part of the cluster's project, if any."""
         found = self.found_in(self.upward(cluster))
         if found is None and not any(os.path.exists(base / ".git") for base in self.upward(cluster)):
             return None
@@ -76,7 +77,7 @@ class Surroundings:
         return None if is_part_of(found.paths[0], own.trusted(cluster.parent), piped, self._env_files) else found
 
     def _other_checkout(self, cluster: Path, own: FoundFiles) -> FoundFiles | None:
-        """A Git worktree or clone has the cluster's files under the same names, which need not be default names."""
+        """Find the cluster's project files under the same relative paths in a nested Git worktree or clone."""
         for base in self.upward(cluster):
             paths = [base / os.path.relpath(path, cluster.parent) for path in own.paths]
             if os.path.exists(base / ".git") and os.path.isfile(paths[0]):
@@ -84,7 +85,9 @@ class Surroundings:
         return None
 
     def found_in(self, directories: Sequence[Path]) -> FoundFiles | None:
-        """A stale COMPOSE_FILE or a missing env file must not keep a command from an existing cluster."""
+        """Search for project files, ignoring a stale COMPOSE_FILE or missing env file so that the cluster stays
+        usable.
+        """
         try:
             return files.search(directories, self._env_files)
         except CommandFailed:
@@ -92,7 +95,7 @@ class Surroundings:
             return FoundFiles((found,)) if found else None
 
     def upward(self, cluster: Path | None = None) -> list[Path]:
-        """The current directory and its parents, ending below the one that holds this cluster."""
+        """Return the current directory and its parents, stopping below the one that holds `cluster`."""
         return list(upward(self.here(), cluster.parent if cluster else None))
 
     def here(self) -> Path:

@@ -22,16 +22,17 @@ _TRUE, _FALSE = ("1", "t", "true"), ("", "0", "f", "false")
 
 @attrs.frozen
 class EnvFiles:
-    """The env files that a command was given: `names` are those of --env-file, relative to `start`."""
+    """The env files of a command. `names` are the arguments of --env-file, relative to `start`."""
 
     names: Sequence[str]
     start: Path
     shell: Mapping[str, str]
 
     def named(self, *, is_compose: bool) -> dict[str, str] | None:
-        """The variables that replace those of `.env`, or None if `.env` applies. Raises CommandFailed.
+        """Return the variables that replace those of `.env`, or None if `.env` applies. Raises CommandFailed.
 
-        Compose's variables may be exported for other projects, so they do not affect a cluster.toml or a Procfile."""
+        The COMPOSE_* variables may be exported for other projects, so they do not affect a cluster.toml or a Procfile.
+        """
         if self.names:
             return self._read(self.names, "--env-file")
         if not is_compose:
@@ -44,7 +45,7 @@ class EnvFiles:
         return {} if disable.lower() in _TRUE else None
 
     def paths(self, *, is_compose: bool) -> list[Path]:
-        """The files that `named` reads."""
+        """Return the files that `named` reads."""
         return [self.start / os.path.expanduser(name) for name in self.names or (self._listed if is_compose else ())]
 
     @property
@@ -66,7 +67,7 @@ class EnvFiles:
 
 
 def dot_env(directory: Path, shell: Mapping[str, str]) -> tuple[dict[str, str], list[str]]:
-    """The variables of a directory's `.env`, and warnings. The user may not know of this file, so nothing in it is an error."""
+    """Return the variables of a directory's `.env`, and warnings. Never raises, as the user did not name this file."""
     env = directory / ".env"
     try:
         read = read_env_file(decode_text(read_user_file(env)), shell)
