@@ -1,1 +1,1 @@
-"""The commands themselves: one module for each command or group of commands."""
+"""The commands, with one module per command or group. Each module's `COMMANDS` is loaded by `commands.registry`."""

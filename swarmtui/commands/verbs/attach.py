@@ -18,7 +18,7 @@ DETACH_KEYS = "ctrl-p,ctrl-q"
 
 
 def parse_keys(text: str) -> bytes:
-    """`ctrl-p,ctrl-q`, `a`, `ctrl-@`: as docker writes them. Raises ValueError."""
+    """Parse a key sequence in Docker's syntax, such as `ctrl-p,ctrl-q` or `a`. Raises ValueError."""
     keys = bytearray()
     for word in text.split(","):
         letter = word.removeprefix("ctrl-")

@@ -1,4 +1,4 @@
-"""`completion`: prints a shell completion script. Each script asks `swarmtui __complete` (`completion`)."""
+"""`completion`: prints a shell completion script, which calls `swarmtui __complete` (`interpreter.completion`)."""
 
 from __future__ import annotations
 

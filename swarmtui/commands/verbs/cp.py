@@ -23,7 +23,7 @@ STREAM = "-"
 
 
 def split_path(text: str) -> tuple[str, str]:
-    """The service and the path. As in Docker, a local path with a colon must start with `/` or `.`."""
+    """Split `SERVICE:PATH`. As in Docker, a local path with a colon must start with `/` or `.`."""
     service, colon, path = text.partition(":")
     return (service, path) if colon and not text.startswith(("/", ".")) else ("", text)
 
@@ -33,7 +33,7 @@ async def run_cp(context: Context, arguments: Arguments) -> None:
 
 
 async def copy_files(context: Context, arguments: Arguments, directory: Path) -> None:
-    """`directory` is the cluster's, which need not run."""
+    """Copy files to or from a task of the cluster in `directory`, which need not be running."""
     ends = [split_path(arguments.text(name)) for name in ("source", "destination")]
     (source, source_path), (destination, _) = ends
     if bool(source) == bool(destination) or not all(path for _, path in ends):
@@ -49,11 +49,11 @@ async def copy_files(context: Context, arguments: Arguments, directory: Path) ->
             if await context.machine.run_program(command, context.place.environment, GRACE_S):
                 raise SomeFailed(1)
         if not found.container:
-            break  # processes share their working directory
+            break  # process replicas share one working directory
 
 
 async def _stopped_tasks(context: Context, word: str) -> list[Task]:
-    """The last task that ran in each slot."""
+    """Return the last task that ran in each slot of the target."""
     view = await fetch_view(context, "node", "service", "task")
     tasks = tasks_of(view, resolve(word, view, (Kind.TASK, Kind.SERVICE)))
     ended = sorted(

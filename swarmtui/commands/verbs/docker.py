@@ -12,7 +12,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.identifiers import new_id
 
 STOP_GRACE_S = 2.0
-NAME_LENGTH = 12  # of the ID in a socket's name; its whole path is limited to about 100 bytes
+NAME_LENGTH = 12  # characters of the ID in the socket's name, whose path is limited to about 100 bytes
 CONNECTION_VARIABLES = ("DOCKER_HOST", "DOCKER_CONTEXT", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_API_VERSION")
 
 
@@ -38,7 +38,8 @@ async def _run_client(context: Context, words: tuple[str, ...]) -> None:
 async def _serve(context: Context) -> None:
     from swarmtui.commands.docker_api.listener import serving
 
-    hangup = () if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN else (signal.SIGHUP,)  # nohup
+    # Stay immune to SIGHUP under nohup.
+    hangup = () if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN else (signal.SIGHUP,)
     with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM, *hangup) as signals:
         async with serving(context, context.cluster.manifest.id[:NAME_LENGTH]) as address:
             context.out.show(Line(address, "Host"))

@@ -37,7 +37,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
         machine.remove(copy.directory)
         context.out.show(Line(f"deleted the copy {copy.directory}; the cluster in {copy.original.parent} is unchanged"))
         return
-    except ProjectNotStarted as error:  # scripts written for Compose often begin with `down`, and expect it to succeed
+    except ProjectNotStarted as error:  # Compose scripts often start with `down` and expect it to succeed
         context.out.show(Note(str(error)))
         return
     manifest = machine.manifest(directory)

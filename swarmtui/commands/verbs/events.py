@@ -16,7 +16,7 @@ async def run_events(context: Context, arguments: Arguments) -> None:
     is_wanted = event_filter(arguments)
     follow = not arguments.flag("no_follow")
     span = asked_span(arguments, context.wall())
-    has_end = span.until is not None or not follow  # then, as docker has it, it begins with what is still known
+    has_end = span.until is not None or not follow  # as in Docker, a bounded query starts at the oldest event
     oldest = 0.0 if span.since is None and has_end else span.since
     async for event in context.cluster.events(since=oldest, until=span.until, follow=follow):
         if is_wanted(event):

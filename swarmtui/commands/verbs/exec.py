@@ -25,8 +25,8 @@ if TYPE_CHECKING:
     from swarmtui.wire.task_calls import TaskSurroundings
 
 
-GRACE_MAX_S = 1.0  # for a command whose task has ended: an interactive shell ignores SIGTERM
-KILLED = 137  # as `docker exec` when the container ends
+GRACE_MAX_S = 1.0  # short, because an interactive shell ignores the SIGTERM sent when its task exits
+KILLED = 137  # the exit code of `docker exec` when the container exits
 
 
 async def run_exec(context: Context, arguments: Arguments) -> None:
@@ -51,7 +51,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     exit_code: int | None = None
 
     async def end_with_task() -> None:
-        await context.machine.process_ended(task.status.pid)  # its node may be dead, and cannot be asked
+        await context.machine.process_ended(task.status.pid)  # watch the process itself, since its node may be down
         nursery.cancel_scope.cancel()
 
     async with open_unwrapping_nursery() as nursery:
@@ -68,7 +68,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
 
 
 def _inside(context: Context, found: TaskSurroundings, arguments: Arguments) -> tuple[str, ...]:
-    """The docker command brings terminal and program together, whatever the engine is."""
+    """Build the `docker exec` command line. The docker CLI handles the terminal, for Podman too."""
     from swarmtui.commands.machine.docker_command import docker_at
 
     words = [*docker_at(found.engine, context.place.environment), "exec"]

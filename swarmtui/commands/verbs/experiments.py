@@ -18,8 +18,8 @@ from swarmtui.objects.operations import Put, Transaction
 from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, GetKey, GetStatus, Propose
 from swarmtui.wire.rules import NO_QUORUM
 
-OFFER_S = 0.5  # for the answer, which a leader without a majority never gives
-RESPONSE_MAX_S = math.inf  # the node has its own limit, which does not run while timers are stopped
+OFFER_S = 0.5  # how long to wait for a response; a leader without a quorum never sends one
+RESPONSE_MAX_S = math.inf  # the node enforces its own timeout, which is suspended by `pace stop`
 FILL_MAX = 1000
 FILL_KEY = "count"
 
@@ -56,7 +56,7 @@ async def run_ask(context: Context, arguments: Arguments) -> None:
 
 
 async def _send(context: Context, node: str, request: Callable[[], Awaitable[str]], failure: str) -> None:
-    """Print what is known after OFFER_S. In a lesson, the request then keeps waiting for its response."""
+    """Send a request and print its state after at most OFFER_S. In a lesson, it then keeps waiting for the response."""
     # This also opens the connection, which on a busy machine may take longer than OFFER_S.
     if not (await context.cluster.ask(node, GetStatus())).raft_role:
         raise CommandFailed(f"{node} is a worker; name a manager")
@@ -66,7 +66,7 @@ async def _send(context: Context, node: str, request: Callable[[], Awaitable[str
         nonlocal text
         try:
             text = await request()
-        except ClientError as error:  # a result of the experiment, so a lesson can show it and continue
+        except ClientError as error:  # an expected result of the experiment, so a lesson must continue
             text = f"{failure} by {node}: {error}"
         finished.set()
 

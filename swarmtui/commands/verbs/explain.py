@@ -29,7 +29,7 @@ from swarmtui.explain.tasks import explain_task
 from swarmtui.objects.events import Event
 from swarmtui.wire.node_calls import LogRange, NodeReport
 
-WIDTH = 74  # characters: fits a page of the console at 80 columns, and prose is not read well much wider
+WIDTH = 74  # characters; fits the console's output page at 80 columns
 ANSWER_S = 2.0
 DIGITS_MAX = 18
 
@@ -91,7 +91,7 @@ async def _gather(context: Context) -> tuple[Facts, View]:
     async def tables_now() -> Tables:
         try:
             return await fetch(context, "cluster", "node", "service", "task", quiet=False)
-        except ClientError:  # with every manager dead, their events still tell what happened
+        except ClientError:  # even without any manager, the nodes' events can explain what happened
             return Tables(0, stale=True)
 
     async def report(name: str) -> None:

@@ -31,7 +31,7 @@ from swarmtui.parsing.tables import nearest
 from swarmtui.wire.node_calls import DELAY_MS_MAX
 
 LINK_WORDS = ("delay", "jitter", "loss")
-SIDES = "/"  # between the groups of a partition
+SIDES = "/"  # separates the groups of a partition
 REACH_TIMEOUT_S = 5.0
 
 
@@ -49,7 +49,7 @@ FOR = option("--for", "Undo automatically after this duration", metavar="DURATIO
 
 
 async def _view_for(context: Context, words: Sequence[str]) -> View:
-    """Reads services and tasks only if a word may mean one: faults between nodes work while every manager is down."""
+    """Fetch services and tasks only if an argument may name one, so that node faults work without any manager."""
     view = await fetch_view(context)
     words = [word for word in words if word != SIDES]
     are_nodes = _are_nodes(words, view)
@@ -72,7 +72,7 @@ def _are_nodes(words: Sequence[str], view: View) -> bool:
 
 
 def groups_of(words: Sequence[str], view: View) -> tuple[tuple[End, ...], ...]:
-    """`A B / C D E` as groups of ends."""
+    """Parse `A B / C D E` into groups of nodes, or of services and tasks."""
     written: list[list[str]] = [[]]
     for word in words:
         if word == SIDES:
@@ -155,14 +155,14 @@ async def _set_link(context: Context, arguments: Arguments, amounts: Mapping[str
 
 
 async def _show_reach(context: Context, text: str) -> None:
-    """Says what the fault with this text holds and what it misses."""
+    """Report how many connections the fault described by `text` is holding, and which traffic it does not affect."""
     try:
         report = await context.cluster.host.report(REACH_TIMEOUT_S)
     except ClientError as error:
         context.out.show(Note(f"warning: cannot tell what this fault misses: {error}"))
         return
     fault = next((fault for fault in reversed(report.faults) if fault.text == text), None)
-    if fault is None:  # its time is up already
+    if fault is None:  # the fault has already expired
         return
     if fault.traffic is None:
         older = f"the cluster runs an older swarmtui ({report.version}), whose faults do not affect tasks"
@@ -174,7 +174,7 @@ async def _show_reach(context: Context, text: str) -> None:
 
 
 def parse_link_word(text: str) -> tuple[str, float]:
-    """`delay=200ms`, `jitter=50ms`, `loss=10%`: milliseconds, or a share from 0 to 1."""
+    """Parse `delay=200ms`, `jitter=50ms` or `loss=10%` into milliseconds or a fraction from 0 to 1."""
     key, equals, value = text.partition("=")
     if not equals or key not in LINK_WORDS:
         raise ValueError(f"unknown link setting {text!r}; {nearest(key, [f'{word}=' for word in LINK_WORDS])}")
@@ -201,7 +201,7 @@ async def run_link(context: Context, arguments: Arguments) -> None:
 
 
 def link_effect(view: View, arguments: Arguments) -> Effect:
-    """A link that loses everything is cut."""
+    """Treat a link with 100 % loss as cut."""
     loses_all = dict(arguments.values["amounts"]).get("loss") == 1
     return cut_effect(view, arguments) if loses_all else Effect()
 

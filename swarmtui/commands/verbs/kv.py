@@ -18,7 +18,7 @@ from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import Consistency
 
 VALUE_SHOWN = 60  # characters of a value in a table
-VERSION_DIGITS_MAX = 18  # an index of the log has 64 bits
+VERSION_DIGITS_MAX = 18  # a log index has 64 bits
 _UNREADABLE = re.compile(r"[\x00-\x08\x0b-\x1f\x7f]")
 
 STALE = flag("--stale", "Read from one manager without a quorum; the result may be stale")
@@ -54,7 +54,7 @@ KEY = positional("key", reader=check_key, completes=Completes.KEY)
 
 
 def key_values(record: KeyValue) -> dict[str, Any]:
-    """`kv get --format json`: the text is null where the bytes are none."""
+    """Return the JSON form of a key. `value` is null if the bytes are not valid UTF-8."""
     return {
         "key": record.id,
         "value": text_of(record.value),
@@ -72,7 +72,7 @@ def text_of(value: bytes) -> str | None:
 
 
 def _value(context: Context, arguments: Arguments) -> bytes:
-    """The VALUE parameter; `-` reads standard input."""
+    """Return the VALUE argument as bytes, reading standard input for `-`."""
     text = arguments.text("value")
     value = context.read_input(VALUE_BYTES_MAX + 1) if text == "-" else text.encode(errors="surrogateescape")
     if len(value) > VALUE_BYTES_MAX:

@@ -1,4 +1,4 @@
-"""`lesson ls`, `show`, `run`, `check` and `demo`. The last three need the grammar of commands, so the shell does them (`cli/lesson`)."""
+"""`lesson ls | show | run | check` and `demo`. The last three need the command parser, so `cli/lesson` runs them."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ SCRIPT_WIDTH = 78
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.teaching.catalogue import find_lesson, packaged  # reads cluster files
+    from swarmtui.commands.teaching.catalogue import find_lesson, packaged  # loads the cluster file parser
 
     lessons = [find_lesson(name, context.place.start) for name in packaged()]
     rows = [

@@ -6,13 +6,13 @@ from swarmtui.commands.framework.command import Arguments, Command, Context, Par
 from swarmtui.commands.framework.errors import FailedWith, WrongUsage
 from swarmtui.objects.quantities import parse_duration_s
 
-TTL_MIN_S = 5.0  # asked for: the grace of the lock, and time to renew it in
-KILL_AFTER_S = 1.5  # SIGTERM to SIGKILL; less than the grace that the lock gives (`client.locks`)
-MARGIN_S = 0.2  # before the lease is over: then nothing of the command is left, whatever became of us
+TTL_MIN_S = 5.0  # covers the lock's grace period and leaves time to renew it
+KILL_AFTER_S = 1.5  # from SIGTERM to SIGKILL; must be less than the lock's grace period (`client.locks`)
+MARGIN_S = 0.2  # the command is killed this long before the lease expires, even if this process hangs
 
 
 def parse_lock_name(text: str) -> str:
-    from swarmtui.client.locks import LOCK_NAME  # here: the help must not wait for the client
+    from swarmtui.client.locks import LOCK_NAME  # slow to import
 
     if not LOCK_NAME.fullmatch(text):
         raise ValueError(f"invalid lock name {text!r}: expected 1 to 128 letters, digits and . _ : -")

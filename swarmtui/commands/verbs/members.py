@@ -1,7 +1,7 @@
-"""`node promote | demote | rm`, `swarm join | leave`: change the cluster's membership.
+"""`node promote | demote | rm` and `swarm join | leave`: change the cluster's membership.
 
-Docker's words where it has them. A command returns when it has come about, and with `-d` when it is ordered: what is ordered
-goes on by itself, whoever leads.
+The messages are Docker's. A command waits until the change is complete, or with `-d` only until it is committed. The
+cluster then completes the change by itself, even across leader changes.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ def _patience_s(arguments: Arguments) -> float:
 
 
 def notes(context: Context) -> Callable[[str], None]:
-    """Says what a command waits for, beside its answer."""
+    """Return a callback that prints progress messages as notes."""
     return lambda text: context.out.show(Note(text))
 
 
@@ -84,7 +84,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
 
 def _known(context: Context, word: str, view: View) -> tuple[str, str]:
-    """Also of a node whose record is gone and whose directory is still here: its removal was broken off."""
+    """Return a node's ID and name, even if an interrupted removal deleted its record but left its directory."""
     try:
         target = resolve_node(word, view)
     except UnknownTarget:
@@ -131,7 +131,7 @@ async def run_leave(context: Context, arguments: Arguments) -> None:
 
 
 async def _stop(context: Context, name: str) -> None:
-    """In good order, so that its tasks are elsewhere by the time it goes."""
+    """Try to stop a node gracefully, so that its tasks move before it is removed."""
     try:
         await context.cluster.host.power(name, "stop")
     except Exception as error:
@@ -145,7 +145,7 @@ def parse_node_name(text: str) -> str:
 
 
 def parse_address(text: str) -> str:
-    """HOST:PORT on loopback; `auto` is a free port, which the host chooses where it is told ""."""
+    """Parse a loopback HOST:PORT. `auto` becomes "", which makes the host process choose a free port."""
     if text == "auto":
         return ""
     try:

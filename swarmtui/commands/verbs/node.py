@@ -86,12 +86,12 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
 
 
 def _id_of(word: str, tables: Tables, view: View) -> str:
-    """docker's `self` is the node that answers."""
+    """Resolve a node argument to an ID. Docker's `self` means the manager that responded."""
     return tables.answering if word == SELF and tables.answering else resolve_node(word, view).id
 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
-    """docker's default is `self`; outside of every node, it is all of them."""
+    """List tasks by node. The default is all nodes, not Docker's `self`, because the CLI runs on no node."""
     tables = await show_tables(context, arguments, "task", "node")
     view = View(await context.state.status(), tables.nodes)
     ids = {_id_of(word, tables, view) for word in arguments.texts("nodes")}
@@ -119,7 +119,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
 
 
 async def _move(context: Context, word: str, address: str) -> None:
-    """The host alone does it, so that managers whose ports are taken can be moved while there is no quorum."""
+    """Change a node's address. This needs no quorum, so it also works when the managers' ports are taken."""
     here = context.cluster.manifest.node(word)
     name = here.name if here is not None else find_node(word, (await fetch(context, "node")).nodes).name
     moved = await context.cluster.nodes.move(name, address)
@@ -139,12 +139,12 @@ def _updated_spec(spec: NodeSpec, arguments: Arguments) -> NodeSpec:
 
 
 async def change_node(context: Context, node: Node, change: Callable[[NodeSpec], NodeSpec]) -> None:
-    """Writes the changed spec unless it is so already; refused if somebody else set the same thing since it was read."""
+    """Apply `change` to a node's spec. Fails if another client has changed the same field since the node was read."""
     from swarmtui.client.changes import change_spec
 
     written = await change_spec(context.cluster, node, change, lambda node, spec: attrs.evolve(node, spec=spec))
     if written.spec == node.spec:
-        await fetch(context, "node", consistent=True)  # nothing to write: refused without a quorum all the same
+        await fetch(context, "node", consistent=True)  # a no-op must also fail without a quorum
 
 
 async def run_drain(context: Context, arguments: Arguments) -> None:
@@ -159,7 +159,7 @@ async def run_activate(context: Context, arguments: Arguments) -> None:
 
 
 async def _make_available(context: Context, arguments: Arguments, availability: Availability) -> list[str]:
-    """Returns the ids of the nodes."""
+    """Set the availability of the named nodes and return their IDs."""
     view = await fetch_view(context, "node")
     order = arguments.get("order") or UpdateOrder.STOP_FIRST
     stops_tasks = availability is Availability.DRAIN and order is UpdateOrder.STOP_FIRST

@@ -1,6 +1,7 @@
 """`kill`, `stop`, `start`, `restart`, `pause` and `resume` for nodes, services and tasks.
 
-The host switches a node, and a task's node signals it. Stopping a service changes its desired state and is not a fault.
+The host process starts and signals nodes, and each node signals its own tasks. Stopping a service changes its desired
+state and is not a fault.
 """
 
 from __future__ import annotations
@@ -60,9 +61,9 @@ from swarmtui.objects.updates import Phase, phase_of
 from swarmtui.wire.host_calls import Power, PowerAction
 from swarmtui.wire.task_calls import SignalTask
 
-BEGIN_WAIT_S = 5.0  # for a node that was started to answer or to end
+BEGIN_WAIT_S = 5.0  # for a started node to respond or exit
 BEGIN_POLL_S = 0.05
-VIEW_PATIENCE_S = 1.0  # for what else may be meant by the name of a node
+VIEW_PATIENCE_S = 1.0  # for checking whether a node's name also names a service
 _BEGIN = ("start", "restart")
 
 TARGETS = positional("targets", repeated=True, completes=Completes.TARGET, metavar="TARGET")
@@ -75,7 +76,7 @@ _FOR_ALL: Mapping[str, tuple[Parameter, ...]] = {
 
 
 async def _switch(context: Context, arguments: Arguments, action: PowerAction) -> None:
-    """Does `action` to every target and goes on after one that failed."""
+    """Apply `action` to every target, continuing after failures."""
     words = arguments.texts("targets")
     known = {node.name: node.id for node in context.cluster.manifest.nodes}
     view = await _view_if_any(context) if words and all(word in known for word in words) else await _view(context)
@@ -109,7 +110,7 @@ async def _view(context: Context) -> View:
 
 
 async def _view_if_any(context: Context) -> View | None:
-    """For names of nodes, which a service may have as well. A node can be switched whatever else answers: None."""
+    """Fetch the cluster view, or return None if that fails or is slow: nodes can be controlled without a manager."""
     with trio.move_on_after(VIEW_PATIENCE_S):
         try:
             return await _view(context)
@@ -120,7 +121,11 @@ async def _view_if_any(context: Context) -> View | None:
 
 
 async def _begin(context: Context, name: str, action: PowerAction) -> None:
-    """Starts a node. One that is refused says how to put another in its place, which takes a quorum."""
+    """Start or restart a node.
+
+    If that fails and the quorum is permanently lost, advise recovery instead of replacing the node, which needs a
+    quorum.
+    """
     try:
         await context.cluster.host.power(name, action)
         await _see_it_begin(context, name)
@@ -132,8 +137,10 @@ async def _begin(context: Context, name: str, action: PowerAction) -> None:
 
 
 async def _see_it_begin(context: Context, name: str) -> None:
-    """A node that cannot use its directory ends in its first moments: whoever started it is told so, and what to do. One
-    that has a long log to read is not waited for to its end."""
+    """Wait until a started node responds, and raise if it exits first, as it does when its directory is unusable.
+
+    Gives up silently after BEGIN_WAIT_S, because replaying a long log can take longer.
+    """
     with trio.move_on_after(BEGIN_WAIT_S):
         while await context.cluster.report(name, BEGIN_POLL_S) is None:
             report = await context.cluster.host.report()
@@ -149,7 +156,7 @@ def _refuse_limit(arguments: Arguments, target: Target) -> None:
 
 
 async def _signal(context: Context, view: View | None, target: TaskTarget | ServiceTarget, action: str) -> None:
-    if view is None:  # unreachable by construction: only nodes are found without a view
+    if view is None:  # cannot happen: without a view, every target is a node
         raise CommandFailed(f"no such node: {target.name}")
     if isinstance(target, ServiceTarget):
         if await _changes_service(context, view, target.service, action):
@@ -172,7 +179,7 @@ async def _signal(context: Context, view: View | None, target: TaskTarget | Serv
 
 
 def _refuse_during_update(view: View, task: Task) -> None:
-    """One task is restarted by a signal. An update would count that exit as a failure, and pause or roll back."""
+    """Refuse to restart a task during an update, which would count the exit as a failure and pause or roll back."""
     for service in view.services:
         if service.id == task.service_id and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK):
             raise CommandFailed(
@@ -181,7 +188,7 @@ def _refuse_during_update(view: View, task: Task) -> None:
 
 
 async def _changes_service(context: Context, view: View, service: Service, action: str) -> bool:
-    """Stops or starts the service. False if the action is one for its tasks."""
+    """Stop or start a whole service. Return False if the action must be applied to its tasks instead."""
     if action == "stop":
         await stop_service(context, service)
         await warn_of_tasks_left(context, service)
@@ -193,7 +200,7 @@ async def _changes_service(context: Context, view: View, service: Service, actio
 
 
 def _check_started(target: TaskTarget | ServiceTarget, tasks: Sequence[Task]) -> None:
-    """Tasks are never started by hand: the managers do, wherever one is missing."""
+    """Raise with advice unless one of the tasks is running. Only the managers start tasks."""
     if any(map(has_process, tasks)):
         return
     service = target.service.name if isinstance(target, ServiceTarget) else target.task.service_name

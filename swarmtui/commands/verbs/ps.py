@@ -62,7 +62,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
 
 
 def _say_why_not_there(context: Context, tables: Tables, service_ids: Collection[str]) -> None:
-    """Of these services no task is shown, for all have ended: what went wrong, if anything did."""
+    """Print the problem, if any, of each service whose tasks are hidden because they have all exited."""
     by_service = tables.tasks_by_service()
     for service in tables.services:
         if service.id in service_ids:

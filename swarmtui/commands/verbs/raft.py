@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     from swarmtui.objects.specs import TaskSpec
 
 ENTRIES_DEFAULT = 20
-NEXT_LEADER_S = 1.0  # for whoever took over to say so
+NEXT_LEADER_S = 1.0  # for the new leader to be reported
 LOOK_S = 0.05
-LAST_INDEX_S = 2.0  # for who gave a stale state to say how far its log goes on
+LAST_INDEX_S = 2.0  # for the manager of a stale backup to report its last log index
 
 STATE_COLUMNS = (
     Column("NODE", "node"),
@@ -64,7 +64,7 @@ def parse_entry_count(text: str) -> int:
 
 
 async def run_state(context: Context, arguments: Arguments) -> None:
-    """Every manager is asked side by side; one that does not answer is a row all the same."""
+    """Query all managers concurrently. One that does not respond still gets a row."""
     managers = context.cluster.manifest.managers
     reports: dict[str, NodeReport] = {}
 
@@ -87,7 +87,7 @@ async def run_state(context: Context, arguments: Arguments) -> None:
 
 
 def _state_row(name: str, report: NodeReport | None, peer: PeerReport | None, names: dict[str, str]) -> Row:
-    """`peer` is the leader's view of it: how far behind, and how far on its way to a vote."""
+    """Build a manager's row. `peer` is the leader's view of it, with its lag and its progress as a learner."""
     lag, catch_up = (peer.lag, peer.catch_up) if peer else (None, "")
     if report is None:
         return Row({"node": name, "role": "unknown", "lag": lag, "catch_up": catch_up or None})
@@ -117,7 +117,7 @@ def _state_row(name: str, report: NodeReport | None, peer: PeerReport | None, na
 
 
 async def run_log(context: Context, arguments: Arguments) -> None:
-    """The newest entries of one node's own log, committed or not; of the leader's without NODE."""
+    """List the newest entries in one node's log, committed or not. The default node is the leader."""
     view = await fetch_view(context)
     node = _asked_node(arguments.text("node"), view)
     count = int(arguments.get("tail") or ENTRIES_DEFAULT)
@@ -174,7 +174,7 @@ async def run_transfer(context: Context, arguments: Arguments) -> None:
 
 
 async def _who_leads_after(context: Context, before: str) -> str:
-    """The name of the next leader, once it says so; "" if it takes long."""
+    """Wait for a leader other than `before` and return its name, or "" on timeout."""
     with trio.move_on_after(NEXT_LEADER_S):
         while True:
             leader = (await context.cluster.status()).leader
@@ -198,8 +198,7 @@ def _has_container_volume(spec: TaskSpec) -> bool:
 
 
 async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
-    """Needs no view first: any manager gives the same, or says that there is no quorum. Without one, and only if asked, what
-    the most advanced has."""
+    """Save a backup. With a quorum any manager returns the same state; --stale reads the most up-to-date one."""
     node = resolve_node(arguments.text("node"), await fetch_view(context)).name if arguments.text("node") else ""
     path = (context.place.start / arguments.text("file")).expanduser()
     stale, with_secrets = arguments.flag("stale"), arguments.flag("with_secrets")
@@ -230,8 +229,11 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
 
 
 def _stale_line(manager: str, index: int, last: int) -> str:
-    """`last`: the end of its log. Above what it applied there is what no leader told it to be committed any more, and
-    what a lost leader had acknowledged all the same."""
+    """Format the warning for a stale backup taken at `index` from a manager whose log ends at `last`.
+
+    The manager does not know whether the entries in between are committed, but a lost leader may have acknowledged
+    them.
+    """
     line = (
         f"stale: saved without a quorum; this is what {manager} had applied, up to index {index}, and writes "
         "acknowledged later are missing"

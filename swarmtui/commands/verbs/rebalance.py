@@ -1,4 +1,4 @@
-"""`service rebalance`, and waiting for tasks that move. The leader does the moving, so a command may be interrupted."""
+"""`service rebalance`, and waiting for tasks to move. The leader moves them, so it is safe to interrupt the command."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ def _move_rows(service: Service, moves: Sequence[Move], tables: Tables) -> list[
 
 
 async def await_drain(context: Context, arguments: Arguments, before: Tables, node_ids: Collection[str]) -> None:
-    """Until nothing runs on these nodes any more and what ran there `before` runs elsewhere, unless it is to return at once."""
+    """Wait until these nodes are empty and their former tasks run elsewhere, unless --detach is given."""
     running = [
         task
         for task in before.tasks
@@ -130,7 +130,7 @@ async def _follow(
     is_over: Callable[[Tables, Sequence[SlotProgress]], bool],
     patience_s: float,
 ) -> Sequence[SlotProgress]:
-    """Shows how far each of these tasks has moved until it `is_over`, and returns that."""
+    """Show the progress of the moving tasks until `is_over` returns true, and return the final progress."""
     context.interrupted = "tasks are still being replaced; check with: swarmtui ps"
     poller = Poller()
     history = {task.id for task in before.tasks if task.desired_state > TaskState.RUNNING}
@@ -143,9 +143,7 @@ async def _follow(
         found = [(old, tasks) for old in moving if (tasks := successors.get((old.service_id, old.slot)))]
         slots = tuple(_progress(old, tasks, tables, context.wall()) for old, tasks in found)
         moved = sum(slot.mark is SlotMark.RUNNING for slot in slots)
-        poller.observe(
-            (tasks[-1] for _, tasks in found if not tasks[-1].failures), moved
-        )  # a crash loop is no progress
+        poller.observe((tasks[-1] for _, tasks in found if not tasks[-1].failures), moved)
         over = is_over(tables, slots)
         gives_up = poller.has_stalled(patience_s)
         context.out.show(Progress(title, slots, moved, len(slots), done=over or gives_up, word="moved"))

@@ -36,7 +36,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
 
 def agree_to_remove(context: Context, arguments: Arguments, services: Iterable[str]) -> None:
-    """Raises CommandFailed without --force or a confirmation."""
+    """Raise CommandFailed unless --force is given or the user confirms."""
     names = ", ".join(services)
     if not arguments.flag("force") and not (context.confirm and context.confirm(f"Remove {names}?")):
         raise CommandFailed(f"nothing was removed; use --force to remove {names} without confirmation")

@@ -1,7 +1,7 @@
 """`run SERVICE [-- COMMAND…]`: runs a one-off command in a service's environment.
 
-The project's file alone is enough. Where its cluster runs, a service that the file says nothing new about is taken as it is there, with
-what was changed by hand, and the program reaches the cluster's keys and locks.
+Only the project file is needed. If the cluster is running, manual changes to the service apply unless the file
+overrides them, and the program can use the cluster's keys and locks.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ async def run_run(context: Context, arguments: Arguments) -> None:
     plan = _plan(context, options, name)
     services = plan.file.services if plan.file is not None and plan.paths else {}
     if name in services and services[name].depends_on and not arguments.flag("no_deps"):
-        from swarmtui.commands.up.run_dependencies import dependencies_up  # all of `up`
+        from swarmtui.commands.up.run_dependencies import dependencies_up  # loads all of `up`
 
         async with dependencies_up(context, options, name, plan):
             await _run(context, arguments, plan)
@@ -114,7 +114,7 @@ async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
 
 
 def with_variables(arguments: Arguments, context: Context) -> dict[str, str]:
-    """Those of -e."""
+    """Return the variables of -e. A name without a value is copied from the shell."""
     variables = {}
     for text in arguments.texts("env"):
         name, equals, value = text.partition("=")
@@ -124,7 +124,7 @@ def with_variables(arguments: Arguments, context: Context) -> dict[str, str]:
 
 
 def _plan(context: Context, options: UpOptions, name: str) -> UpPlan:
-    """The project that `up` would bring up. A service of a profile is there when it is named."""
+    """Plan the project as `up` would, enabling the named service even if its profile is off."""
     from swarmtui.commands.deploy.other_project import refuse_second_project
     from swarmtui.commands.deploy.plan import plan_up
 
@@ -136,7 +136,7 @@ def _plan(context: Context, options: UpOptions, name: str) -> UpPlan:
 
 
 async def _running(context: Context, directory: Path) -> dict[str, Service]:
-    """What runs there, by name; nothing where no cluster runs or answers."""
+    """Return the cluster's services by name, or nothing if the cluster is not running or does not respond."""
     from swarmtui.commands.query.views import fetch
 
     if not context.machine.is_running(directory):
@@ -152,7 +152,7 @@ async def _running(context: Context, directory: Path) -> dict[str, Service]:
 
 
 def _service(name: str, described: dict[str, ServiceSpec], there: dict[str, Service]) -> ServiceSpec:
-    """The spec that `up` would give the service: the file's, with the manual changes that the file has not overridden."""
+    """Return the spec that `up` would give the service: the file's, plus manual changes that it does not override."""
     wanted, stands = described.get(name), there.get(name)
     if wanted is not None and stands is not None:
         from swarmtui.commands.deploy.apply_file import change_of

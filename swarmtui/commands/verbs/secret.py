@@ -42,7 +42,7 @@ def _given(kind: str, context: Context, arguments: Arguments) -> Iterator[bytes 
         yield _not_empty(kind, context.read_input(BYTES_MAX[kind] + 1))
         return
     path = context.place.start / os.path.expanduser(file)
-    if not os.path.exists(path):  # not quoted: the word may be the value itself
+    if not os.path.exists(path):  # do not print the argument, which may be the secret itself
         raise CommandFailed(f"no such file; specify the file that contains the {kind}, or - for standard input")
     with value_from(ValueSource(kind, name, name, file=str(path))) as value:
         yield _not_empty(kind, value)

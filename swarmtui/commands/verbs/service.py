@@ -72,7 +72,7 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 
 async def show_services(context: Context, arguments: Arguments, tables: Tables, services: Iterable[Service]) -> None:
-    """Docker's table of those that the filters leave, and what is wrong with them."""
+    """Print Docker's table of the services that match the filters, followed by their problems."""
     services = filtered(services, arguments.values.get("filter") or (), SERVICE_FILTERS)
     context.out.show(service_listing(services, tables.tasks, tables.nodes, tables.shown(context, arguments)))
     if not arguments.flag("quiet"):
@@ -128,7 +128,7 @@ def _surroundings(context: Context) -> Surroundings:
 
 
 async def run_update(context: Context, arguments: Arguments) -> None:
-    """One that had paused goes on, whatever was changed of it, as in docker."""
+    """Update a service. As in Docker, any update also resumes a paused rollout."""
     from swarmtui.client.changes import resume
 
     if arguments.flag("rollback"):
@@ -151,7 +151,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
 
 
 async def _update_with_image(context: Context, word: str, change: Callable[[ServiceSpec], ServiceSpec]) -> Service:
-    """For --force and --image, which ask for the image that the name stands for now."""
+    """Update a service for --force or --image, which both resolve the image name again."""
     from swarmtui.client.changes import change_service
     from swarmtui.commands.images.newer_images import newer_images
 
@@ -219,12 +219,12 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
 
 def random_name() -> str:
-    """docker names a nameless service by two random words; a few letters do."""
+    """Generate a name for a service created without --name."""
     return f"service-{new_id()[:6]}"
 
 
 def parse_scale(text: str) -> tuple[str, int]:
-    """`web=5`."""
+    """Parse `SERVICE=REPLICAS`."""
     name, equals, count = text.rpartition("=")
     if not equals or not name:
         raise ValueError(f"invalid argument {text!r}: expected SERVICE=REPLICAS, such as web=5")

@@ -66,7 +66,7 @@ async def run_services(context: Context, arguments: Arguments) -> None:
 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
-    """Also those that are still stopping after `stack rm`."""
+    """List a stack's tasks, including those that are still stopping after `stack rm`."""
     stack, tables = arguments.text("stack"), await show_tables(context, arguments, "service", "task", "node")
     ids = {service.id for service in services_of(stack, tables.services)}
     tasks = [one for one in tables.tasks if one.service_id in ids or stack_of(one.spec.container_spec.labels) == stack]
@@ -75,7 +75,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     show_tasks(context, arguments, tables, tasks)
 
 
-# What reads files is imported by those alone who need it.
+# The file parsers are slow to import, so only the commands that need them do so.
 
 
 async def run_deploy(context: Context, arguments: Arguments) -> None:

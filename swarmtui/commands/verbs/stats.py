@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from swarmtui.commands.framework.effects import View
     from swarmtui.commands.framework.machine_api import Machine
 
-BETWEEN_S = 1.0  # two looks, which make one figure of the processor
+BETWEEN_S = 1.0  # between the two samples from which CPU usage is computed
 COLUMNS = (
     Column("TASK ID", "ID"),
     Column("NAME", "Name"),
@@ -61,14 +61,14 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
             return
         before = now
         await trio.sleep(BETWEEN_S)
-        tables = await fetch(context, "node", "service", "task")  # a new status would wait for each silent node again
+        tables = await fetch(context, "node", "service", "task")  # not the status, which waits for unreachable nodes
         view = attrs.evolve(view, nodes=tables.nodes, services=tables.services, tasks=tables.tasks)
 
 
 async def usage_of_tasks(
     machine: Machine, cluster: Cluster, tasks: Sequence[Task], nodes: Mapping[str, str]
 ) -> dict[str, Usage]:
-    """By task id."""
+    """Return the resource usage of these tasks, keyed by task ID."""
     ids = {task.status.pid: task.id for task in tasks if task.status.pid}
     found = {ids[pid]: used for pid, used in (await machine.usage(list(ids))).items()} if ids else {}
     if containers := [task for task in tasks if task.spec.is_container]:
@@ -80,7 +80,7 @@ async def usage_of_tasks(
 
 
 def _running(view: View, words: Sequence[str]) -> list[Task]:
-    """Those of these targets, or all."""
+    """Return the running tasks of these targets, or all running tasks if there is no target."""
     wanted: set[str] = set()
     for word in words:
         target = resolve(word, view)
@@ -107,7 +107,7 @@ class _Figures:
 
 
 def _row(task: Task, nodes: Mapping[str, str], figures: _Figures, no_trunc: bool) -> Row:
-    """The keys are those of `docker stats`, and ours."""
+    """Build a row with the fields of `docker stats`, plus Node and Restarts."""
     used = figures.now
     limit = task.spec.resources.limits.memory_bytes or figures.machine_bytes
     return Row(

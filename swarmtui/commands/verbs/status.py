@@ -35,7 +35,7 @@ def _upgrade_note(host: HostReport | None) -> str:
 
 
 def _waiting(tables: Tables, now: float) -> tuple[str, ...]:
-    """`api waits for db to be healthy`, once for all tasks of a service."""
+    """Describe what each service's tasks are waiting for, as in `api waits for db to be healthy`."""
     known = known_from(tables.services, tables.tasks, tables.nodes, now)
     found = ((task.service_name, why_not_running(task, known)) for task in tables.tasks)
     return tuple(sorted({f"{name} {'is ' if why.startswith('not') else ''}{why}" for name, why in found if why}))

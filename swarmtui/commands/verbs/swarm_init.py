@@ -1,10 +1,11 @@
 """`swarm init --force-new-cluster`: recovers from a surviving manager after the majority is permanently lost.
 
-    look at every manager, running or not  ->  refuse while a quorum is there or can come back  ->  choose the most advanced
-    ->  say what is kept, what may be lost and who will be out  ->  ask  ->  stop, write the new epoch, start  ->  it leads
+    1. Inspect every manager, running or not, and refuse if a quorum exists or can be restored.
+    2. Choose the most up-to-date manager, print what is kept and what may be lost, and ask for confirmation.
+    3. Stop the managers, write the new epoch, start the survivor and wait until it leads.
 
-The order works on the machine that holds the nodes' directories, with its host running or not. Up to the writing of the
-epoch nothing has changed that `swarmtui heal` would not take back.
+The command must run on the machine that holds the nodes' directories; the host process need not be running. Until the
+epoch is written, `swarmtui heal` can undo everything.
 """
 
 from __future__ import annotations
@@ -33,15 +34,14 @@ if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
     from swarmtui.host.provision.recovery import Epoch
 
-LEADS_LIMIT_S = 15.0  # for the survivor to start and to elect itself
+LEADS_LIMIT_S = 15.0  # for the survivor to start and elect itself
 LOOK_S = 0.05
 HELD_TABLES = ("service", "secret", "config", "node")
 
 
 @attrs.frozen
 class RecoveryPlan:
-    """What would be done. `others` are all managers but the survivor; `better` is one that knows more, if it is not the
-    survivor."""
+    """The manager to recover from and the `others` to exclude. `better` is a more up-to-date one, if any."""
 
     survivor: Survey
     others: tuple[Survey, ...]
@@ -49,10 +49,12 @@ class RecoveryPlan:
 
 
 def plan_recovery(surveys: Sequence[Survey], requested: str, *, give_up: bool) -> RecoveryPlan:
-    """Who begins anew. `requested` is the name of a manager, "" for the most advanced; `give_up` also those that could come
-    back. Raises CommandFailed."""
+    """Choose the manager to recover from: `requested`, or else the most up-to-date. Raises CommandFailed.
+
+    With `give_up`, proceed even if a quorum could be restored.
+    """
     usable = [one for one in surveys if one.condition in (Condition.INTACT, Condition.RUNNING)]
-    older = [one for one in surveys if one.condition is Condition.OLDER]  # better than nothing
+    older = [one for one in surveys if one.condition is Condition.OLDER]  # restored from a copy; a last resort
     if not usable and not older:
         what = "; ".join(f"{one.name}: {one.text or one.condition}" for one in surveys)
         raise CommandFailed(f"no manager is left to recover from ({what}); restore a backup: {RESTORE}")
@@ -69,7 +71,7 @@ def plan_recovery(surveys: Sequence[Survey], requested: str, *, give_up: bool) -
 
 
 def _refuse_if_a_quorum_can_come_back(best: Survey, usable: Sequence[Survey]) -> None:
-    """By the members that the most advanced log knows, both halves of them in the middle of a change."""
+    """Raise if the usable managers form a quorum in the most up-to-date configuration, which may be a joint one."""
     here = {one.id for one in usable}
     halves = [half for half in (best.voters, best.outgoing) if half]
     if halves == [(best.id,)]:
@@ -77,7 +79,7 @@ def _refuse_if_a_quorum_can_come_back(best: Survey, usable: Sequence[Survey]) ->
     if all(len(here & set(half)) >= majority(len(half)) for half in halves):
         voters, needed = len(best.voters), majority(len(best.voters))
         names = ", ".join(f"{one.name} {_where(one)}" for one in usable)
-        # `heal` ends pauses and cuts as well, but it takes a host that runs
+        # `heal` also ends pauses and cuts, but it needs a running host process.
         back = "heal" if any(one.condition is Condition.RUNNING for one in usable) else "up"
         raise CommandFailed(
             f"{len(here)} of {voters} managers are recoverable ({names}) and a quorum needs {needed}; bring them "
@@ -90,7 +92,7 @@ def _where(one: Survey) -> str:
 
 
 def preview(plan: RecoveryPlan, cluster: str, holds: str) -> list[str]:
-    """What will be kept, what may be lost, who will be out: one line each."""
+    """Describe what will be kept, what may be lost and which managers will be excluded."""
     one = plan.survivor
     uncertain = one.last_index - one.commit
     tail = f", including {uncertain} not known to be committed" if uncertain else ""
@@ -137,7 +139,7 @@ async def run_init(context: Context, arguments: Arguments) -> None:
         context = attrs.evolve(context, found=cluster)
         _refuse_a_quorum(await cluster.status())
         plan = await _agreed(context, arguments, directory)
-        _refuse_a_quorum(await cluster.status())  # somebody may have come back while we asked
+        _refuse_a_quorum(await cluster.status())  # a manager may have returned during the prompt
         await _stop(cluster, [one.name for one in (*plan.others, plan.survivor) if one.condition is Condition.RUNNING])
         epoch = await _begin(context, directory, plan)
         await cluster.host.power(plan.survivor.name, "start")
@@ -156,7 +158,7 @@ def _refuse_a_quorum(status: ClusterStatus) -> None:
 
 
 async def _agreed(context: Context, arguments: Arguments, directory: Path) -> RecoveryPlan:
-    """The plan, once it was shown and confirmed."""
+    """Plan the recovery, print the plan, and return it once the user has confirmed it."""
     surveys = await trio.to_thread.run_sync(context.machine.survey, directory)
     if context.found is not None:
         members = {node_of(one.id): one.id for one in surveys}
@@ -177,8 +179,10 @@ async def _agreed(context: Context, arguments: Arguments, directory: Path) -> Re
 
 
 async def _asked(cluster: Cluster, one: Survey, members: Mapping[str, str]) -> Survey:
-    """What a running manager says of its own log; it counts as running also if it does not answer, as when paused. It
-    speaks of nodes: `members` says as which member each of them was found here."""
+    """Complete a running manager's survey from its own report, or leave it unchanged if it does not respond.
+
+    The report lists node IDs, which `members` maps to Raft member IDs.
+    """
     try:
         report: NodeReport = await cluster.ask(one.name, GetStatus())
         lines: LogLines = await cluster.ask(one.name, LogRange(report.last, report.last))
@@ -197,7 +201,7 @@ async def _asked(cluster: Cluster, one: Survey, members: Mapping[str, str]) -> S
 
 
 async def _holds(context: Context, survivor: Survey) -> str:
-    """Its objects, counted, where they can be asked for; "" else."""
+    """Describe how many objects the survivor holds, or return "" if it cannot be queried."""
     if context.found is None or survivor.condition is not Condition.RUNNING:
         return ""
     try:
@@ -211,7 +215,7 @@ async def _holds(context: Context, survivor: Survey) -> str:
 
 
 async def _stop(cluster: Cluster, names: Sequence[str]) -> None:
-    """All at once; they end their tasks in order."""
+    """Stop these nodes gracefully and concurrently."""
     async with trio.open_nursery() as nursery:
         for name in names:
             nursery.start_soon(partial(cluster.host.power, name, "stop"))

@@ -31,7 +31,7 @@ async def run_top(context: Context, arguments: Arguments) -> None:
 
 
 async def _in_container(context: Context, found: TaskSurroundings) -> list[Process]:
-    """Docker and Podman both print the user and the pid first, and the command last."""
+    """List a container's processes. Docker and Podman both print the user and PID first, and the command last."""
     shell = context.place.environment
     command = (*docker_at(found.engine, shell), "top", found.container)
     done = await run_docker(shell, command, capture_stdout=True, capture_stderr=True)

@@ -33,7 +33,7 @@ def _parse_scale(text: str) -> tuple[str, int]:
 
 
 async def run_up(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.up.bring_up import bring_up  # reads cluster files: nothing that `status` should wait for
+    from swarmtui.commands.up.bring_up import bring_up  # slow to import
 
     await bring_up(context, UpOptions.from_arguments(arguments))
 

@@ -8,7 +8,7 @@ from swarmtui.commands.options.up import UpOptions
 
 
 async def run_watch(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.watch.actions import watch_project  # with what it needs to watch files
+    from swarmtui.commands.watch.actions import watch_project  # slow to import
 
     await watch_project(context, UpOptions.from_arguments(arguments))
 
