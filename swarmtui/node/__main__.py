@@ -1,8 +1,8 @@
-"""The process of one node: `python -m swarmtui.node DIRECTORY`, started by the host with the power pipe on standard input.
+"""The process of one node: `python -m swarmtui.node DIRECTORY`, started by the host with the power pipe on stdin.
 
-The launcher of the tasks is started first, before any thread and before trio. Ends with 0 after an orderly stop, 3 if the
-directory cannot be used (the last line says why), 5 if its disk failed a write: then the host starts it again; 1 if anything
-else ended it, an invariant that does not hold, say.
+The task launcher is started first, before any thread and before trio. The exit status is 0 after a clean stop, 3 if the
+directory is unusable (the last line of output says why), 5 after a failed disk write (the host then restarts the node),
+and 1 for any other error, such as a violated invariant.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ def main(arguments: list[str]) -> int:
     except OSError as error:
         print(f"cannot start the task launcher: {error.strerror}", file=sys.stderr)
         return EXIT_FAILED
-    raise_limit()  # after it: tasks begin with what the user gave
+    raise_limit()  # after starting the launcher, so that tasks inherit the user's descriptor limit
 
     from swarmtui.node.run import CannotStart, run
     from swarmtui.storage.errors import DISK_FAILED_STATUS, UNUSABLE_STATUS, DiskFailure
@@ -37,7 +37,7 @@ def main(arguments: list[str]) -> int:
 
     logging.basicConfig(format="%(asctime)s %(levelname)s %(name)s %(message)s", level=logging.INFO, stream=sys.stderr)
     gc.freeze()
-    gc.set_threshold(10_000, 100, 50)  # the youngest are looked through in a few ms; all of a million keys once in 50 M
+    gc.set_threshold(10_000, 100, 50)  # a young collection takes a few ms; a full one runs every 50 M allocations
     try:
         run(directory, launcher)
     except CannotStart as error:

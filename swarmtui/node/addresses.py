@@ -1,11 +1,11 @@
-"""The addresses a node connects to: the managers and, on the leader, nodes that have lost contact with them.
+"""The addresses that a node dials: the managers and, on the leader, nodes that have lost contact with them.
 
-Where the managers listen is told by the host at the start, by the leader's orders, and on a manager by the log. The log is
-right in the long run; what the host handed over is newer where a node moved while there was no leader, and holds for a node
-until the log has another address for it than when we started.
+A node learns the managers' addresses from the host at startup, from the leader's assignments and, on a manager, from
+the log. The log is authoritative, but the host's address is newer if a node moved while there was no leader. So the
+host's address is used until the log's address for that node changes.
 
-A worker that was cut off, or paused, while the managers were replaced knows the old ones alone. Where one of those still runs
-it passes on who manages now; where none does, only the leader knows both sides. So it dials the nodes that it counts as down.
+A worker that was cut off or paused while all managers were replaced knows only the old ones. An old manager that still
+runs redirects it. If none runs, only the leader knows both sides, so the leader dials the nodes that are marked down.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from swarmtui.store import Store
 
 
 class Members(Protocol):
-    """What a manager's side knows."""
+    """A manager's view of the Raft membership."""
 
     @property
     def is_member(self) -> bool: ...
@@ -29,7 +29,7 @@ class Members(Protocol):
 
 
 class ManagerAddresses:
-    """Addresses of managers by node id."""
+    """The managers' addresses, keyed by node ID."""
 
     def __init__(self, handed_over: Mapping[str, str]) -> None:
         self._told: dict[str, str] = dict(handed_over)
@@ -38,8 +38,7 @@ class ManagerAddresses:
         self._logged: dict[str, str] = {}
 
     def told(self, order: Assignment | SessionEnded) -> bool:
-        """The leader names the managers, or who heard it later than we; True if they are others than before. An older
-        leader's word counts no more."""
+        """Adopt the managers listed in a message, unless a newer list is known. Return whether they changed."""
         at = (order.term, order.index)
         if not order.managers or at < self._told_at:
             return False
@@ -47,12 +46,12 @@ class ManagerAddresses:
         return before != self._told
 
     def directions(self, session: str, reason: str) -> SessionEnded:
-        """For an agent that takes us for a manager."""
+        """Return a message that redirects an agent, which took this node for a manager, to the current managers."""
         term, index = self._told_at
         return SessionEnded(session, reason, term=term, index=index, managers=self._told)
 
     def to_dial(self, side: Members | None) -> dict[str, str]:
-        """By node id. A member dials the members; anybody else every manager that it has heard of."""
+        """Return the addresses to dial, by node ID: the members if this node is one, otherwise every known manager."""
         if side is None:
             return dict(self._told)
         logged = side.addresses()
@@ -65,7 +64,7 @@ class ManagerAddresses:
 
 
 class LostNodes:
-    """`addresses` by node id: none while this manager does not lead."""
+    """The `addresses` of the nodes that are marked down, keyed by node ID. Empty unless this node is the leader."""
 
     def __init__(self, store: Store, changed: Callable[[], None]) -> None:
         self._store = store
@@ -73,7 +72,7 @@ class LostNodes:
         self.addresses: dict[str, str] = {}
 
     async def watch(self) -> None:
-        """While this manager leads, until cancelled."""
+        """Keep `addresses` up to date until cancelled. Runs only on the leader."""
         wakeup = Wakeup()
         watch = self._store.watch(tables=[Node.TABLE])
         watch.wake = wakeup.ring

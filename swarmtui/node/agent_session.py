@@ -1,7 +1,7 @@
 """Connects the agent to the leader, through the local manager or a remote one.
 
-A worker prefers the manager that was last named as the leader, then any that it is connected to, another one than the
-time before; the choice only saves a hop, since every manager relays.
+A worker prefers the last known leader, then any connected manager, but avoids the one that it used last. Choosing the
+leader only saves a hop, since every manager relays sessions.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ import trio
 from swarmtui.agent.session import SessionLost
 from swarmtui.objects.dispatch import DispatchMessage, SessionEnded
 
-INBOX_MAX = 1_000  # messages to an agent that it has not looked at; beyond, the session ends
+INBOX_MAX = 1_000  # unread messages for the agent; the session ends beyond this
 
 
 class NodeAgentSession:
-    """One session's pipe: `send` towards the leader, iterate over what comes back. Ends with the pipe."""
+    """The agent's end of one session: `send` sends to the leader, and iterating yields the leader's messages."""
 
     def __init__(self, say: Callable[[DispatchMessage], bool]) -> None:
         self._say = say
@@ -29,13 +29,13 @@ class NodeAgentSession:
         self._over = False
 
     async def send(self, message: DispatchMessage) -> None:
-        """Raises SessionLost."""
+        """Send a message to the leader. Raises SessionLost."""
         await trio.lowlevel.checkpoint()
         if self._over or not self._say(message):
             raise SessionLost("the connection to the manager was closed")
 
     def push(self, message: DispatchMessage) -> None:
-        """From outside: something came for the agent."""
+        """Queue a message for the agent, or end the session if its inbox is full."""
         if len(self._inbox) >= INBOX_MAX:
             self.end()
             return
@@ -43,7 +43,7 @@ class NodeAgentSession:
         self._arrived.unpark_all()
 
     def end(self) -> None:
-        """From outside: nothing more will come."""
+        """End the session. The agent still receives the queued messages."""
         self._over = True
         self._arrived.unpark_all()
 
@@ -68,18 +68,18 @@ class NodeAgentSession:
 
 
 class AgentConnector:
-    """Opens sessions for the one agent of this node. `managers` are the ids a session may be opened through."""
+    """Opens sessions for this node's agent. `managers` returns the IDs of the managers that can carry one."""
 
     def __init__(self, say: Callable[[str, DispatchMessage], bool], managers: Callable[[], list[str]]) -> None:
         self._say = say
         self._managers = managers
         self._leader = ""
         self._via = ""
-        self._name = ""  # of the session, as the agent called it
+        self._name = ""  # chosen by the agent
         self._session: NodeAgentSession | None = None
 
     async def open(self) -> NodeAgentSession:
-        """A pipe to a manager. Raises SessionLost if none can be reached."""
+        """Open a session through a manager. Raises SessionLost if none is reachable."""
         await trio.lowlevel.checkpoint()
         via = self._choose()
         session = NodeAgentSession(lambda message: self._say_through(via, message))
@@ -91,7 +91,7 @@ class AgentConnector:
         return self._say(via, message)
 
     def is_of_own_session(self, via: str, message: DispatchMessage) -> bool:
-        """It is meant for our agent, and not from that node's agent for the leader."""
+        """Whether a message from the peer `via` is for the local agent, rather than from that peer's own agent."""
         return via == self._via and message.session == self._name
 
     def _choose(self) -> str:
@@ -103,13 +103,13 @@ class AgentConnector:
         return random.choice([manager for manager in managers if manager != self._via] or managers)
 
     def deliver(self, via: str, message: DispatchMessage) -> None:
-        """Something for the agent came from this manager."""
+        """Pass a message from the manager `via` to the agent, if the current session goes through that manager."""
         if isinstance(message, SessionEnded):
             self._leader = message.leader_id or self._leader
         if self._session is not None and via == self._via:
             self._session.push(message)
 
     def lost(self, via: str) -> None:
-        """The connection to this manager has ended."""
+        """End the current session if it goes through the manager `via`, whose connection has closed."""
         if self._session is not None and via == self._via:
             self._session.end()

@@ -15,13 +15,13 @@ from swarmtui.node.wakeup import Wakeup
 from swarmtui.storage.journal import Journal, Timed
 from swarmtui.wire.node_calls import Mark
 
-GATHER_S = 0.05  # after an event: an election is not held up by being written down
-MANAGER_QUIET_S, WORKER_QUIET_S = 0.5, 2.0  # between marks; a reader takes a much longer pause for silence
-LOG_LINES_MAX = 12  # at a time, the newest: under load there are more than anybody reads
+GATHER_S = 0.05  # the delay after an event, so that journal writes do not slow down an election
+MANAGER_QUIET_S, WORKER_QUIET_S = 0.5, 2.0  # between marks; readers take a much longer gap for an outage
+LOG_LINES_MAX = 12  # only the newest entries are journalled, which bounds the cost under load
 
 
 class NodeJournal:
-    """Follows one node as an observer would."""
+    """Writes to the journal what an observer of this node would see."""
 
     def __init__(self, journal: Journal, events: Events, answers: Answers) -> None:
         self._journal = journal
@@ -32,7 +32,7 @@ class NodeJournal:
         self._members: object = None
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Write to the journal after events, and periodically, until cancelled."""
         wakeup = Wakeup()
         self._events.listen(wakeup.ring)
         with contextlib.closing(self._journal):
@@ -44,7 +44,7 @@ class NodeJournal:
                 self.write()
 
     def write(self) -> None:
-        """All that is new."""
+        """Write everything that happened since the last write."""
         self._journal.write(time.time(), self._news(), self._state)
 
     def _state(self) -> Iterator[Timed]:
@@ -67,6 +67,6 @@ class NodeJournal:
         if before is None or (before.term, before.last, before.commit) != (mark.term, mark.last, mark.commit):
             first = max(before.commit if before else 0, mark.last - LOG_LINES_MAX) + 1
             yield mark.time, log_lines(core, store, first, mark.last, mark.commit)
-        if core.members.current != self._members:  # who votes is in its report
+        if core.members.current != self._members:  # the report lists the voters
             self._members = core.members.current
             yield from self._state()

@@ -1,6 +1,7 @@
-"""Runs the manager in one nursery while this node is the leader.
+"""Runs the manager's loops in one nursery while this node is the leader.
 
-The nursery opens once the leader's first entry is applied, and is cancelled and awaited on stepping down, so two never overlap.
+The nursery opens once the leader's first entry is applied. Stepping down cancels it and waits for it to exit, so the
+loops of two terms never overlap.
 """
 
 from __future__ import annotations
@@ -30,13 +31,13 @@ from swarmtui.wire.rules import NOT_LEADER, OVERWRITTEN, WRONG_TERM
 
 log = logging.getLogger("swarmtui.node")
 
-PROPOSAL_TIMEOUT_S = 30.0  # of the manager's own transactions; the step-down usually comes first
+PROPOSAL_TIMEOUT_S = 30.0  # for the manager's own transactions; a step-down usually comes first
 LOST_RULES = frozenset({NOT_LEADER, WRONG_TERM, OVERWRITTEN})
 REOPEN_DELAY_S = 1.0  # after a manager loop failed unexpectedly
 
 
 class NodeLeadership:
-    """What the manager's loops see of the node that leads, for one term."""
+    """The interface through which the manager's loops use this node during one term as leader."""
 
     def __init__(self, consensus: Consensus, events: Events, term: int, confirm_patience_s: float) -> None:
         self.term = term
@@ -49,8 +50,10 @@ class NodeLeadership:
         return self._consensus.store
 
     async def propose(self, transaction: Transaction) -> Result:
-        """Its result once applied here. Raises ProposalRefused (certainly not done; LeadershipLost if it never will be
-        here) or OutcomeUnknown."""
+        """Propose a transaction and return its result once it is applied on this node.
+
+        Raises ProposalRefused if it was certainly not applied (LeadershipLost if this term is over), or OutcomeUnknown.
+        """
         (outcome,) = await self._consensus.proposals.submit([transaction], self.term, PROPOSAL_TIMEOUT_S)
         if outcome.result is not None:
             return outcome.result
@@ -59,7 +62,7 @@ class NodeLeadership:
         raise (LeadershipLost if outcome.rule in LOST_RULES else ProposalRefused)(outcome.reason)
 
     async def confirmed(self) -> None:
-        """A quorum answers now. Raises LeadershipLost."""
+        """Wait until a quorum confirms that this node is still the leader. Raises LeadershipLost."""
         reason = await self._consensus.reads.confirm(self._confirm_patience_s)
         if reason:
             raise LeadershipLost(reason)
@@ -85,8 +88,10 @@ class NodeLeadership:
 
 
 class ConsensusMembers:
-    """Implements the manager's MembershipPort on the consensus of this node. `speaks_as_manager` says of a node id whether
-    a connection to it stands on which it shows a manager's certificate."""
+    """Implements the manager's MembershipPort on this node's Raft core.
+
+    `speaks_as_manager` returns whether the node with a given ID is connected with a manager's certificate.
+    """
 
     def __init__(self, consensus: Consensus, own_id: str, speaks_as_manager: Callable[[str], bool]) -> None:
         self._consensus = consensus
@@ -104,7 +109,7 @@ class ConsensusMembers:
         self._ring = ring
 
     def changed(self) -> None:
-        """The members, or who speaks to us, may be different."""
+        """Notify the watcher that the members or their connections may have changed."""
         if self._ring is not None:
             self._ring()
 
@@ -113,7 +118,7 @@ class ConsensusMembers:
         return None if refused is None else Refusal(refused.rule, refused.reason)
 
     def why_stays(self, node_id: str) -> str:
-        """Why this node could not leave the consensus now, with the arithmetic; "" if it could, or is not in it."""
+        """Return the reason why the node cannot be removed from Raft now, or "" if it can or is not a member."""
         core, leaving = self._consensus.core, self._consensus.member_ids(node_id)
         if not leaving:
             return ""
@@ -123,7 +128,7 @@ class ConsensusMembers:
         if set(current.voter_ids) <= set(leaving):
             return f"{core.name(leaving[0])} is the last manager of the swarm"
         if current.is_joint:
-            return ""  # another change is about to end: this one waits for it
+            return ""  # the removal will wait for the change in progress
         try:
             wanted = next_configuration(current, [Remove(id) for id in leaving])
         except InvalidChange as error:
@@ -133,7 +138,7 @@ class ConsensusMembers:
 
 
 class LeadershipKeeper:
-    """Opens and closes leaderships as roles change. `lead` runs everything that only a leader runs, until cancelled."""
+    """Starts the manager's loops when this node becomes the leader, and cancels them when it steps down."""
 
     def __init__(self, consensus: Consensus, events: Events, *, election_timeout_s: float) -> None:
         self._consensus = consensus
@@ -142,7 +147,7 @@ class LeadershipKeeper:
         self._wakeup = Wakeup()
         self._wanted: RoleChanged | None = None
         self._scope: trio.CancelScope | None = None
-        self.open_term = 0  # of the leadership that is open now, 0: none
+        self.open_term = 0  # the term whose loops are running; 0 if none are
 
     def role_changed(self, effect: RoleChanged) -> None:
         self._wanted = effect if effect.role is Role.LEADER else None
@@ -155,7 +160,7 @@ class LeadershipKeeper:
             self._wakeup.ring()
 
     async def run(self, lead: Callable[[NodeLeadership], Awaitable[None]]) -> None:
-        """Until cancelled."""
+        """Call `lead` once for each term in which this node is the leader, until cancelled."""
         while True:
             await self._wakeup.heard()
             wanted = self._wanted
@@ -174,14 +179,14 @@ class LeadershipKeeper:
             except* (ProposalRefused, OutcomeUnknown) as lost:
                 failure = f"leadership of term {wanted.term} ended: {lost.exceptions[0]}"
             except* Exception as broken:
-                # A fault of this program. It must not take manager after manager down with it: told, and begun anew.
+                # This is a bug. Crashing could take down every manager in turn, so log it and restart the loops.
                 log.exception("leading term %d", wanted.term)
                 failure = f"leadership of term {wanted.term} failed and is restarting: {broken.exceptions[0]!r}"
             finally:
                 self.open_term = 0
         self._scope = None
         if failure and self._wanted is wanted:
-            # Still leader by raft's account: look again shortly, with everything read anew.
+            # Raft still considers this node the leader, so restart the loops after a delay.
             self._events.tell("raft", failure, term=wanted.term)
             with trio.move_on_after(REOPEN_DELAY_S):
                 while self._wanted is wanted:

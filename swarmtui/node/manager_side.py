@@ -43,33 +43,33 @@ from swarmtui.store import Frozen, Store
 from swarmtui.store.snapshot import MalformedSnapshot, read_snapshot
 from swarmtui.stretched_clock import NODE_CLOCK
 
-CLOSED_RESERVE_SHARE = 1 / 8  # of the log's last file, for votes, while no other may be made
-DISK_LOOK_S = 5.0  # how often the free space is looked at
+CLOSED_RESERVE_SHARE = 1 / 8  # of the last log segment, kept for votes while the directory is read-only
+DISK_LOOK_S = 5.0
 GENESIS_LAST_INDEX = 1
-CLIENTS_FIRST_S = 0.02  # clients that waited for this leader are answered before its loops look at the whole cluster
-STARTING_S = 3.0  # nodes that are started together may not listen yet: a refused dial is no death until then
+CLIENTS_FIRST_S = 0.02  # how long a new leader serves waiting clients before it starts its loops
+STARTING_S = 3.0  # after a cold start, a refused dial may only mean that the peer is not listening yet
 
 
 @attrs.frozen
 class Hearing:
-    """Who is told what of the members."""
+    """Callbacks for changes of the Raft membership."""
 
     members_changed: Callable[[], None]
-    expelled: Callable[[str], None]  # this member was removed for ever, with the reason
+    expelled: Callable[[str], None]  # called with the reason when this member is permanently removed
 
 
 @attrs.define
 class Opened:
-    """What recovery found on the disk."""
+    """The state recovered from a manager's directory."""
 
     storage: RaftStorage
     snapshots: SnapshotFiles
     store: Store
-    seen: Seen  # how far it had come, counted with this start
+    seen: Seen  # the recorded progress, including this start
 
 
 def open_disk(directory: Path, member_id: str, introduction: Configuration | None = None) -> Opened:
-    """Recover log, snapshot and state. Slow for a long log; raises what storage raises. `introduction`: see RaftStorage."""
+    """Recover the log, snapshot and store. Slow for a long log. See RaftStorage for `introduction` and the errors."""
     storage = RaftStorage.open(directory, member_id, introduction=introduction)
     snapshots = storage.snapshots
     store = Store()
@@ -79,14 +79,14 @@ def open_disk(directory: Path, member_id: str, introduction: Configuration | Non
         try:
             store.restore(chunks)
         except MalformedSnapshot:
-            for _ in chunks:  # its checksum says whether the disk or a newer version is to blame: DamagedSnapshot
+            for _ in chunks:  # reading to the end raises DamagedSnapshot if the cause is corruption
                 continue
             raise
     return Opened(storage, snapshots, store, _count_start(directory, member_id, storage.restored))
 
 
 def _count_start(directory: Path, member_id: str, restored: Restored) -> Seen:
-    """Refuses a directory that was put back to what it was before its last start."""
+    """Record this start. Raises OlderDirectory if the directory was rolled back since the last one."""
     mark, entries = restored.snapshot, restored.entries
     snapshot = mark.index if mark is not None else 0
     last = entries[-1].index if entries else snapshot
@@ -99,7 +99,7 @@ def _read_state(snapshots: SnapshotFiles, mark: SnapshotMark, before: Frozen) ->
 
 
 class ManagerSide:
-    """`run` is its life; `is_voter` says whether it has a vote yet, and with it a leader to lead agents' sessions to."""
+    """Builds and runs the parts of one manager, and passes events between them and the rest of the node."""
 
     def __init__(
         self,
@@ -146,13 +146,14 @@ class ManagerSide:
         self._log_worker = log_worker
         self._started = NODE_CLOCK.now()
         self._role_since = trio.current_time()
-        self._has_followed = False  # another leader: then this is no cold start, and a refused dial is a death
-        self._closed = ""  # what is wrong with the disk as a whole
+        self._has_followed = False  # if it has followed another leader, this is not a cold start
+        self._closed = ""  # low free space or missing permissions; "" if the disk is fine
         restored = opened.storage.restored
         self._is_first = self._is_first_at_genesis(restored)
-        opened.storage.restored = attrs.evolve(restored, entries=())  # the core has them, and lets them go in time
+        # The core owns them now and must be able to free them.
+        opened.storage.restored = attrs.evolve(restored, entries=())
         self._gaps: trio.MemorySendChannel[float] | None = None
-        self._moved: Callable[[], None] = lambda: None  # something that a mark shows may have changed
+        self._moved: Callable[[], None] = lambda: None  # called when the Raft status may have changed
 
     def attach(
         self,
@@ -162,7 +163,7 @@ class ManagerSide:
         reachable: Callable[[], list[str]],
         hear: Hearing,
     ) -> Manager:
-        """Connect the parts that need each other. Returns what clients' answers need of this side."""
+        """Connect this manager to the node's peers and sessions. Return the parts that `Answers` needs."""
         self._peers = peers
         self._sessions = sessions
         self._hear = hear
@@ -185,18 +186,18 @@ class ManagerSide:
         return self.consensus.core.is_voter
 
     def addresses(self) -> dict[str, str]:
-        """Where the members listen, by node id, as this node's log has it."""
+        """Return the members' addresses according to this node's log, keyed by node ID."""
         return {node_of(member.id): member.address for member in self.consensus.core.members.current.members}
 
     @property
     def is_member(self) -> bool:
-        """It is a member, and its log says so: the log names everybody whom it has to know."""
+        """Whether this node's own log lists it as a member, and therefore lists every peer that it needs."""
         return self.node.member_id in self.consensus.core.members.ids
 
     async def run(
         self, moved: Callable[[], None], *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
     ) -> None:
-        """Until cancelled. Raises DiskFailure or InvariantViolation: then this process must not go on."""
+        """Run the manager until cancelled. Raises DiskFailure or InvariantViolation, which must end the process."""
         wiring = Wiring(
             send=self._peers.send_raft,
             disk=self.disk.want,
@@ -221,24 +222,25 @@ class ManagerSide:
             task_status.started()
 
     async def _keep_pace(self) -> None:
-        """In slow motion the timers decide an election: an early pre-vote would end it before anybody has seen it."""
+        """Adjust Raft's options to slow motion. Early pre-votes are turned off, so that elections can be watched."""
         core, raft = self.consensus.core, self.manifest.raft
         commit_notice_s = core.options.commit_notice_s
 
         def follow() -> None:
             heartbeat_s, early = raft.heartbeat_s * NODE_CLOCK.beat_share, raft.hurry and NODE_CLOCK.factor == 1
-            notice_s = 0.0 if NODE_CLOCK.is_stopped else commit_notice_s  # or followers would never learn of a commit
+            # With stopped timers, a delayed notice would never be sent.
+            notice_s = 0.0 if NODE_CLOCK.is_stopped else commit_notice_s
             core.options = attrs.evolve(
                 core.options, heartbeat_s=heartbeat_s, early_pre_vote=early, commit_notice_s=notice_s
             )
-            self.consensus.feed(Tick())  # its next deadline is another by the real clock
+            self.consensus.feed(Tick())  # recompute the next deadline in real time
             self._moved()
 
         with NODE_CLOCK.watched(follow):
             await trio.sleep_forever()
 
     def shall_hand_over(self) -> bool:
-        """True if this node leads, and others are to go on without it: not when the whole cluster is shutting down."""
+        """Whether to transfer leadership before stopping: this node leads, and the cluster is not shutting down."""
         down = any(cluster.shutting_down for cluster in self.store.all(Cluster))
         return self.consensus.status().role is Role.LEADER and not down
 
@@ -249,7 +251,7 @@ class ManagerSide:
     # ------------------------------------------------------------------------------------------------- from outside
 
     def receive(self, messages: Sequence[AnyMessage]) -> None:
-        """What has come from one peer at once."""
+        """Feed a batch of Raft messages from one peer to the core."""
         self.consensus.hear(*[Received(message) for message in messages])
 
     def peer_connected(self, node_id: str) -> None:
@@ -261,11 +263,11 @@ class ManagerSide:
     def peer_disconnected(self, node_id: str) -> None:
         for member in self.consensus.member_ids(node_id):
             self.consensus.feed(Unreachable(member))
-        self._moved()  # a leader may have lost its majority with it
+        self._moved()  # a leader may have lost its quorum
         self._sessions.disconnected(node_id)
 
     def peer_refused(self, node_id: str) -> None:
-        """No connection to this peer is left and a dial was refused: news only if it leads."""
+        """Handle a refused dial to a disconnected peer. If that peer was the leader, report its death to Raft."""
         core = self.consensus.core
         if node_of(core.role.leader) == node_id and node_id != self.node.id:
             self.consensus.feed(LeaderLost(core.role.leader, core.term))
@@ -275,12 +277,12 @@ class ManagerSide:
         self._hear.members_changed()
 
     def gap(self) -> None:
-        """The machine slept until now: silence is judged from here on."""
+        """Notify the manager's loops that this process was suspended, so that their timeouts start again."""
         if self._gaps is not None:
             try:
                 self._gaps.send_nowait(NODE_CLOCK.now())
             except trio.WouldBlock:
-                return  # several gaps are waiting to be heard already: one more says nothing new
+                return  # earlier gaps are still queued, so this one adds nothing
 
     # ---------------------------------------------------------------------------------------------------- effects
 
@@ -372,7 +374,7 @@ class ManagerSide:
             await trio.sleep(DISK_LOOK_S)
 
     def _look_at_disk(self) -> tuple[str, bool]:
-        """What is wrong with it, and whether writes of clients are refused for that: before it is too late for votes."""
+        """Return the disk's problem, if any, and whether to refuse client writes to keep room for votes."""
         name, storage, reserve = self.node.name, self.opened.storage, self.manifest.raft.disk_reserve_bytes
         try:
             free = storage.free_bytes()
@@ -386,12 +388,12 @@ class ManagerSide:
         return "", False
 
     async def _note_seen(self) -> None:
-        """Beside the directory, how far it has come; what is durable here only, so that it is never ahead of the log."""
+        """Record the durable term and commit index outside the Raft directory, to detect a later rollback of it."""
         core, known = self.consensus.core, self.opened.seen
         if not core.hard_state_is_durable:
             return
         seen = attrs.evolve(known, term=core.term, commit=min(core.log.commit, core.log.durable))
         if seen != known:
             self.opened.seen = seen
-            with suppress(OSError):  # a disk that refuses this says so where it matters
+            with suppress(OSError):  # a failing disk is reported by the log's own writes
                 await self._log_worker.run(note_seen, self.opened.storage.path.parent, seen)

@@ -1,7 +1,7 @@
 """Maps between Raft members and nodes.
 
-Raft knows members only, and a node that is promoted again is a new one (`objects.membership`). Everybody else speaks of
-nodes. So the status is told by nodes, and the role manager's requests are told to raft by members.
+Raft knows only members, and a node that is promoted again becomes a new member (`objects.membership`). All other code
+uses node IDs. This module converts Raft's status to node IDs, and the role manager's requests to members.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from swarmtui.raft.status import Status
 
 
 def by_nodes(status: Status) -> Status:
-    """The same status with every member under its node's id."""
+    """Return the status with each member ID replaced by its node ID."""
     if all(node_of(member.id) == member.id for member in status.configuration.members):
-        return status  # as nearly always
+        return status  # the usual case
     return attrs.evolve(
         status,
         vote=node_of(status.vote),
@@ -42,19 +42,19 @@ def _configuration_by_nodes(configuration: Configuration) -> Configuration:
         voters=voters,
         outgoing=outgoing,
         learners=tuple(member for member in named(configuration.learners) if member.id not in vote),
-        removed=(),  # members for ever, but their nodes may be back
+        removed=(),  # a member is removed permanently, but its node may have rejoined
         promotions=(),
     )
 
 
 def introduction(manifest: Manifest, own: NodeEntry) -> Configuration | None:
-    """The members that a manager knows of which joins a cluster: all managers but itself. None if there is no other."""
+    """Return the initial configuration of a joining manager: all other managers, or None if there are none."""
     others = tuple(Member(node.member_id, node.name, node.address) for node in manifest.managers if node.id != own.id)
     return Configuration(others) if others else None
 
 
 def memberships_of(core: RaftCore) -> Memberships:
-    """Who is a member, as this core's log has it."""
+    """Return the members according to the core's log."""
     members = core.members
     current, votes = members.current, members.current.voter_ids
     return Memberships(
@@ -65,7 +65,7 @@ def memberships_of(core: RaftCore) -> Memberships:
 
 
 def change_of(request: MembershipRequest) -> Change:
-    """The request in raft's terms."""
+    """Convert a request of the role manager to a Raft configuration change."""
     member = Member(request.membership.id, request.membership.name, request.membership.address)
     match request:
         case AddMember():

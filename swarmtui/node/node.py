@@ -1,7 +1,7 @@
 """Runs a node's connections, its agent and, on a manager, Raft, in one nursery.
 
-The order of the start matters: link faults are in force before the peer port opens, and the log is recovered before
-anything is answered. The order of the end matters as well: leadership is handed over, then the tasks are stopped.
+At startup, link faults are applied and the log is recovered before the port opens. At shutdown, leadership is
+transferred before the tasks are stopped.
 """
 
 from __future__ import annotations
@@ -54,12 +54,12 @@ from swarmtui.wire.listener import serve
 from swarmtui.wire.node_calls import Propose, Proposed
 from swarmtui.wire.responder import Responder, answer_calls
 
-TRANSFER_TIMEOUTS = 2  # election timeouts that a handover before a stop may take
-TRANSFER_MESSAGES = 5  # one after the other: the last entries, their answer, the order to stand, the request, our vote
+TRANSFER_TIMEOUTS = 2  # election timeouts to wait for a leadership transfer at shutdown
+TRANSFER_MESSAGES = 5  # in sequence: the last entries, their reply, TimeoutNow, the vote request, this node's vote
 
 
 class CannotListen(Exception):
-    """The node's address cannot be listened on: another program has it."""
+    """The node cannot listen on its address, usually because another program uses the port."""
 
     def __init__(self, entry: NodeEntry, error: OSError) -> None:
         reason = (
@@ -75,7 +75,7 @@ MakeAgent = Callable[[AgentConnector], Agent]
 
 
 class Node:
-    """Built from its directory by `run`; `run` is its whole life."""
+    """One node: builds its parts, and routes messages between them and the network."""
 
     def __init__(self, directory: NodeDirectory, handover: Handover, events: Events, make_agent: MakeAgent) -> None:
         self._directory = directory
@@ -128,7 +128,7 @@ class Node:
     # ---------------------------------------------------------------------------------------------------- lifetime
 
     async def run(self) -> None:
-        """From the opening of the peer port to an orderly end (see `stop`). Raises what must end the process."""
+        """Run the node until `stop` is called and the shutdown is complete. Any exception must end the process."""
         async with trio.open_nursery() as nursery:
             await nursery.start(self._role_switch.run)
             await nursery.start(self._listen)
@@ -155,7 +155,7 @@ class Node:
             raise CannotListen(self.entry, error) from None
 
     def stop(self) -> None:
-        """Leave in order: hand over leadership, stop the tasks, end."""
+        """Begin a clean shutdown: transfer leadership, stop the tasks, then return from `run`."""
         self._stopping.set()
 
     async def _end_in_order(self) -> None:
@@ -164,7 +164,7 @@ class Node:
             with trio.move_on_after(TRANSFER_TIMEOUTS * self.manifest.raft.election_timeout_s):
                 self._side.consensus.transfer("", lambda _reason: answered.set())
                 await answered.wait()
-            # In slow motion messages wait in this process for their time, and would end with it.
+            # In slow motion, outgoing messages are delayed in this process and would be lost if it exited now.
             await trio.sleep(TRANSFER_MESSAGES * NODE_CLOCK.transit_s * NODE_CLOCK.factor)
         await self.agent.stop()
 
@@ -181,7 +181,7 @@ class Node:
     # -------------------------------------------------------------------------------------------------------- roles
 
     async def _read_role(self) -> str:
-        """The host's word: certificate and role lie anew in the directory. Returns "" once they hold, else why not."""
+        """Reload the certificate and role from the directory and apply them. Return "" or the reason for a failure."""
         try:
             self._directory.read_again()
             self._credentials.become(self._read_credentials())
@@ -189,7 +189,7 @@ class Node:
             return str(error)
         self.entry = self.answers.node = self._directory.node
         await self._role_switch.follow()
-        self.peers.part()  # new connections show the new certificate
+        self.peers.part()  # reconnect with the new certificate
         return ""
 
     def _become_manager(self, side: ManagerSide) -> Callable[[], None]:
@@ -209,7 +209,7 @@ class Node:
         self._meet()
 
     def _meet(self) -> None:
-        """Dial those who are members, or managers, by what is known now, and nodes that may have lost sight of them."""
+        """Update the peers to stay connected to: the known managers and, on the leader, the nodes that are down."""
         lost = {} if self._side is None else self._side.lost.addresses
         self.peers.want({**lost, **self._manager_addresses.to_dial(self._side)})
 
@@ -224,7 +224,7 @@ class Node:
         return await wire_dial.probe(address, node_id=node_id, faults=self._faults)
 
     async def _serve(self, connection: Connection) -> None:
-        """A connection that somebody dialled to us."""
+        """Serve an incoming connection from a node or a client."""
         if connection.identity.is_node:
             await self.peers.adopt(connection, dialled_here=False)
         else:
@@ -250,7 +250,7 @@ class Node:
                 del self._callers[peer_id]
 
     def _receive(self, peer_id: str, caller: rpc.Caller, responder: Responder, messages: Received) -> None:
-        """Everything that came at once: first what consensus is told, all of it together."""
+        """Dispatch a batch of messages from a peer. Raft messages go first and together, to share one disk write."""
         told = [message for channel, message in messages if channel is Channel.RAFT]
         if told and (side := self._side) is not None:
             side.receive(told)  # type: ignore[arg-type]
@@ -305,8 +305,9 @@ class Node:
     # ---------------------------------------------------------------------------------------------------- the agent
 
     def _agent_managers(self) -> list[str]:
-        """A manager that votes leads its own agent's session; one that is not there yet asks others, as a worker does: those
-        that it knows of, and all that show a manager's certificate."""
+        """Return the managers that can carry the agent's session: this node if it is a voter, otherwise connected
+        ones.
+        """
         if self._side is not None and self._side.is_voter:
             return [self.entry.id]
         managers = self._manager_addresses.to_dial(self._side)

@@ -1,7 +1,6 @@
 """The pipe from the host: it delivers startup data, and closing it kills the node.
 
-The host keeps the writing end open for as long as it lives, however it dies. The first line is a JSON object with the link
-faults in force, which are set before the peer port is opened, and with the managers' addresses.
+The host holds the write end, so the pipe closes however the host exits. The first line is a `Handover` in JSON.
 """
 
 from __future__ import annotations
@@ -23,12 +22,12 @@ HANDOVER_BYTES_MAX = 1024 * 1024
 
 
 class BadHandover(Exception):
-    """The first line of standard input is not the host's: this process was started by hand."""
+    """Standard input does not start with the host's handover, probably because the node was started by hand."""
 
 
 @attrs.frozen
 class Handover:
-    """What a node is given to start with. `managers`: where this machine's managers listen, by node id."""
+    """A node's startup data: link faults, the local managers' addresses by node ID, and the slow-motion setting."""
 
     faults: tuple[LinkFault, ...] = ()
     managers: Mapping[str, str] = {}
@@ -36,7 +35,7 @@ class Handover:
 
 
 def read_handover(fd: int) -> Handover:
-    """The first line. Blocks until the host has written it. Raises BadHandover."""
+    """Read the handover, blocking until the host has written it. Raises BadHandover."""
     line = b""
     while not line.endswith(b"\n"):
         byte = os.read(fd, 1)
@@ -50,7 +49,7 @@ def read_handover(fd: int) -> Handover:
 
 
 async def watch_power(fd: int) -> None:
-    """Returns never: when the pipe ends this process is gone, and with it, by its launcher, every task."""
+    """Kill this process when the pipe closes. The launcher then kills the node's tasks."""
     while True:
         await trio.lowlevel.wait_readable(fd)
         if not os.read(fd, 4096):

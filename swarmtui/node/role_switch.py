@@ -1,8 +1,7 @@
 """Starts and stops a node's manager on promotion and demotion, while its tasks keep running.
 
-What the directory says is done: a manager of a membership that is not over has its side open, everybody else has none. A
-member that was expelled closes its side and waits as a worker; its log stays until the host has written down that it is a
-worker (which it does when the leader has), and only then is forgotten: that member can never come back.
+The node's directory determines its role. The exception is a member that Raft has expelled: it stops its manager at once
+and continues as a worker. Its log is deleted only after the leader, and then the host, have recorded the demotion.
 """
 
 from __future__ import annotations
@@ -23,11 +22,11 @@ from swarmtui.storage.worker import DiskWorker
 from swarmtui.util.threads import run_in_thread
 
 TakeUp = Callable[[ManagerSide], Callable[[], None]]
-"""Joins a new manager's side with the rest of the node; returns what to call when something that a mark shows has moved."""
+"""Connects a new manager to the node, and returns the callback for changes of its Raft status."""
 
 
 class RoleSwitch:
-    """`side` is the open manager's side, None while there is none."""
+    """Runs a ManagerSide while the node is a manager. `side` is None on a worker."""
 
     def __init__(
         self, directory: NodeDirectory, events: Events, *, take_up: TakeUp, lay_down: Callable[[], None]
@@ -36,15 +35,15 @@ class RoleSwitch:
         self._events = events
         self._take_up = take_up
         self._lay_down = lay_down
-        self._expelled = ""  # the member that this node was, and can be no more
+        self._expelled = ""  # the ID of this node's expelled member, which must not be restarted
         self._look = Wakeup()
         self._settled = trio.Event()
         self.side: ManagerSide | None = None
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Until cancelled. Raises what the manager's side raises: then this process must not go on."""
+        """Follow the node's role until cancelled. An exception from the manager propagates and must end the process."""
         async with DiskWorker("log") as log_worker, DiskWorker("snapshots") as snapshot_worker:
-            # Also on a worker: when it is promoted, the machine may have no thread to give.
+            # A worker starts these threads too, because starting one could fail at the time of its promotion.
             while True:
                 await self._forget()
                 if self._member_wanted():
@@ -55,13 +54,13 @@ class RoleSwitch:
                 task_status = trio.TASK_STATUS_IGNORED
 
     async def follow(self) -> None:
-        """The directory has changed: returns when that is done which it says."""
+        """Apply the role in the reloaded directory, and wait until it has taken effect."""
         self._settled = trio.Event()
         self._look.ring()
         await self._settled.wait()
 
     def expel(self, reason: str) -> None:
-        """This member was removed for ever."""
+        """Stop the manager because its member was permanently removed from Raft."""
         if self.side is not None:
             self._expelled = self.side.node.member_id
             text = (
@@ -73,7 +72,7 @@ class RoleSwitch:
     # --------------------------------------------------------------------------------------------------------- inside
 
     def _member_wanted(self) -> str:
-        """The member whose side is to be open; "" for none."""
+        """Return the ID of the member that this node should run, or "" if it should be a worker."""
         entry = self._directory.node
         return entry.member_id if entry.role is NodeRole.MANAGER and entry.member_id != self._expelled else ""
 
@@ -84,7 +83,7 @@ class RoleSwitch:
     async def _hold(
         self, log_worker: DiskWorker, snapshot_worker: DiskWorker, task_status: trio.TaskStatus[None]
     ) -> None:
-        """A manager's side, from its log's recovery to its end."""
+        """Recover the log and run the manager until its membership ends."""
         entry, manifest, events = self._directory.node, self._directory.birth.manifest, self._events
         known = introduction(manifest, entry)
         recovered = await log_worker.run(open_disk, self._directory.raft, entry.member_id, known)
@@ -104,7 +103,7 @@ class RoleSwitch:
         finally:
             self.side = None
             self._lay_down()
-        await log_worker.run(recovered.storage.close)  # behind every write that was on its way
+        await log_worker.run(recovered.storage.close)  # runs after all queued writes
 
     async def _forget(self) -> None:
         for path in self._directory.forgotten():

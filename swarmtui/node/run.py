@@ -47,18 +47,18 @@ UNUSABLE = (
 
 
 class CannotStart(Exception):
-    """This directory cannot be run as a node; one line says why and what to do."""
+    """The node cannot start from this directory. The message gives the reason and the remedy in one line."""
 
 
 def warm_up() -> None:
-    """What every node needs sooner or later, done once in the fork server, before it makes copies of itself."""
+    """Do the initialization that all nodes share, once, in the fork server."""
     prepare()
     converter.get_structure_hook(Handover)
     launcher_program.compiled()
 
 
 def run(directory: Path, launcher: LauncherLink) -> None:
-    """Blocks until the node has ended in order. Raises CannotStart, or what ended it."""
+    """Run the node until it has shut down. Raises CannotStart if the directory or the address is unusable."""
     try:
         handover = read_handover(POWER_FD)
         with open_node_directory(directory) as opened:
@@ -74,7 +74,7 @@ def run(directory: Path, launcher: LauncherLink) -> None:
 
 
 async def _obey_signals(node: Node) -> None:
-    """The machine shuts down, or the user logs out: every process is signalled at once. The tasks get their grace."""
+    """Shut down cleanly on a termination signal, as at logout, so that the tasks get their grace period."""
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT, signal.SIGHUP) as received:
         async for _ in received:
             node.stop()

@@ -12,12 +12,15 @@ from swarmtui.store import Store
 
 
 class _Unavailable(Exception):
-    """Becomes the error of the task."""
+    """The value cannot be delivered. The message becomes the task's error."""
 
 
 def give_value(store: Store, directory: Path, node_id: str, wanted: ValueWanted) -> ValueGiven | None:
-    """`directory` is this manager's. No answer where the node has no claim to it: a deposed leader may just not know the task,
-    and must not make it fail."""
+    """Return the requested secret or config, decrypted with the key in this manager's `directory`.
+
+    Return None rather than a refusal if the node is not entitled to it: a deposed leader may not know the task yet, and
+    must not make it fail.
+    """
     task = store.get(Task, wanted.task_id)
     if task is None or task.node_id != node_id or task.status.state.is_terminal:
         return None

@@ -1,10 +1,10 @@
 """Routes session messages between agents and the leader's dispatcher.
 
-A node's agent speaks to one manager; where that manager does not lead, it relays to the leader, and closes the session
-when its leader changes, so that no agent goes on speaking to the past. A relay carries only what a node said under its own
-certified id, and the leader believes it as it believes the manager's certificate.
-
     agent ── its manager ──(Relay)── leader: SessionPort ── dispatcher
+
+Each agent talks to one manager. A follower relays the messages to the leader, and ends the session when the leader
+changes, so that no agent stays attached to a deposed leader. The follower labels each relayed message with the node ID
+from the agent's certificate, and the leader trusts that label because it comes from a manager.
 """
 
 from __future__ import annotations
@@ -28,17 +28,17 @@ from swarmtui.objects.dispatch import (
     ValueWanted,
 )
 
-INCOMING_MAX = 10_000  # messages of agents waiting for the dispatcher; beyond, sessions are ended
+INCOMING_MAX = 10_000  # agent messages queued for the dispatcher; a session that exceeds this is ended
 _FROM_DISPATCHER = (Registered, ReportReceived, Assignment, ValueGiven)
 
 Delivered = tuple[SessionKey, DispatchMessage | SessionBroken]
 Give = Callable[[str, ValueWanted], ValueGiven | None]
-"""Answers the node of this id (`secret_delivery`): the dispatcher never sees a secret."""
+"""Answers a node's request for a secret or config (`secret_delivery`), so that the dispatcher never sees a secret."""
 
 
 @attrs.define
 class LeaderPort:
-    """The dispatcher's side of all sessions, for as long as one leadership lasts."""
+    """The dispatcher's end of all sessions, for one term as leader."""
 
     incoming: trio.MemoryReceiveChannel[Delivered]
     _deliver: trio.MemorySendChannel[Delivered]
@@ -48,13 +48,13 @@ class LeaderPort:
     sessions: set[SessionKey] = attrs.field(factory=set)
 
     def send(self, key: SessionKey, message: DispatchMessage) -> None:
-        """Never blocks; nothing happens if the session is gone."""
+        """Send a message to an agent without blocking. It is dropped if the agent is not connected."""
         if isinstance(message, SessionEnded):
             self.sessions.discard(key)
         self._to_agent(key, message)
 
     async def probe(self, node_id: str, address: str) -> bool:
-        """Dial the node: True if the dial was refused, which with a broken session is evidence of death."""
+        """Return whether a dial to the node is refused. Together with a broken session, that shows that it is dead."""
         return await self._probe(node_id, address)
 
     def receive(self, key: SessionKey, message: DispatchMessage) -> None:
@@ -81,7 +81,7 @@ class LeaderPort:
         try:
             self._deliver.send_nowait((key, SessionBroken(reason)))
         except (trio.WouldBlock, trio.BrokenResourceError):
-            return  # silence says it as well, a little later
+            return  # the dispatcher will notice the missing heartbeats instead
 
 
 class Sessions:
@@ -102,14 +102,14 @@ class Sessions:
         self._give = give
         self._leader = ""
         self._port: LeaderPort | None = None
-        self._relayed: dict[str, str] = {}  # session by node id, while another manager leads
+        self._relayed: dict[str, str] = {}  # on a follower: the relayed session of each node ID
 
     # ------------------------------------------------------------------------------------------------ from agents
 
     def from_agent(self, node_id: str, message: DispatchMessage) -> None:
-        """The agent of this node, connected to us (or our own), says something to the leader."""
+        """Pass a message from a connected or local agent to the dispatcher, relaying it if this node is a follower."""
         if isinstance(message, _FROM_DISPATCHER):
-            return  # not an agent's to say
+            return  # only the dispatcher may send these
         if isinstance(message, Register) and message.node_id != node_id:
             self._to_agent(
                 node_id, SessionEnded(message.session, f"a node can only register itself, not {message.node_id}")
@@ -128,7 +128,7 @@ class Sessions:
             self._to_agent(node_id, SessionEnded(message.session, "no leader is known", self._leader))
 
     def from_manager(self, manager_id: str, relay: Relay) -> None:
-        """Another manager relays: upwards if we lead, else downwards from the leader."""
+        """Handle a relayed message: from an agent if this node is the leader, otherwise from the leader to an agent."""
         message = relay.message
         if self._port is not None:
             if not isinstance(message, _FROM_DISPATCHER):
@@ -159,14 +159,14 @@ class Sessions:
     # ------------------------------------------------------------------------------------------------ what changes
 
     def lead(self) -> LeaderPort:
-        """A leadership opens: from now on agents' messages come out of the port's `incoming`."""
+        """Open the dispatcher's port on becoming the leader. Agent messages then arrive in its `incoming`."""
         deliver, incoming = trio.open_memory_channel[Delivered](INCOMING_MAX)
         self._end_relays("this manager is now the leader")
         self._port = LeaderPort(incoming, deliver, self._answer, self._probe, self._give)
         return self._port
 
     def resign(self) -> None:
-        """The leadership has ended: so have all its sessions."""
+        """Close the dispatcher's port and end all its sessions."""
         port, self._port = self._port, None
         if port is not None:
             for key in port.sessions:
@@ -178,7 +178,7 @@ class Sessions:
             self._end_relays("the leader changed")
 
     def disconnected(self, peer_id: str) -> None:
-        """The connection to this peer has ended."""
+        """End the sessions that depended on the connection to this peer."""
         if self._port is not None:
             for key in [key for key in self._port.sessions if peer_id in (key.via, key.node_id)]:
                 if key.via == peer_id or key.via == self._node_id:

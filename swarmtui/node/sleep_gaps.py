@@ -10,7 +10,7 @@ LOOK_S = 0.25
 
 
 async def watch_gaps(longest_s: float, tell: Callable[[float], None]) -> None:
-    """Call `tell` with the seconds slept whenever this process did not run for more than `longest_s`."""
+    """Call `tell` with the length of each gap of more than `longest_s` in which this process did not run."""
     while True:
         asked = trio.current_time() + LOOK_S
         await trio.sleep_until(asked)

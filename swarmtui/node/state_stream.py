@@ -1,9 +1,8 @@
 """Streams the whole store at one index, in chunks, for a backup.
 
-The index is linearizable: every write that was acknowledged before the call is in it. Only where the majority is lost, and it
-is asked for, it is whatever was applied here. The store is frozen at once, which is cheap, and encoded piece by piece in a
-thread, so that the node goes on meanwhile; a slow reader holds nothing up but its own stream. All that was overwritten while it
-read is still there at the end, and is let go beside the event loop.
+The index is linearizable, so the backup has every write that was acknowledged before the call. The store is frozen,
+which is cheap, and then encoded chunk by chunk in a thread. The node keeps working, and a slow reader delays only its
+own stream. The frozen state keeps overwritten records alive, so it is released in a background thread at the end.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from swarmtui.wire.rules import NO_QUORUM
 async def stream_state(
     consensus: Consensus, patience_s: float, let_go: Callable[[Frozen], None], *, stale: bool = False
 ) -> AsyncIterator[StatePiece]:
-    """Raises CallRejected if no quorum vouches for what is here, and that is not what is asked for: `stale`."""
+    """Yield the state in pieces. Raises CallRejected if no quorum confirms it, unless `stale` is set."""
     why = "" if stale else await consensus.reads.confirm(patience_s)
     if why:
         raise CallRejected(NO_QUORUM, f"cannot save the state without confirmation from a quorum: {why}")

@@ -1,6 +1,6 @@
-"""A node's ring buffer of events, and its readers.
+"""A node's ring buffer of events.
 
-Every event has a sequence number of this node; a reader that falls behind is told with a `gap` event what it missed.
+Events are numbered consecutively per node, so a reader that falls behind can tell how many it missed.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ READER_EVENTS_MAX = 1_000
 
 @attrs.frozen
 class _Told:
-    """An event whose text is not built yet: most are never read."""
+    """An event whose text is not formatted yet, because most events are never read."""
 
     time: float
     seq: int
@@ -39,8 +39,7 @@ class _Told:
 
 
 class Events:
-    """The ring. `tell` never blocks and never fails: it is called from the middle of consensus. `text` is what the line is
-    made of; it is made only for who reads it, so it must not change any more."""
+    """The most recent events of one node."""
 
     def __init__(self, node: str) -> None:
         self._node = node
@@ -50,7 +49,7 @@ class Events:
 
     @property
     def seq(self) -> int:
-        """The number of the newest event, 0 before the first."""
+        """The sequence number of the newest event, or 0 before the first."""
         return self._seq
 
     def tell(
@@ -63,25 +62,29 @@ class Events:
         object: str = "",  # noqa: A002 - the field's public name
         data: Mapping[str, Any] | None = None,
     ) -> None:
+        """Record an event. Never blocks or fails, because the Raft driver calls it.
+
+        `str(text)` is called only when the event is read, so `text` must not be changed afterwards.
+        """
         self._seq += 1
         self._ring.append(_Told(time.time(), self._seq, kind, text, term, index, object, data or {}))
         for ring in self._listeners:
             ring()
 
     def after(self, seq: int, most: int = READER_EVENTS_MAX) -> list[Event]:
-        """What came after `seq` and is still held, oldest first, at most `most`."""
+        """Return up to `most` buffered events that follow `seq`, oldest first."""
         if seq >= self._seq or not self._ring:
             return []
         skip = max(0, seq + 1 - self._ring[0].seq)
         return [self._ring[position].event(self._node) for position in range(skip, min(len(self._ring), skip + most))]
 
     def first_of(self, kinds: Collection[str], after: int) -> int:
-        """The number of the first event of these kinds behind this one, 0 if there is none."""
+        """Return the sequence number of the first event of these kinds that follows `after`, or 0."""
         newer = islice(reversed(self._ring), self._seq - after)
         return min((told.seq for told in newer if told.kind in kinds), default=0)
 
     def listen(self, ring: Callable[[], None]) -> None:
-        """Call `ring` for every event from now on."""
+        """Register a callback that is called for every new event."""
         self._listeners.add(ring)
 
     def unlisten(self, ring: Callable[[], None]) -> None:

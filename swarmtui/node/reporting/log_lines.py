@@ -11,7 +11,7 @@ from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLine, LogLines
 
 
 def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) -> LogLines:
-    """Entries first..last that this node still holds in memory, at most LOG_RANGE_MAX of the newest of them."""
+    """Format the entries from `first` to `last` that are still in memory, at most the newest LOG_RANGE_MAX."""
     held_first, held_last = core.log.base + 1, core.log.last
     start, stop = max(first, held_first, last - LOG_RANGE_MAX + 1), min(last, held_last)
     entries = core.entries(start, stop) if start <= stop else []

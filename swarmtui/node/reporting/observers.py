@@ -1,8 +1,8 @@
-"""Streams events and coalesced status updates to observers.
+"""Streams events, marks and record changes to observers.
 
-A step of an election has a mark of its own, for those who go through it afterwards. No other is built while nobody
-observes, and a slow observer costs nothing but its own connection: it reads from the ring at
-its own pace and is told with a `gap` event what it missed.
+A mark is a summary of the node's Raft state. One is saved for each step of an election, so that the election can be
+replayed; others are built only for connected observers. A slow observer delays no other: it reads the event buffer at
+its own pace, and gets a `gap` event if it misses some.
 """
 
 from __future__ import annotations
@@ -22,24 +22,24 @@ from swarmtui.raft.status import Status
 from swarmtui.store import Change, Resync, Store
 from swarmtui.wire.node_calls import Mark, Observe, RecordsChanged, WatchRecords
 
-MARK_INTERVAL_S = 0.05  # at most 20 marks a second, beside those of events
-QUIET_MARK_S = 1.0  # an observer hears from a quiet node this often
-MARKED_KINDS = ("election", "raft")  # of events
+MARK_INTERVAL_S = 0.05  # at most 20 marks a second, not counting those saved with events
+QUIET_MARK_S = 1.0  # between marks while nothing changes
+MARKED_KINDS = ("election", "raft")  # the kinds of event for which a mark is saved
 EVENT_MARKS_MAX = 100
-RECORDS_INTERVAL_S = 0.02  # changes of records are collected this long
-TASK_INTERVAL_S = 0.001  # for each change of a task in the step before, up to
+RECORDS_INTERVAL_S = 0.02  # the minimum time for which record changes are batched
+TASK_INTERVAL_S = 0.001  # batching time per task change in the previous batch
 RECORDS_INTERVAL_MAX_S = 0.3
-PROGRESS_S = 1.0  # who is told each change hears this often how far that is, while others are changed
+PROGRESS_S = 1.0  # between index updates to an `each` watcher while only other records change
 
 
 def _interval_s(told: list[Change]) -> float:
-    """While hundreds of tasks start, a longer wait tells each of them once instead of once for each state."""
+    """Return how long to batch the next changes. When many tasks start, a longer wait skips intermediate states."""
     tasks = sum(change.table == Task.TABLE for change in told)
     return min(max(RECORDS_INTERVAL_S, tasks * TASK_INTERVAL_S), RECORDS_INTERVAL_MAX_S)
 
 
 class Observers:
-    """`status` and `store` are those of the manager's side while there is one."""
+    """Serves the streams of Observe and WatchRecords. On a worker, `status` returns None and there is no `store`."""
 
     def __init__(
         self,
@@ -53,19 +53,19 @@ class Observers:
         self._status = status
         self._store = store
         self._marked: set[Callable[[], None]] = set()
-        self._watchers: set[Wakeup] = set()  # of records
-        self._event_marks: dict[int, Mark] = {}  # by the number of the event
+        self._watchers: set[Wakeup] = set()  # one per WatchRecords stream
+        self._event_marks: dict[int, Mark] = {}  # keyed by the event's sequence number
         self._marked_seq = 0
 
     def manage(self, status: Callable[[], Status | None], store: Store | None) -> None:
-        """The manager's side has opened, or (None) closed."""
+        """Switch to a manager's status and store, or to None when the node becomes a worker."""
         self._status, self._store = status, store
         self.moved()
         for wakeup in self._watchers:
             wakeup.ring()
 
     def moved(self) -> None:
-        """Something that a mark shows may have changed."""
+        """Wake the observers after a possible change of the Raft status, and save a mark if an event needs one."""
         if self._marked_seq != self._events.seq:
             if seq := self._events.first_of(MARKED_KINDS, self._marked_seq):
                 self._event_marks[seq] = self.mark()
@@ -76,13 +76,13 @@ class Observers:
             ring()
 
     def mark_at(self, event: Event) -> Mark | None:
-        """Where the node stood after the step of consensus that began with this event."""
+        """Return the mark saved after the Raft step that began with this event, if there is one."""
         mark = self._event_marks.get(event.seq)
         return None if mark is None else attrs.evolve(mark, time=event.time)
 
     def mark(self, previous: Mark | None = None) -> Mark:
         status = self._status()
-        if status is None:  # a worker: it stands nowhere in the log
+        if status is None:  # a worker has no Raft state
             return Mark(self._node_id, time.time(), "", 0, "", 0, 0, 0, 0, (), False, None, None)
         overwritten = status.last + 1 if previous is not None and status.last < previous.last else 0
         return Mark(
@@ -104,7 +104,7 @@ class Observers:
         )
 
     async def observe(self, call: Observe) -> AsyncIterator[Mark | Event]:
-        """Until closed, or with the last event that is held."""
+        """Yield events and marks until closed or, without `follow`, until the buffered events are sent."""
         wakeup, moved = Wakeup(), Wakeup()
         ring_moved = self._ring_both(wakeup, moved)
         self._events.listen(wakeup.ring)
@@ -124,7 +124,7 @@ class Observers:
                 if not call.follow and not batch:
                     return
                 if not call.follow or len(batch) >= READER_EVENTS_MAX:
-                    wakeup.ring()  # the ring may hold more
+                    wakeup.ring()  # more events may be buffered
                 if trio.current_time() >= mark_due:
                     mark = self.mark(mark)
                     yield mark
@@ -148,7 +148,7 @@ class Observers:
         return ring
 
     def events_after(self, seq: int, *, tell_gap: bool) -> list[Event]:
-        """The next ones that are held."""
+        """Return the next buffered events after `seq`. With `tell_gap`, a `gap` event reports any that were missed."""
         events = self._events.after(seq)
         if events and tell_gap and (missed := events[0].seq - seq - 1) > 0:
             text = f"events arrived too fast: {missed} missed"
@@ -157,7 +157,7 @@ class Observers:
         return events
 
     async def watch_records(self, call: WatchRecords) -> AsyncIterator[RecordsChanged]:
-        """Everything in the tables, then what changes, until closed, or until this node is no manager any more."""
+        """Yield all matching records and then their changes, until closed or until this node stops being a manager."""
         store = self._store
         if store is None:
             return

@@ -1,4 +1,4 @@
-"""Turns what the Raft core reports into this node's events, with nodes called by their names."""
+"""Turns the Raft core's reports into events, replacing IDs with node names."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class RaftEvents:
         if effect.what == "dropped" and effect.why is not None:
             what = f"{effect.operands['kind']} from {self._name_of(effect.operands['source'])}"
             self._refusals.tell(what, effect.why, effect.term)
-        elif effect.entries:  # as text at once: the ring of events must not keep their bytes alive
+        elif effect.entries:  # format now, so that the event buffer does not keep the entries' data alive
             data = {
                 **data_of(effect),
                 "entries": [[one.index, one.term, entry_text(one, self._store)] for one in effect.entries],
@@ -46,6 +46,6 @@ class RaftEvents:
         return why if heir is None else Why(why.name, **{**why.operands, "heir": self._name_of(heir)})
 
     def _name_of(self, id: str) -> str:
-        """What people call it. The core knows its members alone; a worker has its name in the store."""
+        """Return a node's name from the store, which unlike the core also knows the workers."""
         node = self._store.get(Node, node_of(id))
         return self._core.name(id) if node is None else node.name

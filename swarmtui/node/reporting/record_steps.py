@@ -11,11 +11,11 @@ from swarmtui.store.watch import Change
 from swarmtui.wire.node_calls import RecordsChanged
 
 RECORDS_PER_ANSWER_MAX = 1_000
-VALUES_BYTES_MAX = 1024 * 1024  # of keys in one answer that tells each change
+VALUES_BYTES_MAX = 1024 * 1024  # bytes of `kv` values in one answer of `each_change`
 
 
 def everything(store: Store, tables: frozenset[str], prefix: str) -> list[RecordsChanged]:
-    """All that there is in these tables with this prefix."""
+    """Return all records of these tables whose ID has the prefix, as a reset in one or more parts."""
     records = cast(
         tuple[AnyRecord, ...],
         tuple(
@@ -34,7 +34,7 @@ def everything(store: Store, tables: frozenset[str], prefix: str) -> list[Record
 
 
 def newest(changes: Sequence[Change], index: int) -> Iterator[RecordsChanged]:
-    """For who wants to know how things are: the latest of each object. These are all changes up to `index`."""
+    """Yield one answer with only the latest state of each changed record. `changes` is complete up to `index`."""
     latest = {(change.table, change.id): change.after for change in changes}
     written = tuple(record for record in latest.values() if record is not None)
     removed = tuple(key for key, record in latest.items() if record is None)
@@ -42,8 +42,11 @@ def newest(changes: Sequence[Change], index: int) -> Iterator[RecordsChanged]:
 
 
 def each_change(changes: Sequence[Change], index: int) -> Iterator[RecordsChanged]:
-    """For who wants to know what happened, up to `index`. What one entry changed is never parted but by `more`: a
-    watcher that goes on behind an index has had all of it."""
+    """Yield every change up to `index`, in order.
+
+    If one entry's changes span several answers, all but the last set `more`, so that a watcher never resumes in
+    mid-entry.
+    """
     written: list[AnyRecord] = []
     removed: list[tuple[str, str]] = []
     removed_at: list[int] = []

@@ -15,7 +15,7 @@ from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.admission import Refusal
 
 TOLD_PER_SECOND_MAX = 10
-SAME_REASON_S = 10.0  # who is refused for one reason asks again and again
+SAME_REASON_S = 10.0  # between events for the same reason, since a refused peer keeps retrying
 
 
 class Refusals:
@@ -39,7 +39,7 @@ class Refusals:
 
 
 def figures(why: Why | None) -> dict[str, Any]:
-    """A reason in the data of an event: its rule, and the operands of that. In slow motion their times count `pace` times."""
+    """Return a reason as event data: its rule and operands, and the slow-motion factor `pace` that scales its times."""
     if why is None:
         return {}
     pace = _pace_of(why)
@@ -47,7 +47,7 @@ def figures(why: Why | None) -> dict[str, Any]:
 
 
 def in_real_time(why: Why) -> Why:
-    """A reason for the text of an event: its times are those that an observer measures, also in slow motion."""
+    """Return the reason with its durations converted from slow motion to real time, for an event's text."""
     pace = _pace_of(why)
     if pace == 1:
         return why
@@ -71,7 +71,7 @@ class _Line:
 
 
 class ConsensusRefusals:
-    """Proposals, transfers, changes, reads and messages that the core refused: of each reason one event in `SAME_REASON_S`."""
+    """Reports what the Raft core refused, with at most one event per reason every `SAME_REASON_S`."""
 
     def __init__(self, events: Events) -> None:
         self._events = events
@@ -90,7 +90,7 @@ class ConsensusRefusals:
 
 
 def data_of(effect: Narrate | RoleChanged) -> Mapping[str, Any]:
-    """What the core says of itself, as the data of an event."""
+    """Return the event data for an effect of the Raft core."""
     if isinstance(effect, Narrate):
         return {"what": effect.what, **effect.operands, **figures(effect.why)}
     return {"role": str(effect.role), "leader": effect.leader, "cause": effect.cause, **figures(effect.why)}

@@ -1,11 +1,9 @@
 """Turns changes to nodes, services, tasks, secrets and configs into events.
 
-Only the leader tells them, from its own store, so that each is told once; another manager that takes over goes on from
-its own first entry.
+Only the leader reports these changes, so that each is reported once. A new leader starts from its own first entry.
 
-That a task runs or has ended is told by its node's agent too, which needs no leader for it. Both are told, for each is held
-in memory alone and may be all that is left: the agent's when the leader dies, the leader's when the node does. The agent
-says what happened; the leader says that it is in the store now.
+A task's agent also reports when the task starts or ends, and needs no leader to do so. Both events are kept, because
+events are held only in memory and either node may die. The leader's event says "recorded as" to tell them apart.
 """
 
 from __future__ import annotations
@@ -22,11 +20,11 @@ from swarmtui.store import Change, Resync, Store
 TOLD_BY_AGENTS = frozenset(
     {TaskState.RUNNING, TaskState.COMPLETE, TaskState.SHUTDOWN, TaskState.FAILED, TaskState.REJECTED}
 )
-"""States that the agent of the task's node tells as it enters them."""
+"""The task states that the agent also reports."""
 
 
 async def tell_store_events(store: Store, events: Events, term: int) -> None:
-    """Tell every change from now on, until cancelled."""
+    """Report each change of the store as an event, until cancelled."""
     wakeup = Wakeup()
     watch = store.watch(tables=[cls.TABLE for cls in _TELLERS])
     watch.wake = wakeup.ring
@@ -103,7 +101,7 @@ def _is_restart(before: Service, after: Service) -> bool:
 
 
 def task_name(store: Store, task: Task) -> str:
-    """`web.2`, or for a global service `agent.n3`, as `ps` writes it."""
+    """Return the task's name as `ps` shows it: `web.2`, or `agent.n3` for a global service."""
     node = store.get(Node, task.node_id)
     return task.name_on(node.name if node else "")
 
@@ -129,7 +127,7 @@ def _value(store: Store, before: Record | None, after: Record | None) -> str:
         return f"{after.TABLE} {after.name} {'created' if after.generation == 1 else 'updated'}"
     assert isinstance(before, Secret | Config)
     if store.by_name(type(before), before.name) is not None:
-        return ""  # an earlier value
+        return ""  # only an earlier generation was removed
     return f"{before.TABLE} {before.name} removed" + (f" (value {before.generation})" if before.generation > 1 else "")
 
 
