@@ -1,22 +1,23 @@
 """Deterministic simulation of a whole cluster in virtual time.
 
-The simulator runs the production code (`swarmtui.raft`, the manager's loops, proposals and reads) on simulated networks, disks
-and clocks. It injects faults and checks invariants at every step:
+The simulator runs the production code (`swarmtui.raft`, the manager's loops, proposals and reads) on simulated
+networks, disks and clocks. It injects faults and checks invariants at every step:
 
-    parameters  a run's settings, derived from its seed; scenarios bias them toward rare situations
+    parameters  a run's settings, derived from its seed; `scenarios` biases them toward rare situations
     invariants  safety checks across all nodes and disks
-    simulation  the event queue and the trace; network, disk, simulated_files and clock are the hardware
-    testbed     the nodes (node) and the messages between them
-    trouble     random load and faults; timed_faults are triggered by rare states
-    scheduling  the manager (leading), agents and an operator (orders); transitions checks task states
-    clients     kv clients, whose history is checked for linearizability
-    healing     clears all faults and checks that the cluster recovers
+    simulation  the event queue and the trace; `network`, `disk`, `files` and `clock` are the hardware
+    testbed     the nodes (`node`) and the messages between them
+    trouble     random load and faults; `timed_faults` are triggered by rare states
+    scheduling  the manager (`leading`), `agents` and an operator (`orders`); `transitions` checks task states
+    clients     kv clients, whose `history` is checked by `linearizability`
+    healing     clears all faults and checks that the cluster recovers; `epoch` recovers from a lost quorum
     cluster     one complete run
     soak        runs new seeds on all cores
 
-Faults include crashes between any two steps, partitions, one-way cuts, broken connections, pauses, clock drift and false hints
-that the leader is down. Disks stall, fill up and fail; on a minority of nodes they are corrupted, lost or restored from an older
-copy. Membership changes throughout. Once the faults stop, the cluster must recover and serve every client.
+Faults include crashes between any two steps, partitions, one-way cuts, broken connections, pauses, clock drift and
+false hints that the leader is down. Disks stall, fill up and fail; on a minority of nodes they are corrupted, lost or
+restored from an older copy. Membership changes throughout. Once the faults stop, the cluster must recover and serve
+every client.
 
-A seed produces the same trace on every machine. Seeds that once failed are kept as regression tests in tests/sim/seeds.txt.
+A seed produces the same trace on every machine. Seeds that once failed are regression tests in tests/sim/seeds.txt.
 """

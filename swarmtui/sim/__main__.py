@@ -1,4 +1,4 @@
-"""`python -m swarmtui.sim --seed 7` replays one run line by line; `--soak --minutes 5` runs fresh ones on all cores."""
+"""The simulator's command line: `--seed 7` replays one run, and `--soak --minutes 5` runs new seeds on all cores."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarmtui.sim.soak import fresh_seed, soak
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Exit code 1 if a seed failed; its number and the end of its trace are printed."""
+    """Run the requested seeds. If one fails, print its number and the end of its trace, and return 1."""
     parser = argparse.ArgumentParser(
         prog="python -m swarmtui.sim", description="Run deterministic cluster simulations in virtual time."
     )
@@ -63,7 +63,7 @@ def run_soak(first: int | None, seconds: float, jobs: int | None) -> int:
 
 
 def run_quiet(nodes: int, trace: bool) -> int:
-    """How fast simulated time passes when nothing happens."""
+    """Run a cluster without load or faults, and print how fast simulated time passes."""
     began = time.perf_counter()
     outcome = SimulatedCluster(1, Parameters(nodes=nodes, duration_s=600.0), say=print if trace else None).run()
     taken_s = time.perf_counter() - began

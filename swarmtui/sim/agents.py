@@ -1,8 +1,8 @@
 """Simulated agents, one per node, that run the tasks assigned by the leader.
 
-Sessions go through the node's own knowledge of who leads and over the simulated network. A frame that is lost ends the session
-as silence, as it does for a connection: nothing later of that session arrives, until one side notices. What runs dies with its
-node; which orders were obeyed last does not.
+An agent opens a session over the simulated network to the leader that its node knows. As on a TCP connection, nothing
+arrives after a lost frame, so the session stays silent until one side times out. Tasks die with their node, but the
+position of the last accepted assignment survives.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.sim.testbed import Testbed
 
 ACTS_EVERY_S = 0.1
-STEP_SHARE = 0.7  # of looks at a task move it one step along
-FAILURE_SHARE = 0.004  # of looks at a running task find that it has failed
-MISHAP_SHARE = 0.03  # of all looks in a varied run find that the task has ended
+STEP_SHARE = 0.7  # chance that a poll advances a task by one state
+FAILURE_SHARE = 0.004  # chance that a poll finds a running task failed
+MISHAP_SHARE = 0.03  # chance that a poll finds any task ended, in a varied run
 PATIENCE_BEATS = 3.0
 RESOURCES = Resources(4_000_000_000, 8 << 30)
 
@@ -45,14 +45,12 @@ class Process:
     task: Task
     status: TaskStatus
     execution: Execution | None = None
-    state_since: float = (
-        0.0  # in simulated time: as in a real agent, setting the clock does not affect the monitor period
-    )
+    state_since: float = 0.0  # simulated time, which ignores changes of the wall clock
 
 
 @attrs.define(eq=False)
 class Session:
-    """`torn`: a frame was lost; from then on it is silent."""
+    """An agent's session with a leader. `torn` is set once a frame is lost; nothing arrives after that."""
 
     name: str
     leader: str
@@ -64,7 +62,7 @@ class Session:
 
 
 class SimulatedAgent:
-    """`processes` are on this machine now; `obeyed` is the highest (term, index) that was ever obeyed, on disk."""
+    """The agent of one node. `obeyed` is the highest (term, index) of any accepted assignment, and survives crashes."""
 
     def __init__(
         self,
@@ -92,24 +90,24 @@ class SimulatedAgent:
         self.cluster.after(self.rng.uniform(0, ACTS_EVERY_S), self._again)
 
     def move_to(self, node: SimulatedNode) -> None:
-        """The machine is another member of the consensus from now on, and began anew."""
+        """Attach the agent to the new Raft member that replaces its node, which counts as a restart."""
         self.node, self.life = node, -1
 
     def running(self) -> list[Task]:
-        """What really runs here."""
+        """Return the tasks that are actually running on this node."""
         if self.node.core is None:
             return []
         states = (TaskState.STARTING, TaskState.RUNNING)
         return [one.task for one in self.processes.values() if one.status.state in states]
 
     def update_executions(self) -> None:
-        """Programs also run between the agent's looks at them."""
+        """Advance the programs to the current time, since they also run between the agent's polls."""
         for process in self.processes.values() if self.node.core and self.node.life == self.life else ():
             if process.execution is not None and not process.status.state.is_terminal:
                 process.execution.run_until(self.cluster.now)
 
     def stop_tasks(self) -> None:
-        """As `down` does before the node ends."""
+        """Stop all tasks, as `down` does before the node exits."""
         for process in self.processes.values() if self.node.runs and self.node.life == self.life else ():
             if not process.status.state.is_terminal:
                 self._set(process, TaskState.SHUTDOWN)
@@ -123,12 +121,12 @@ class SimulatedAgent:
             self._act()
 
     def _restarted(self) -> None:
-        """The node's process ended meanwhile, and its tasks with it."""
+        """Drop the session and fail all tasks, because the node's process has ended since the last poll."""
         self.life = self.node.life
         self.session = None
         for process in self.processes.values():
             if not process.status.state.is_terminal:
-                process.status = attrs.evolve(process.status, passed_monitor=False)  # it is not on disk
+                process.status = attrs.evolve(process.status, passed_monitor=False)  # the flag is not persisted
                 self._set(process, TaskState.FAILED, error=NODE_WAS_RESTARTED)
 
     def _act(self) -> None:
@@ -173,7 +171,7 @@ class SimulatedAgent:
         self.to_leader(self, session, message)
 
     def hear(self, session: Session, message: DispatchMessage) -> None:
-        """From the leader, if this is still the session."""
+        """Handle a message from the leader, unless it belongs to an earlier session."""
         if session is not self.session or self.node.life != self.life:
             return
         session.heard_at = self.cluster.now
@@ -215,7 +213,7 @@ class SimulatedAgent:
         self.unsaid[process.task.id] = None
 
     def _varied_step(self, process: Process) -> TaskState | None:
-        """The states that other runs leave out."""
+        """Return the next state if it is one that only varied runs produce, else None."""
         state = process.status.state
         if self.scheduling.trouble_goes_on and self.rng.random() < MISHAP_SHARE:
             has_started = state >= TaskState.STARTING
@@ -260,7 +258,9 @@ class SimulatedAgent:
             self.unsaid[process.task.id] = None
 
     def _go_wrong(self, process: Process, program: Program) -> None:
-        """An unhealthy task keeps running if no other would replace it."""
+        """Fail a task whose program crashed or turned unhealthy. An unhealthy task stays if nothing would replace
+        it.
+        """
         is_replaced = (
             self.session is not None and process.task.spec.restart_policy.condition is not RestartCondition.NONE
         )
@@ -274,7 +274,7 @@ class SimulatedAgent:
 def carry(
     cluster: Testbed, source: SimulatedNode, target: SimulatedNode, session: Session, arrive: Callable[[], None]
 ) -> None:
-    """Over the connection of this session, in order; once a frame is lost nothing arrives any more."""
+    """Deliver a frame in order over the session's connection. Nothing is delivered after a lost frame."""
     if session.torn:
         return
     path = (source.id, target.id)

@@ -1,8 +1,8 @@
 """Simulates quorum reads by clients (`swarmtui.raft.attestation`), with each request delivered separately.
 
-One member gives the value, the others their word, each when its question arrives and it is awake. Where that is not enough, or
-does not come in time, the same member is asked again in the ordinary way, as `swarmtui.client` does. All draws are from a
-stream of their own: a run without such reads is what it always was.
+One member returns the value, and every queried member returns an attestation. If these are insufficient or late, the
+client falls back to an ordinary read, as `swarmtui.client` does. This module has its own random stream, so that it does
+not change runs without quorum reads.
 """
 
 from __future__ import annotations
@@ -19,14 +19,16 @@ from swarmtui.raft.quorum import majority
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
-WAY_S = (0.0005, 0.0005, 0.02)  # means, one way; some take long, so that much happens between two answers
-PATIENCE = (0.02, 0.3)  # of the client's own: it shall have time for the ordinary way
+WAY_S = (0.0005, 0.0005, 0.02)  # mean one-way delays; the long one lets much happen between two replies
+PATIENCE = (0.02, 0.3)  # range of the timeout, as a share of the client's, leaving time for the fallback
 
 
 @attrs.define(eq=False)
 class _Asked:
-    """`missing` counts those that have not spoken; `floor` is what had been acknowledged when it was asked. `found` and
-    `fall_back` are called once, one of them."""
+    """A quorum read in progress. Exactly one of `found` and `fall_back` is called, once.
+
+    `missing` counts the outstanding replies. `floor` is the highest index acknowledged before the read began.
+    """
 
     floor: int
     missing: int
@@ -39,7 +41,7 @@ class _Asked:
 
 
 class AttestedReads:
-    """Those of one client."""
+    """The quorum reads of one client."""
 
     def __init__(self, cluster: Testbed, client: str) -> None:
         self.cluster = cluster
@@ -47,13 +49,13 @@ class AttestedReads:
         self.share = cluster.parameters.attested
 
     def wanted(self) -> bool:
-        """Whether the next read shall be one. Nothing is drawn where none is."""
+        """Decide whether the next read is a quorum read. Draws no random number in runs without quorum reads."""
         return self.share > 0 and self.rng.random() < self.share
 
     def begin(
         self, giver: SimulatedNode, key: str, found: Callable[[KeyValue | None], None], fall_back: Callable[[], None]
     ) -> None:
-        """Ask `giver` for the value, and others for their word."""
+        """Request the value from `giver`, and attestations from it and some other nodes."""
         cluster = self.cluster
         nodes = self._asked_with(giver)
         giver = nodes[0]
@@ -64,8 +66,11 @@ class AttestedReads:
         cluster.after(cluster.parameters.client_patience_s * self.rng.uniform(*PATIENCE), self._give_up, asked)
 
     def _asked_with(self, giver: SimulatedNode) -> list[SimulatedNode]:
-        """This one and enough for a majority, or all, or too few; who leads is among them, or rather who still thinks so. Where
-        nobody else is asked it gives the value itself: that is what a leader that names itself a quorum would do harm with."""
+        """Choose the nodes to query, `giver` first: a majority, all, or too few.
+
+        The leader with the oldest term is preferred, since it may be stale. If only one node is queried, it is that
+        leader, which exposes a leader that wrongly reports itself as a quorum.
+        """
         nodes = list(self.cluster.nodes.values())
         others = [node for node in nodes if node is not giver]
         self.rng.shuffle(others)
@@ -86,7 +91,7 @@ class AttestedReads:
             node.when_awake(lambda: self._speak(asked, node, key, together))
 
     def _speak(self, asked: _Asked, node: SimulatedNode, key: str, together: list[str]) -> None:
-        """The value, where one is asked for, and the word in one step."""
+        """Reply with an attestation, and with the value if `key` is set. Both are read in one atomic step."""
         if node.core is not None:
             word = attest(node.core, together)
             record = node.machine.read(key) if key else None

@@ -1,9 +1,9 @@
 """Simulated `kv` clients that send requests to random nodes, time out and record their history.
 
-A write goes to the node that the client talks to, which forwards it once to the leader that it knows; a read is confirmed where
-it arrives, by ReadIndex, or some of them by the client itself (`attested`). Every value is written once, so that a read says
-who wrote it. Some clients open a session and send a write again, as the same request, while nobody answers. What they were told
-is judged for linearizability when the run ends (`swarmtui.sim.linearizability`): what was applied twice shows there.
+A node forwards a write at most once, to the leader that it knows. A read is confirmed by ReadIndex on the node that
+receives it, or by the client itself (`attested`). Every value is unique, so a read identifies the write that it saw.
+Clients with a session resend an unanswered write as the same request. At the end of the run the history is checked for
+linearizability, which also exposes a write that was applied twice.
 """
 
 from __future__ import annotations
@@ -26,16 +26,16 @@ from swarmtui.sim.testbed import Testbed
 from swarmtui.wire.node_calls import Fate, Outcome
 from swarmtui.wire.rules import NOT_LEADER
 
-WIRE_S = 0.0005  # mean, from a client to its node and back
-REFUSED_S = 0.05  # after a refusal a client waits a little longer
-RETRY_S = (0.03, 0.4)  # after which a client with a session sends its request again
-LEADER_SHARE = 0.4  # of operations asked of the node that seems to lead, the rest of any
+WIRE_S = 0.0005  # mean delay between a client and a node
+REFUSED_S = 0.05  # extra wait after a refusal
+RETRY_S = (0.03, 0.4)  # range of the delay before a client with a session resends a write
+LEADER_SHARE = 0.4  # chance that a request goes to the leader rather than to a random node
 KINDS = (Kind.GET, Kind.GET, Kind.GET, Kind.PUT, Kind.PUT, Kind.CAS, Kind.CAS, Kind.DELETE)
 ENDINGS = {Verdict.DONE: Ending.DONE, Verdict.CONFLICT: Ending.CONFLICT, Verdict.ABSENT: Ending.ABSENT}
 
 
 class Clients:
-    """All clients of one cluster, and the history of what they asked and heard."""
+    """All clients of one cluster, and their shared history of operations."""
 
     def __init__(self, cluster: Testbed) -> None:
         self.cluster = cluster
@@ -50,14 +50,14 @@ class Clients:
             client.think()
 
     def end(self) -> None:
-        """Nothing new is asked; what is under way comes to its end."""
+        """Stop issuing new operations. Those in flight may still finish."""
         self.goes_on = False
 
     def undecided(self) -> list[str]:
         return [client.name for client in self.all if client.asked is not None]
 
     def check(self) -> None:
-        """The whole history, judged. Raises InvariantViolation with the explanation."""
+        """Check the whole history for linearizability. Raises InvariantViolation with an explanation."""
         pair = linearizability.check_versions(self.history)
         if pair is not None:
             raise InvariantViolation("versions follow real time", first=pair[0], then=pair[1])
@@ -70,7 +70,7 @@ class Clients:
 
 @attrs.define
 class Session:
-    """`since`: the highest log index that its client had seen when it drew the number."""
+    """A client session. `since` is the highest log index that the client had seen when it chose `number`."""
 
     number: int
     since: int
@@ -78,9 +78,12 @@ class Session:
 
 
 class Client:
-    """`asked` is the operation under way, numbered by `turn` so that a late answer finds nobody, and `copies` how often it
-    was sent; `seen` the last version that this client was told of each key, which its swaps expect, `seen_index` the highest
-    of all."""
+    """A client with at most one operation in flight.
+
+    `asked` is that operation and `copies` counts how often it was sent. `turn` numbers the operations, so that late
+    responses are ignored. `seen` holds the last known version of each key, which compare-and-swap expects, and
+    `seen_index` is the highest index seen.
+    """
 
     def __init__(self, clients: Clients, name: str) -> None:
         self.clients = clients
@@ -89,7 +92,7 @@ class Client:
         self.rng = random.Random(f"client {self.cluster.seed} {name}")
         self.asked: Operation | None = None
         self.turn = 0
-        self.node: SimulatedNode | None = None  # that was asked
+        self.node: SimulatedNode | None = None  # the first recipient of the current operation
         self.copies = 0
         self.seen: dict[str, int] = {}
         self.seen_index = 1
@@ -100,6 +103,7 @@ class Client:
         return Session(self.rng.randrange(1, 1 << 62), self.seen_index)
 
     def think(self) -> None:
+        """Schedule the next operation after a random pause."""
         parameters = self.cluster.parameters
         self.cluster.after(self.rng.expovariate(parameters.client_rate), self.ask)
 
@@ -108,7 +112,7 @@ class Client:
             self.begin(self.rng.choice(KINDS), self.rng.choice(self.clients.keys), self._node())
 
     def begin(self, kind: Kind, key: str, node: SimulatedNode) -> None:
-        """Ask this of that node, and wait no longer than the client's patience."""
+        """Send an operation to `node`, and start its timeout."""
         self.turn, self.node = self.turn + 1, node
         expected: int | None = None
         if kind is Kind.CAS or (kind is Kind.DELETE and self.rng.random() < 0.5):
@@ -133,7 +137,7 @@ class Client:
         self.cluster.after(patience_s * self.rng.uniform(0.5, 1.5), self._give_up, self.turn)
 
     def _read_attested(self, node: SimulatedNode, turn: int, asked: Operation) -> None:
-        """By asking a quorum; else as ever."""
+        """Start a quorum read that falls back to an ordinary read."""
         self.attested.begin(node, asked.key, partial(self._found, turn), partial(self._send, node, turn, asked, None))
 
     def _transaction(self, asked: Operation) -> Transaction:
@@ -146,7 +150,9 @@ class Client:
         )
 
     def _send(self, node: SimulatedNode, turn: int, asked: Operation, transaction: Transaction | None) -> None:
-        """With a session: again and again, to anybody, until there is an answer."""
+        """Send the request. A client with a session keeps resending a write to random nodes until it gets a
+        response.
+        """
         if turn != self.turn or self.asked is None:
             return
         self.copies += 1
@@ -177,13 +183,15 @@ class Client:
             node.when_awake(lambda: self._write(node, turn, transaction, None))
 
     def _write(self, node: SimulatedNode, turn: int, transaction: Transaction, via: SimulatedNode | None) -> None:
-        """At the leader it is proposed; elsewhere it goes, once, to the leader that is known there."""
+        """Propose the write if `node` is the leader. Otherwise forward it, at most once, to the leader that it
+        knows.
+        """
         core = node.core
         if core is None:
             return
         leader = core.role.leader
         if leader == node.id:
-            timeout_s = self.cluster.parameters.client_patience_s / 2  # so that most still hear of it
+            timeout_s = self.cluster.parameters.client_patience_s / 2  # expires before most clients give up
             node.requests.write(
                 transaction, lambda outcome: self._answered(node, turn, outcome, via), timeout_s=timeout_s
             )
@@ -194,7 +202,7 @@ class Client:
             self.cluster.carry(node, target, lambda: self._write(target, turn, transaction, node))
 
     def _answered(self, node: SimulatedNode, turn: int, outcome: Outcome, via: SimulatedNode | None) -> None:
-        """The way back, through the node that forwarded it."""
+        """Send the outcome to the client, through the forwarding node `via` if there is one."""
         if via is None:
             self._travel(self._told, turn, outcome)
         else:
@@ -213,7 +221,7 @@ class Client:
         if outcome.fate is Fate.REFUSED and result is None:
             self._refused(turn, outcome.rule)
         if result is None or turn != self.turn or self.asked is None:
-            return  # what is unknown is as if nobody had answered
+            return  # an unknown outcome is treated like a missing response
         self.seen_index = max(self.seen_index, result.index)
         if result.verdict is Verdict.EXPIRED and self.session is not None:
             self._expired(turn)
@@ -232,8 +240,10 @@ class Client:
             )
 
     def _expired(self, turn: int) -> None:
-        """Its session is forgotten. What was sent once was not applied, and is asked anew; of several copies another one may
-        have been."""
+        """Replace an expired session, and retry the write if it was sent only once.
+
+        If it was sent more often, another copy may have been applied, so its outcome is unknown.
+        """
         assert self.asked is not None
         self.cluster.counts["sessions expired"] += 1
         self.session = self._new_session()
@@ -245,7 +255,7 @@ class Client:
             self._ended(self.asked)
 
     def _refused(self, turn: int, why: str) -> None:
-        """Certainly nothing was done, unless another copy is on its way: no part of the history."""
+        """Drop a refused operation without recording it, unless another copy of the write may still be applied."""
         if turn == self.turn and self.asked is not None and (self.copies == 1 or self.asked.kind is Kind.GET):
             self.cluster.note("", f"{self.name} is refused: {why}", None)
             self.cluster.counts["client refusals"] += 1

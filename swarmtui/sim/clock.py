@@ -5,11 +5,11 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 
-OFFSET_MAX_S = 1000.0  # between the beginnings of two clocks
+OFFSET_MAX_S = 1000.0  # largest offset between two clocks
 
 
 class NodeClock:
-    """`time` is what the node reads; `true_time` when it will read something, on the clock of the whole simulation."""
+    """A node's clock. `time` is the node's reading, and "true" time is that of the simulation."""
 
     def __init__(self, true_now: Callable[[], float]) -> None:
         self._true_now = true_now
@@ -18,13 +18,13 @@ class NodeClock:
         self._floor = 0.0
 
     def begin(self, drift: float, rng: random.Random) -> None:
-        """Another process, or another boot: another beginning, and another rate, between 2^-drift and 2^drift."""
+        """Reset the clock on a restart, with a random offset and a rate between 2^-drift and 2^drift."""
         self._rate = 2.0 ** rng.uniform(-drift, drift) if drift else 1.0
         self._offset = rng.uniform(0, OFFSET_MAX_S)
         self._floor = 0.0
 
     def mend(self) -> None:
-        """From now on it runs as true time does."""
+        """Remove the drift, keeping the current reading."""
         self._offset, self._rate = self.time - self._true_now(), 1.0
 
     @property
@@ -33,8 +33,10 @@ class NodeClock:
         return time if time > self._floor else self._floor
 
     def has_come(self, deadline: float) -> bool:
-        """Whether it reads so much, but for rounding: then it never reads less any more, or an alarm would ring before the
-        deadline that it was set to."""
+        """Return whether the deadline has passed, allowing for rounding.
+
+        If so, the clock never again reads less than the deadline, or a timer would appear to fire early.
+        """
         if deadline > self.time + 1e-9:
             return False
         self._floor = deadline
@@ -44,5 +46,5 @@ class NodeClock:
         return (time - self._offset) / self._rate
 
     def wait_for(self, time: float) -> float:
-        """How long that is from now on, in true seconds; negative for what is past."""
+        """Return the true seconds until this clock reads `time`, which are negative if it has passed."""
         return (time - self.time) / self._rate

@@ -1,6 +1,6 @@
-"""One whole run: the testbed with its faults, clients and scheduler.
+"""One complete run: the testbed with its faults, clients and scheduler.
 
-First comes trouble, as the parameters say, with the observer's invariants at every step; then `healing`.
+A run injects faults while the observer checks invariants at every step. Then `healing` checks the recovery.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from swarmtui.sim.trouble import Trouble
 
 
 class SimulationFailure(Exception):
-    """An invariant does not hold, or a healed cluster does not recover; carries the seed and the end of the trace."""
+    """A violated invariant or a failed recovery. The message contains the seed and the end of the trace."""
 
     def __init__(self, seed: int, now: float, reason: str, recent: list[str]) -> None:
         self.seed = seed
@@ -32,7 +32,7 @@ class SimulationFailure(Exception):
 
 @attrs.frozen
 class Outcome:
-    """What happened in a run: the same for the same seed."""
+    """The summary of a run. The same seed always gives the same summary."""
 
     seed: int
     simulated_s: float
@@ -51,7 +51,7 @@ class Outcome:
 
 
 class SimulatedCluster(Testbed):
-    """Without `parameters`, they are drawn from the seed."""
+    """A cluster for one run. If `parameters` is omitted, they are derived from the seed."""
 
     def __init__(
         self, seed: int, parameters: Parameters | None = None, say: Callable[[str], None] | None = None
@@ -69,7 +69,7 @@ class SimulatedCluster(Testbed):
             self.hooks.after_step.append(TimedFaults(self, self.trouble).look)
 
     def run(self) -> Outcome:
-        """The whole life of this cluster. Raises SimulationFailure."""
+        """Run the fault phase, the recovery and the final checks. Raises SimulationFailure."""
         try:
             self.begin()
             self.run_until(self.parameters.duration_s)
@@ -86,7 +86,7 @@ class SimulatedCluster(Testbed):
         return self.outcome()
 
     def begin(self) -> None:
-        """Start everybody, ask the first manager to campaign, and let clients and trouble begin."""
+        """Start all nodes, make the first one campaign, and start the faults, the clients and the scheduling."""
         for node in list(self.nodes.values()):
             node.start()
         first = next(iter(self.nodes.values()))

@@ -1,8 +1,8 @@
 """A simulated disk that tracks durable and pending writes.
 
-Operations wait in one queue, as they do for the storage's worker thread; the disk takes all that wait, works for the time
-of one sync, and only then are they durable and reported. A crash in between leaves any prefix of that batch durable,
-unreported; nothing of what still waits. A read waits in the same queue.
+Reads and writes wait in one queue, as they do for the real storage thread. The disk takes the whole queue as a batch,
+which is durable and reported after the time of one sync. A crash leaves a random prefix of the current batch durable
+but unreported, and loses the queue.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from swarmtui.raft.messages import SnapshotMark
 
 @attrs.frozen
 class SaveSnapshot:
-    """The node's own snapshot: its state at `mark`."""
+    """A request to store the node's own snapshot."""
 
     mark: SnapshotMark
     data: bytes
@@ -33,17 +33,17 @@ class SaveSnapshot:
 
 @attrs.frozen
 class DropLog:
-    """Compact: the log up to `index` is not needed any more; storage drops it in pieces as large as it likes."""
+    """A request to compact the log up to `index`. The storage may drop fewer entries."""
 
     index: int
 
 
 class Ruin(enum.StrEnum):
-    """How the life of a node's process ends."""
+    """The cause of a node's crash."""
 
-    POWER = "power"  # what was not synced may be gone
-    KILLED = "killed"  # what was written is seen by the next process
-    IO_ERROR = "I/O error"  # one write or sync fails; whatever it was is not tried again
+    POWER = "power"  # unsynced writes may be lost
+    KILLED = "killed"  # the next process sees all writes, synced or not
+    IO_ERROR = "I/O error"  # one write or sync fails and is not retried
     NO_SPACE = "no space"
 
 
@@ -55,10 +55,10 @@ def checksum(data: bytes) -> str:
 
 
 class SimulatedDisk:
-    """`entries` are those of the log on disk, the first at `base + 1`; `snapshots` holds the newest and one older."""
+    """A model of a node's storage. `entries` starts at index `base + 1`; `snapshots` keeps the two latest."""
 
     def __init__(self, configuration: Configuration, genesis: Entry | None, rng: random.Random) -> None:
-        """Without a genesis: of a node that joins, whose log is empty, and that was told of `configuration`."""
+        """Create the disk. `genesis` is None for a joining node, which starts with `configuration` and no log."""
         self.rng = rng
         self.hard_state = HardState() if genesis is None else HardState(1, "", 1)
         self.genesis = configuration
@@ -77,13 +77,13 @@ class SimulatedDisk:
         return self.base + len(self.entries)
 
     def holds(self, index: int, term: int) -> bool:
-        """Whether this entry is durable here, in the log or inside a snapshot."""
+        """Whether the entry is durable on this disk, in the log or in a snapshot."""
         if self.base < index <= self.last:
             return self.entries[index - self.base - 1].term == term
         return self.newest is not None and index <= self.newest.index
 
     def configurations(self) -> list[Configuration]:
-        """The one in force, by what is on this disk, and the one before it."""
+        """Return the current and the previous configuration according to this disk."""
         members = Members(self.newest.configuration if self.newest else self.genesis, 0)
         members.append(entry for entry in self.entries if entry.kind is EntryKind.CONFIGURATION)
         return [members.current, members.previous]
@@ -91,14 +91,14 @@ class SimulatedDisk:
     # ---- life ----
 
     def take_batch(self) -> bool:
-        """Begin to work on all that waits; False if there is nothing, or the disk is busy."""
+        """Start a batch with all queued operations. Return False if there are none or the disk is busy."""
         if self.working or not self.waiting:
             return False
         self.working, self.waiting = self.waiting, []
         return True
 
     def finish_batch(self) -> list[Input]:
-        """The sync is done: everything is durable. The reports, in order."""
+        """Make the current batch durable and return its completion reports in order."""
         done, self.working = self.working, []
         reports: list[Input] = []
         for operation in done:
@@ -108,21 +108,23 @@ class SimulatedDisk:
         return reports
 
     def crash(self, ruin: Ruin) -> None:
-        """The process is gone: some first part of the batch has reached the disk, the rest never was."""
+        """Keep a random prefix of the current batch, and lose the rest and the queue."""
         for operation in self.working[: self.rng.randint(0, len(self.working))]:
             self._perform(operation)
         self.working, self.waiting = [], []
 
     def flip_a_bit(self) -> bool:
-        """Damage at rest; False if there is nothing to flip, as here, where nothing is really stored."""
+        """Corrupt one stored bit. Return False if that is impossible, as in this model, which stores no bytes."""
         return False
 
     def reopen(self) -> None:
-        """What a start does first. Raises StorageError if the disk is not what it was."""
+        """Open the disk at startup. Raises StorageError if it is damaged or an older copy."""
 
     def restore(self) -> Restored:
-        """What a start finds. Entries before the snapshot are still there as far as they were not dropped; a snapshot that
-        was received whole, but not yet put in place of a log that it does not continue, is put there now."""
+        """Return the state that a starting node finds, including any entries from before the snapshot.
+
+        A snapshot that was fully received but not installed replaces the log, unless the log continues it.
+        """
         newest = self.newest
         if newest is not None and (newest.index > self.last or not self._agrees(newest)):
             self.base, self.entries = newest.index, []
@@ -181,7 +183,7 @@ class SimulatedDisk:
             self.snapshots = {old: kept for old, kept in self.snapshots.items() if old == self.newest}
             self.snapshots[mark] = data
             self.newest = mark
-        else:  # a later leader's older one, after a newer one had arrived and was not installed: kept beside it
+        else:  # a later leader sent an older snapshot than one that was received but not installed
             self.snapshots[mark] = data
 
     def _read_chunk(self, read: ReadChunk) -> Input:
@@ -203,7 +205,7 @@ class SimulatedDisk:
         self.partial = {}
         if checksum(have) != mark.checksum:
             return ChunkWritten(mark, 0, ChunkOutcome.DAMAGED)
-        self._keep(mark, have)  # whole and named: a start would find it
+        self._keep(mark, have)  # from now on a restart finds the snapshot
         return ChunkWritten(mark, len(have), ChunkOutcome.COMPLETE)
 
     def _install(self, install: InstallSnapshot) -> Input:

@@ -1,9 +1,9 @@
 """Simulates permanent quorum loss and recovery from one surviving manager.
 
-Everything ends in the middle of a load; one voter's directory is made that of the only voter (`storage.recovery`, which the
-power may cut off); new members join it. A few of those that were put out come back with their old disks: fewer than a quorum
-of anything that they know, for two epochs that both go on are beyond what anybody can mend. They must be told, and disturb
-nobody. What only the others had is lost; what is written from now on has versions that nobody ever saw.
+All nodes lose power under load. `storage.recovery` makes one of them the only voter, possibly interrupted by another
+power cut, and new members join it. A few old members ("ghosts") restart with their old disks; they must be told of
+their removal and must not disturb the cluster. Ghosts never form a quorum of a configuration that they know, because
+two live epochs cannot be repaired. Entries that the survivor lacks are lost, and no version is ever reused.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ from swarmtui.sim.testbed import Testbed
 from swarmtui.sim.trouble import Trouble
 from swarmtui.storage.recovery import NoSurvivor, holding_of
 
-LOAD_S = 0.3  # of writes, over links that are cut at random, before everything ends
+LOAD_S = 0.3  # longest time of writes and random link cuts before the power fails
 PROPOSALS = 30
 NEWCOMERS_MAX = 4
-GHOSTS_LATE_S = 1.0  # until somebody who was put out comes back, at most
+GHOSTS_LATE_S = 1.0  # longest delay before a ghost restarts
 
 
 class NewEpoch:
@@ -41,10 +41,10 @@ class NewEpoch:
         self.clients = clients
         self.healing = healing
         self.rng = random.Random(f"epoch {cluster.seed}")
-        self.is_over = False  # the epoch before
+        self.is_over = False  # whether the old epoch has ended
 
     def begin_anew(self) -> None:
-        """Of a healed cluster; leaves one."""
+        """Crash a healthy cluster, start a new epoch from one survivor, and check that the cluster recovers."""
         cluster = self.cluster
         self._end_in_the_middle()
         survivor = self._survivor()
@@ -68,7 +68,7 @@ class NewEpoch:
     # ---- the end of the old one ----
 
     def _end_in_the_middle(self) -> None:
-        """Each log ends where it happens to."""
+        """Cut the power to all nodes during a burst of writes, so that their logs end at different indexes."""
         cluster, leader = self.cluster, self.cluster.leader
         assert leader is not None
         for _ in range(PROPOSALS):
@@ -90,7 +90,7 @@ class NewEpoch:
             self.cluster.network.cuts |= paths
 
     def _survivor(self) -> SimulatedNode | None:
-        """Anybody that its own log knows as a member, and that is not out."""
+        """Choose a random node that can still start and is a member according to its own log."""
         nodes = [node for node in self.cluster.nodes.values() if not node.is_out and isinstance(node.disk, StoredDisk)]
         self.rng.shuffle(nodes)
         for node in nodes:
@@ -129,7 +129,7 @@ class NewEpoch:
 
     @staticmethod
     def _replayed(disk: StoredDisk) -> StoreMachine:
-        """All that its log holds, committed or not."""
+        """Return a state machine that has applied the disk's whole log, committed or not."""
         machine, restored = StoreMachine(), disk.restore()
         if restored.snapshot is not None:
             machine.load(disk.snapshots[restored.snapshot])
@@ -139,8 +139,10 @@ class NewEpoch:
         return machine
 
     def _put_out(self, survivor: SimulatedNode) -> None:
-        """Everybody else is out; a few do not know it. Those ask the survivor for its vote, or nobody; who knows none
-        but others that are out would be told by none."""
+        """Retire all nodes but the survivor, except for a few that restart as ghosts.
+
+        A ghost must know the survivor as a voter: it learns of its removal only by requesting the survivor's vote.
+        """
         others = [node for node in self.cluster.nodes.values() if node is not survivor and not node.is_out]
         self.rng.shuffle(others)
         ghosts: set[str] = set()
@@ -157,7 +159,7 @@ class NewEpoch:
 
     @staticmethod
     def _rules(others: list[SimulatedNode], ids: set[str]) -> bool:
-        """Whether these are a quorum of any configuration that one of them knows."""
+        """Whether `ids` are a quorum of any configuration that one of `others` knows."""
         for node in others:
             for known in node.disk.configurations():
                 if Quorum(ids_of(known.voters), ids_of(known.outgoing)).reached(ids):

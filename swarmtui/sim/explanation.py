@@ -1,8 +1,9 @@
 """Explains a linearizability violation with a minimal set of operations.
 
-First the history is cut at the earliest answer that makes it impossible (what had not ended by then has an unknown outcome):
-a shorter one still cannot be right if a longer one that begins so is to be. Then answers that change nothing are left out
-as far as the rest stays impossible without them; the writes all stay, for without one of them a right history may look wrong.
+First the history is cut at the earliest response that makes it non-linearizable; writes still in flight get an unknown
+outcome. This is sound because every prefix of a linearizable history is linearizable. Then operations that change
+nothing are removed as long as the violation remains. All writes stay, because removing one can make a correct history
+look wrong.
 """
 
 from __future__ import annotations
@@ -15,12 +16,12 @@ from swarmtui.sim.history import NEVER, Ending, Operation
 from swarmtui.sim.linearizability import STEPS_MAX, Judgement, Verdict, judge_key
 from swarmtui.sim.register import why_not
 
-SHOWN_ORDER_MAX = 6  # of the operations that could be ordered, the last
+SHOWN_ORDER_MAX = 6  # how many of the last linearizable operations are shown
 SHOWN_STUCK_MAX = 20
 
 
 def explain(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> str:
-    """Of one key's operations, which were judged to be VIOLATED: several lines."""
+    """Return a multi-line explanation of why the operations on one key are not linearizable."""
     smallest = shrink(operations, steps_max)
     judgement = judge_key(smallest, steps_max)
     left_out = len(judgement.order) - SHOWN_ORDER_MAX
@@ -39,7 +40,7 @@ def _first_stuck(judgement: Judgement) -> list[Operation]:
 
 
 def shrink(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> list[Operation]:
-    """The smallest part of a VIOLATED history, by the two steps above, that is VIOLATED by itself."""
+    """Reduce a non-linearizable history to a small part that is still non-linearizable."""
     kept = _earliest(operations, steps_max)
     size = max(1, len(kept) // 2)
     while size:
@@ -55,7 +56,7 @@ def shrink(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> list[
 
 
 def _earliest(operations: Sequence[Operation], steps_max: int) -> list[Operation]:
-    """Cut at the first answer that makes it impossible."""
+    """Return the shortest prefix of the history that is not linearizable."""
     ends = sorted({one.ended for one in operations if one.ended != NEVER})
     low, high = 0, len(ends) - 1
     while low < high:
@@ -68,7 +69,7 @@ def _earliest(operations: Sequence[Operation], steps_max: int) -> list[Operation
 
 
 def until(operations: Sequence[Operation], end: float) -> list[Operation]:
-    """What a look at this moment would have seen."""
+    """Return the history as it was at time `end`."""
     seen: list[Operation] = []
     for one in operations:
         if one.began > end:

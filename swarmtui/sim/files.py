@@ -1,8 +1,8 @@
 """Runs the real storage code on in-memory files that can lose power.
 
-Every operation is done twice: by the model of `disk.py`, and by `RaftStorage` and `SnapshotFiles` on simulated files. A
-power cut strikes in the middle of any write or sync of the batch that was being worked on; what the storage then gives
-back must be what the model holds after some first part of that batch: nothing reported is lost, nothing is half there.
+Every operation is applied twice: to the model in `disk`, and to `RaftStorage` on simulated files. A power cut can
+interrupt any write or sync of the current batch. The recovered storage must then equal the model after some prefix of
+that batch, so no reported write is lost and none is half applied.
 """
 
 from __future__ import annotations
@@ -32,24 +32,27 @@ from swarmtui.storage.log import RaftStorage
 
 PATH = Path("/node/raft")
 WRITING = frozenset({"write", "sync", "create", "rename", "unlink", "sync directory"})  # steps that can fail
-NOTE_SYNCED_SHARE = 0.5  # of what is noted reaches the disk
-NOTED_AT_LAST_SHARE = 0.5  # of crashes come right after such a note
-NOTED_SHARE = 0.2  # of batches, after which it is noted beside the directory how far it has come
-CUT_START_SHARE = 0.2  # of starts are cut off while they are counted
+NOTE_SYNCED_SHARE = 0.5  # chance that a progress note is synced
+NOTED_AT_LAST_SHARE = 0.5  # chance that a progress note is written just before a crash
+NOTED_SHARE = 0.2  # chance that a progress note is written after a batch
+CUT_START_SHARE = 0.2  # chance that the power fails while a start is being recorded
 START_STEPS = 20
-EPOCH_STEPS = 60  # at one of which the power fails while an epoch is begun, if it is not done by then
+EPOCH_STEPS = 60  # the power fails after at most this many file operations of starting an epoch
 STEPS_OF_A_WRITE = 2
-GIVEN_UP_SHARE = 0.3  # of refusals are followed by the end of the process, and not by another try
-PIECE_BYTES = 100  # of a snapshot, as the state machine hands it over
+GIVEN_UP_SHARE = 0.3  # chance that the process exits instead of retrying a refused operation
+PIECE_BYTES = 100  # size of the chunks in which a snapshot is saved
 
 
 class PowerCut(Exception):
-    """Raised in the middle of an operation of the simulated files."""
+    """Raised to interrupt an operation on the simulated files."""
 
 
 class StoredDisk(SimulatedDisk):
-    """A SimulatedDisk whose content is really stored, in segments of `segment_bytes`; `counts_starts`, with the small files
-    that tell an older copy of the directory. `is_older`: such a copy was put back."""
+    """A SimulatedDisk that also runs the real storage, with log segments of `segment_bytes`.
+
+    With `counts_starts` it also keeps the start counter and the progress note that detect an older copy of the
+    directory. `is_older` is set once such a copy has been restored.
+    """
 
     def __init__(
         self,
@@ -63,15 +66,15 @@ class StoredDisk(SimulatedDisk):
         super().__init__(configuration, genesis, rng)
         self.node_id = node_id
         self.segment_bytes = segment_bytes
-        self._told: dict[int, tuple[ChunkOutcome, int]] = {}  # what became of pieces, by operation
-        self._log_in_hand = False  # while a Write is stored
+        self._told: dict[int, tuple[ChunkOutcome, int]] = {}  # the storage's results, by id of the WriteChunk
+        self._log_in_hand = False  # true while log writes are being stored
         self.files = simulated.SimulatedDisk()
         self.files.draw = rng.random
         first = None if genesis is None else configuration
         RaftStorage.create(PATH, node_id, first, file_ops=self.files, segment_bytes=segment_bytes)
         self.storage = self._open()
         self.counts_starts = counts_starts
-        self.seen = self.started = Seen(member=node_id)  # what certainly lies beside the directory
+        self.seen = self.started = Seen(member=node_id)  # the progress that is certain to be on record
         self.copy: tuple[Seen, int, simulated.SimulatedDisk] | None = None
         self.is_older = False
 
@@ -89,7 +92,7 @@ class StoredDisk(SimulatedDisk):
         return reports
 
     def _write_chunk(self, write: WriteChunk) -> Input:
-        """What the storage said of this piece holds; a snapshot that it calls complete must be that."""
+        """Report the real storage's result for a chunk, and verify a snapshot that it reports as complete."""
         told = self._told.get(id(write))
         if told is None:
             return super()._write_chunk(write)
@@ -102,7 +105,7 @@ class StoredDisk(SimulatedDisk):
         return ChunkWritten(write.mark, next_offset, outcome)
 
     def _patiently(self, action: Callable[[], None]) -> None:
-        """As a node's disk task does: what was refused is asked again, the very same."""
+        """Retry an operation that the disk refuses, as a node's disk task does, or occasionally crash instead."""
         while True:
             try:
                 return action()
@@ -111,7 +114,7 @@ class StoredDisk(SimulatedDisk):
                     raise PowerCut from None
 
     def _store(self, batch: list[Operation]) -> None:
-        """What a node's disk task does with these: Writes that come together are one frame and one sync."""
+        """Store a batch as a node's disk task does: consecutive Writes share one frame and one sync."""
         writes: list[Write] = []
         for operation in [*batch, None]:
             if type(operation) is Write:
@@ -144,7 +147,7 @@ class StoredDisk(SimulatedDisk):
             snapshots.read(operation.mark, operation.offset, operation.bytes_max)
 
     def crash(self, ruin: Ruin) -> None:
-        """The end comes in the middle of the batch; what is found afterwards is some first part of it."""
+        """Crash partway through the batch, and check that the recovered storage holds a prefix of it."""
         batch = self.working
         if self.counts_starts and self.rng.random() < NOTED_AT_LAST_SHARE:
             self._note_seen()
@@ -168,16 +171,21 @@ class StoredDisk(SimulatedDisk):
         self.working, self.waiting = [], []
 
     def _as_found(self) -> object:
-        """What a start would find of the model now. It would put a whole snapshot in the log's place; what is behind it in the
-        batch was written to that log."""
+        """Return what a restart would find in the model, without changing the model.
+
+        `restore` may replace the log with a snapshot, but the rest of the batch must still apply to the old log.
+        """
         base, entries = self.base, self.entries
         found = _essence(super().restore())
         self.base, self.entries = base, entries
         return found
 
     def _believe_storage(self, marks: list[SnapshotMark]) -> None:
-        """The model may have dropped more of the log, and cannot know which pieces of a snapshot arrived: from here on
-        what was read is true. Pieces of a torn write are among them; the checksum of the whole will notice."""
+        """Update the model from the real storage where the model cannot predict it.
+
+        That is how much of the log was compacted and which snapshot chunks survived. A torn chunk is caught later by
+        the snapshot's checksum.
+        """
         restored = self.storage.restored
         if restored.entries:
             self.base = restored.entries[0].index - 1
@@ -190,16 +198,16 @@ class StoredDisk(SimulatedDisk):
                 del self.snapshots[mark]
 
     def _read_parts(self, marks: list[SnapshotMark]) -> None:
-        """What has arrived of these snapshots, as far as it lies on the disk."""
+        """Load the partly received snapshots from the files into the model."""
         parts = {f"{mark.index:016d}-{mark.term}-{mark.checksum}.part": mark for mark in marks}
         found = [name for name in self.files.names(PATH) if name in parts]
         self.partial = {parts[name]: self.files.read(PATH / name)[: parts[name].size_bytes] for name in found}
 
     def _ruin_during(self, batch: list[Operation], ruin: Ruin) -> None:
-        """Store the batch up to a drawn step, which ends it."""
+        """Store the batch, failing at a random file operation."""
         steps_left = self.rng.randint(0, 12 * len(batch))
         if ruin is Ruin.IO_ERROR:
-            steps_left %= STEPS_OF_A_WRITE  # or nearly every error would come after the work
+            steps_left %= STEPS_OF_A_WRITE  # otherwise most batches would finish before the error
 
         def on_step(what: str, path: Path, length: int) -> None:
             nonlocal steps_left
@@ -209,7 +217,7 @@ class StoredDisk(SimulatedDisk):
             if ruin in (Ruin.POWER, Ruin.KILLED):
                 raise PowerCut
             if what in WRITING:
-                self.files.on_step = None  # once; a second try would be told that all is well (fsync-gate)
+                self.files.on_step = None  # fail only once: a retried fsync falsely succeeds (fsyncgate)
                 number = errno.EIO if ruin is Ruin.IO_ERROR else errno.ENOSPC
                 raise OSError(number, os.strerror(number), str(path))
 
@@ -217,7 +225,7 @@ class StoredDisk(SimulatedDisk):
         try:
             self._store(batch)
         except PowerCut:
-            pass  # as it was meant
+            pass
         except StorageError as error:
             if self._log_in_hand:
                 self._refuses_for_good(error)
@@ -225,7 +233,7 @@ class StoredDisk(SimulatedDisk):
             self.files.on_step = None
 
     def _refuses_for_good(self, failure: StorageError) -> None:
-        """After a failure of the log nothing may be written by this process, however well the disk seems."""
+        """Check that the storage refuses further writes after a log failure, even though the disk works again."""
         self._log_in_hand = False
         try:
             self.storage.write(Write(0, None, None, ()))
@@ -240,7 +248,7 @@ class StoredDisk(SimulatedDisk):
         return True
 
     def reopen(self) -> None:
-        """Damage is either noticed, or was where nothing stands; an older copy is refused."""
+        """Reopen the storage, and check that damage is detected or harmless and that an older copy is refused."""
         self.storage = self._open()
         if self.counts_starts:
             self._count_start()
@@ -256,8 +264,10 @@ class StoredDisk(SimulatedDisk):
     # ---- a new epoch ----
 
     def begin_epoch(self, member: Member, state: recovery.State) -> SnapshotMark:
-        """As `swarm init --force-new-cluster` does, of a node that is down. The power may fail on the way: then it is as it
-        was, and begun again, or it is done."""
+        """Start a new epoch on a stopped node, as `swarm init --force-new-cluster` does.
+
+        The power may fail meanwhile. The storage must then be either finished, or unchanged and able to start over.
+        """
         before = _essence(self.storage.restored)
 
         def in_pieces(index: int, term: int) -> Iterable[bytes]:
@@ -278,7 +288,7 @@ class StoredDisk(SimulatedDisk):
         return mark
 
     def _until_cut(self, action: Callable[[], object], steps_max: int) -> None:
-        """Do it until the power fails at some step of it, or when it is done."""
+        """Run `action`, cut the power at a random file operation or after the last one, and reopen the storage."""
         steps_left = self.rng.randint(0, steps_max)
 
         def on_step(what: str, path: Path, length: int) -> None:
@@ -291,7 +301,7 @@ class StoredDisk(SimulatedDisk):
         try:
             action()
         except PowerCut:
-            pass  # as it was meant
+            pass
         finally:
             self.files.on_step = None
         self.files.lose_power(self.rng.random)
@@ -300,7 +310,7 @@ class StoredDisk(SimulatedDisk):
     # ---- older copies ----
 
     def _count_start(self) -> None:
-        """Sometimes not at the first try: the power fails in the middle. Raises OlderDirectory."""
+        """Record a start, sometimes after a first attempt that loses power. Raises OlderDirectory."""
         if self.rng.random() < CUT_START_SHARE:
             self._until_cut(self._begin_start, START_STEPS)
         self._begin_start()
@@ -314,7 +324,7 @@ class StoredDisk(SimulatedDisk):
         self.seen = self.started = begin_start(PATH.parent, PATH, now, last, self.files)
 
     def _note_seen(self) -> None:
-        """How far it has come. A power cut may take that, and what was noted before, unless it happens to be synced."""
+        """Write the progress note. Unless it is synced, a power cut may lose both it and the previous note."""
         far = attrs.evolve(self.started, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last))
         self.seen = self.started
         note_seen(PATH.parent, far, self.files)
@@ -324,12 +334,14 @@ class StoredDisk(SimulatedDisk):
             self.seen = far
 
     def copy_directory(self) -> None:
-        """Somebody keeps a copy of it as it is now."""
+        """Take a backup copy of the node's directory."""
         self.copy = (attrs.evolve(self.seen, term=self.hard_state.term), self.last, self.files.copy())
 
     def put_copy_back(self) -> bool:
-        """Of a node that is down. False if there is no copy that must be noticed: one of before the last start, or of before
-        what was noted since and is still there."""
+        """Restore the backup on a stopped node, if the node is certain to detect that. Return whether it was restored.
+
+        A copy is detectable if it predates the last start or a durable progress note.
+        """
         if self.copy is None:
             return False
         then, last, files = self.copy
@@ -344,7 +356,7 @@ class StoredDisk(SimulatedDisk):
 
 
 def _essence(restored: Restored) -> tuple[object, ...]:
-    """What a node begins with, however much of the old log the disk has dropped by then."""
+    """Return the restored state in a form that does not depend on how far the log was compacted."""
     log = Log.restore(restored)
     after = restored.snapshot.index if restored.snapshot else 0
     return (restored.hard_state, restored.snapshot, log.last, tuple(log.between(after + 1, log.last)))

@@ -1,8 +1,8 @@
 """Clears all faults at the end of a run and checks that the cluster recovers in bounded time.
 
-A leader; members without a lost disk (who lost theirs is replaced, as an operator would), nobody waiting to be promoted, no
-joint configuration; a new write applied by every member, equal states; then silence but for heartbeats; then every client
-served at its first try, by whichever member it asks.
+A recovered cluster has a leader, no pending promotion and no joint configuration. Members that lost their disk are
+replaced, as an operator would do. Every member applies a new write and reaches the same state. After that only
+heartbeats are sent, and every client is served on its first attempt by any member.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ from swarmtui.sim.scheduling import Scheduling
 from swarmtui.sim.testbed import Testbed
 from swarmtui.sim.trouble import Trouble
 
-HEALING_TIMEOUTS = 40  # election timeouts (and no less than `HEALING_S`) within which a healed cluster is whole
+HEALING_TIMEOUTS = 40  # time allowed for recovery, in election timeouts, but at least `HEALING_S`
 HEALING_S = 10.0
-REPLACING_S = 10.0  # more for every member that has to be replaced
-STEADY_TIMEOUTS = 3  # election timeouts that a healed cluster is watched
-MESSAGES_PER_HEARTBEAT = 2  # the message and its answer, of each follower
-MESSAGES_ELSE_MAX = 20  # while that is watched
+REPLACING_S = 10.0  # extra time for each member that must be replaced
+STEADY_TIMEOUTS = 3  # how long a recovered cluster is watched, in election timeouts
+MESSAGES_PER_HEARTBEAT = 2  # a request and a reply per follower
+MESSAGES_ELSE_MAX = 20  # other messages allowed while the cluster is watched
 
 
 class Healing:
@@ -38,7 +38,7 @@ class Healing:
         self.scheduling = scheduling
 
     def heal(self) -> None:
-        """Every node runs, every path is open, every disk and every clock is well."""
+        """Stop all faults: restart and resume the nodes, and repair every link, disk and clock."""
         cluster = self.cluster
         cluster.note("", "heal", None)
         self.trouble.end()
@@ -65,7 +65,7 @@ class Healing:
     # ---- whole ----
 
     def recover(self) -> None:
-        """Raises InvariantViolation if the cluster does not become whole in time."""
+        """Run until the cluster has recovered. Raises InvariantViolation if that takes too long."""
         cluster, timeout_s = self.cluster, self.cluster.parameters.options.election_timeout_s
         lost = sum(1 for node in cluster.nodes.values() if node.lost)
         began = cluster.now
@@ -76,7 +76,7 @@ class Healing:
             leader = cluster.leader
             if leader is None or leader.core is None or self._replace_lost(leader):
                 continue
-            if leader.core.term != term:  # another leader may have overwritten the last attempt
+            if leader.core.term != term:  # a new leader may have overwritten the previous test write
                 target, term = 0, leader.core.term
             if not target:
                 committed = cluster.observer.last
@@ -92,13 +92,13 @@ class Healing:
         return str(leader.core.members.current) if leader and leader.core else "no leader"
 
     def _replace_lost(self, leader: SimulatedNode) -> bool:
-        """Ask for somebody in place of a member that lost its disk, if there is one and nothing else is under way."""
+        """Request the replacement of a member that lost its disk. Return whether any such member remains."""
         core = leader.core
         assert core is not None
         current = core.members.current
         lost = [member.id for member in current.members if self.cluster.nodes[member.id].lost]
         coming = {promotion.id for promotion in current.promotions}
-        lost.sort(key=lambda id: id not in coming)  # nobody can wait for one that will never catch up
+        lost.sort(key=lambda id: id not in coming)  # pending promotions first: they would never finish
         if not lost or core.members.index > core.log.commit or current.is_joint:
             return bool(lost)
         leaving: tuple[Change, ...] = (Remove(lost[0]),)
@@ -107,11 +107,12 @@ class Healing:
             newcomer = self.trouble.members.newcomer(current)
             leaving = (AddVoter(newcomer), Remove(lost[0]))
         elif waits:
-            return True  # it leaves when who comes in its place has caught up
+            return True  # the member leaves once its replacement has caught up
         leader.requests.change(leaving)
         return True
 
     def _is_whole(self, leader: SimulatedNode, target: int) -> bool:
+        """Whether the membership is settled and all members have applied the same log, at least up to `target`."""
         assert leader.core is not None
         current = leader.core.members.current
         if leader.core.members.index > leader.core.log.commit or current.is_joint or current.promotions:
@@ -132,10 +133,12 @@ class Healing:
     # ---- quiet, and of service ----
 
     def stay_whole(self) -> None:
-        """Nothing more happens by itself: once what was asked before has come to its end (a transfer of leadership may, and
-        an old "campaign now" may come again), the leader stays, only heartbeats are sent, and nobody who was removed and asks
-        a member for its vote still believes to be a voter. Those who know only others that are out ask them for ever, and no
-        member hears of it."""
+        """Check that the cluster is stable: it keeps its leader and sends little but heartbeats.
+
+        The check begins after pending requests, leadership transfers and replayed messages have had time to finish. A
+        removed voter that can reach a member must know by then that it was removed. One that knows only other removed
+        nodes requests their votes forever, which no member notices.
+        """
         cluster, options = self.cluster, self.cluster.parameters.options
         seconds = STEADY_TIMEOUTS * options.election_timeout_s
         cluster.run_until(cluster.now + 2 * cluster.parameters.client_patience_s, lambda: not self.clients.undecided())
@@ -155,7 +158,7 @@ class Healing:
                 raise InvariantViolation("removed members are notified", node=id)
 
     def serve_every_client(self) -> None:
-        """Each client in turn, by one member after another."""
+        """Check that each client is served on its first attempt, using the members in turn."""
         cluster, clients = self.cluster, self.clients
         assert cluster.leader is not None
         assert cluster.leader.core is not None

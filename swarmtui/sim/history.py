@@ -1,8 +1,7 @@
 """Records `kv` requests and responses for the `linearizability` checker.
 
-Times are of one clock that sees every client. An operation whose outcome is unknown has no end: it may have happened at any
-moment since it began, or may happen yet, or never. A refused one certainly did nothing and is no part of a history; should
-its value be seen all the same, then nobody wrote what was read, and that shows.
+All times come from one global clock. An operation with an unknown outcome has no end: it may take effect at any time
+after it began, or never. Refused operations are left out, so reading a refused value shows up as a violation.
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ import math
 import attrs
 
 NEVER = math.inf
-TEXT_BYTES_MAX = 24  # of a value, in a line of text
+TEXT_BYTES_MAX = 24  # longer values are shortened when printed
 
 
 class Kind(enum.StrEnum):
@@ -25,16 +24,19 @@ class Kind(enum.StrEnum):
 
 class Ending(enum.StrEnum):
     DONE = "done"
-    CONFLICT = "conflict"  # not at the expected version
-    ABSENT = "absent"  # nothing there to delete
+    CONFLICT = "conflict"  # the key was not at the expected version
+    ABSENT = "absent"  # there was no key to delete
     UNKNOWN = "unknown"
 
 
 @attrs.frozen(kw_only=True)
 class Operation:
-    """`value` is what was written, or what was read (None: no such key). `expected` is the version that a cas or a delete
-    named (0: the key must not exist). `version` is what the client was told: of what it wrote, read, or found in its way;
-    0 for a key that is not there, None where it was told nothing."""
+    """One request of a client, and its response.
+
+    `value` is the value written or read (None: no such key). `expected` is the version that a cas or delete requires
+    (0: the key must not exist). `version` is the version in the response: the one written, read or conflicting. It is 0
+    for a missing key, and None if the client received no version.
+    """
 
     client: str
     key: str
@@ -48,7 +50,7 @@ class Operation:
 
     @property
     def writes(self) -> bool:
-        """Whether it changed the key, or may have."""
+        """Whether the operation changed the key, or may have."""
         return self.kind is not Kind.GET and self.ending in (Ending.DONE, Ending.UNKNOWN)
 
     @property

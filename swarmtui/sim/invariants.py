@@ -1,7 +1,7 @@
 """Checks safety invariants across all nodes and disks at every step.
 
-It believes no node: what is committed is checked against what is on the disks (openraft#1802), and what a message promises
-against the disk of who promises it. The first node to apply an index fixes what was committed there, for ever.
+No node is trusted: commits are checked against the disks (openraft#1802), and each vote or acknowledgement against its
+sender's disk. The first node to apply an index defines the committed entry that all others must match.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from swarmtui.sim.machine import StateMachine
 
 
 class ObservedNode(Protocol):
-    """What the observer sees of a node."""
+    """The parts of a node that the observer reads."""
 
     id: str
     core: RaftCore | None
@@ -34,7 +34,7 @@ class ObservedNode(Protocol):
 
 @attrs.frozen
 class Committed:
-    """`by_term`: the term of the leader that first knew it; `digest`: the state after it."""
+    """A committed entry. `by_term` is the term of the node that first applied it, and `digest` the state after it."""
 
     term: int
     by_term: int
@@ -47,32 +47,37 @@ def ids_of(members: tuple[Member, ...]) -> tuple[str, ...]:
 
 
 class Observer:
-    """`committed` behind index `base`, where an epoch began, without a hole; `acknowledged` is the highest index whose
-    write a client was told."""
+    """The global view of a run, against which every node's actions are checked.
+
+    `committed` holds every entry after `base`, the index at which the epoch began. `acknowledged` is the highest index
+    that any client has observed.
+    """
 
     def __init__(self, nodes: Mapping[str, ObservedNode], base: int = 0) -> None:
         self.nodes = nodes
         self.base = base
         self.leaders: dict[int, str] = {}
-        self.chain: dict[tuple[int, int], tuple[int, bytes]] = {}  # (index, term): (previous term, data)
+        self.chain: dict[tuple[int, int], tuple[int, bytes]] = {}  # (index, term) -> (previous term, data)
         self.committed: dict[int, Committed] = {}
-        self.truncating: dict[str, int] = {}  # the term that has a node drop entries, until they are off its disk
-        self.states: dict[int, str] = {}  # checksums of the state machine by index, as snapshots were taken
-        self.on_quorum = 1  # every entry up to here was once seen on a quorum of disks
+        self.truncating: dict[str, int] = {}  # by node, the term that caused a truncation not yet on disk
+        self.states: dict[int, str] = {}  # state machine checksums, by snapshot index
+        self.on_quorum = 1  # every entry up to this index was once on a quorum of disks
         self.acknowledged = 0
-        self.configuration: Configuration | None = None  # the last that is known to be committed, after genesis
-        self.removed: set[str] = set()  # by what is committed
+        self.configuration: Configuration | None = None  # the latest committed one after the first
+        self.removed: set[str] = set()  # nodes whose removal is committed
 
     @property
     def last(self) -> int:
-        """The last index that is known to be committed."""
+        """The last index known to be committed."""
         return self.base + len(self.committed)
 
     # ---- elections ----
 
     def leads(self, node: ObservedNode, term: int) -> None:
-        """Election safety, and leader completeness: the leader has everything that earlier terms committed. A busy node may
-        have been deposed in the same breath."""
+        """Check election safety, and leader completeness: a new leader has every entry committed in earlier terms.
+
+        Completeness is skipped if the node has already moved on to a later term within the same batch of inputs.
+        """
         core = node.core
         assert core is not None
         known = self.leaders.setdefault(term, node.id)
@@ -97,7 +102,7 @@ class Observer:
     # ---- the log ----
 
     def writes(self, node: ObservedNode, write: Write) -> None:
-        """Log matching: the same index and term means the same entry after the same predecessor, wherever it is."""
+        """Check log matching: entries with the same index and term have the same data and predecessor on every node."""
         core = node.core
         assert core is not None
         if not write.entries:
@@ -116,8 +121,11 @@ class Observer:
             previous = entry.term
 
     def commits(self, node: ObservedNode, commit: int) -> None:
-        """Every newly committed entry is durable on a quorum of disks, of the configuration in force there; the leader may
-        have appended the next one already. (A disk that is lost by now may have been counted before.)"""
+        """Check that every newly committed entry is durable on a quorum of disks.
+
+        The previous configuration's quorum also counts while the latest one is uncommitted. Lost disks count too, since
+        they may have acknowledged the entry earlier.
+        """
         core = node.core
         assert core is not None
         quorums = [core.members.quorum]
@@ -152,7 +160,9 @@ class Observer:
     # ---- members ----
 
     def members_changed(self, node: ObservedNode, effect: MembersChanged) -> None:
-        """One change at a time: a leader appends a configuration only when the one before it is committed."""
+        """Check that a leader appends a configuration only after committing the previous one and an entry of its
+        term.
+        """
         core = node.core
         assert core is not None
         if core.role.kind is Role.LEADER and not effect.committed and effect.index == core.log.last:
@@ -172,13 +182,13 @@ class Observer:
             )
 
     def expels(self, node: ObservedNode) -> None:
-        """Only what is committed expels anybody."""
+        """Check that a node is expelled only after its removal is committed."""
         require(node.id in self.removed, "only removed members are expelled", node=node.id)
 
     # ---- promises ----
 
     def sends(self, node: ObservedNode, message: AnyMessage) -> None:
-        """What a message promises is durable where it comes from."""
+        """Check that a vote or an acknowledgement is durable on the sender's disk before it is sent."""
         disk = node.disk
         kind = type(message)
         if kind is AppendReply:
@@ -213,16 +223,16 @@ class Observer:
     # ---- the state machine ----
 
     def applies(self, node: ObservedNode, entry: Entry, digest: int) -> bool:
-        """A node applies only what is durable on its own disk. True if nobody had applied the entry before."""
+        """Check that an applied entry is durable on the node's own disk. Return True if no node applied it before."""
         require(node.disk.holds(entry.index, entry.term), "applied is durable", node=node.id, entry=entry)
         return self.agrees(node, entry, digest)
 
     def agrees(self, node: ObservedNode, entry: Entry, digest: int) -> bool:
-        """State machine safety: the same entry at the same index everywhere. True if nobody had applied it before."""
+        """Check that all nodes apply the same entry at each index. Return True if no node applied it before."""
         core = node.core
         assert core is not None
         if entry.index <= self.base:
-            return False  # of the epoch before, on somebody who does not know that it is over
+            return False  # a ghost is applying an entry of the previous epoch
         committed = self.committed.get(entry.index)
         if committed is None:
             require(entry.index == self.last + 1, "applied without a hole", node=node.id, entry=entry)
@@ -238,7 +248,7 @@ class Observer:
         return False
 
     def restores(self, node: ObservedNode, index: int, digest: int) -> None:
-        """A snapshot is the state after its index."""
+        """Check that a restored snapshot equals the committed state at its index."""
         committed = self.committed.get(index)
         require(
             committed is not None and committed.digest == digest,
@@ -250,18 +260,20 @@ class Observer:
         self.snapshots(node)
 
     def snapshots(self, node: ObservedNode) -> None:
-        """State machine safety, of the state itself: after the same index it is the same on every node."""
+        """Check that the state machine's content is the same on every node at the same index."""
         state = node.machine.state()
         known = self.states.setdefault(node.machine.index, state)
         require(known == state, "equal index means equal state", node=node.id, index=node.machine.index)
 
     def truncates(self, node: ObservedNode, term: int) -> None:
-        """The leader of this term has a node drop entries; it may be one of the past, whose message was late."""
+        """Record the term in which a node truncates its log. A delayed message can make this an outdated term."""
         self.truncating.setdefault(node.id, term)
 
     def truncates_disk(self, node: ObservedNode, dropped: list[Entry]) -> None:
-        """Nothing disappears from a disk by truncation that was committed before the term of the leader that had it
-        dropped. (What later terms committed, they did without this disk.)"""
+        """Check that a truncation drops no entry that was committed in or before the term that caused it.
+
+        An entry committed in a later term may be dropped, because that commit did not count this disk.
+        """
         assert node.core is not None
         term = self.truncating.get(node.id, node.core.term)
         for entry in dropped:
@@ -279,8 +291,7 @@ class Observer:
     # ---- clients ----
 
     def acknowledges(self, node: ObservedNode, index: int, term: int) -> None:
-        """A client is told that its write is done: it is what was committed there, and it is on so many disks that nobody
-        can be elected without it."""
+        """Check that an acknowledged write is committed, and that no quorum of disks lacks it."""
         core = node.core
         assert core is not None
         without = {id for id, other in self.nodes.items() if not other.lost and not other.disk.holds(index, term)}
@@ -301,12 +312,12 @@ class Observer:
         self.acknowledged = max(self.acknowledged, index)
 
     def reads_attested(self, floor: int, applied: int) -> None:
-        """The same of a read that nobody but its client confirmed, which is told the state after `applied`."""
+        """Check that a client's quorum read, served at index `applied`, is not stale."""
         require(applied >= floor, "an attested read is not stale", applied=applied, acknowledged_before=floor)
         self.acknowledged = max(self.acknowledged, applied)
 
     def reads(self, node: ObservedNode, floor: int, index: int) -> None:
-        """A linearizable read sees all that anybody was told before it was asked for."""
+        """Check that a read sees everything that any client had observed before the read began (`floor`)."""
         require(index >= floor, "a read is not stale", node=node.id, index=index, acknowledged_before=floor)
         assert node.core is not None
         require(node.core.applied >= index, "a read waits for its index", node=node.id, index=index)

@@ -27,18 +27,18 @@ CLOCK_ERRORS_S = (0.0, -3.0, 3.0, -86_400.0, 86_400.0)
 
 
 class Jobs:
-    """`clock_errors`: by how much each node's time of day is wrong when it leads."""
+    """Changes and checks the jobs of a run. `clock_errors` is each node's wall clock error in seconds."""
 
     def __init__(self, scheduling: SchedulingState) -> None:
         self.scheduling = scheduling
         self.rng, self.counts = scheduling.rng, scheduling.cluster.counts
         self.clock_errors: dict[str, float] = {}
         self._statuses: dict[str, JobStatus] = {}
-        self._done: set[tuple[str, int, int | str]] = set()  # service, run, and slot or node
+        self._done: set[tuple[str, int, int | str]] = set()  # (service, run, slot or node)
         self._ran_since_healing: set[str] = set()
 
     def changed(self, job: Service) -> Service:
-        """Run again, scaled, rolled back, stopped or started; and now and then the leader's clock is set."""
+        """Return the job rerun, scaled, rolled back, stopped or started. Sometimes also change the leader's clock."""
         leader, chance = self.scheduling.cluster.leader, self.rng.random()
         if job.schedule and leader is not None and self.rng.random() < 0.5:
             self.clock_errors[leader.id] = self.rng.choice(CLOCK_ERRORS_S)
@@ -53,7 +53,7 @@ class Jobs:
         return respecified(job, with_tasks_anew(job.spec))
 
     def mended(self, job: Service) -> Service:
-        """In the healed cluster a schedule must give one more run; then it is taken away, so that all comes to rest."""
+        """Return the job as the recovery phase wants it: started, and unscheduled after one more scheduled run."""
         if job.stopped:
             return started(job)
         if job.id in self._ran_since_healing and isinstance(job.mode, JobMode):
@@ -96,7 +96,7 @@ class Jobs:
 
 
 def unfinished(job: Service, places: int) -> str:
-    """What the healed cluster still owes this job; `places` is how many nodes take tasks."""
+    """Describe what the job has yet to do, or return "". `places` is the number of nodes that accept tasks."""
     status = status_of(job)
     wanted = job.mode.replicas if isinstance(job.mode, ReplicatedJobMode) else places
     is_over = not (job.stopped or job.schedule or status.is_running or is_run_ordered(job))

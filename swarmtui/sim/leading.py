@@ -1,4 +1,4 @@
-"""The real `Manager` on a simulated leader: it proposes into the simulated log, and sends over the simulated network."""
+"""Runs the real `Manager` on a simulated leader, over the simulated log and network."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ class Leading:
             self.node.when_awake(self.look)
 
     def look(self) -> None:
-        """Propose, send, and look again when something is due."""
+        """Run one round of the manager: submit its proposals, carry out its effects and schedule the next round."""
         if not self.goes_on:
             return
         for batch in self.manager.look(self.moment):
@@ -109,7 +109,7 @@ class Leading:
             self._look_at(self.cluster.now + max(1e-3, self.node.clock.wait_for(min(deadlines))))
 
     def _decided(self, batch: Batch, outcome: Outcome) -> None:
-        """Unknown is what a leader of the past could not commit: this manager is over."""
+        """Pass a batch's outcome to the manager. An unknown outcome is dropped: it means that leadership was lost."""
         if outcome.result is not None:
             self._settled(batch, outcome.result)
         elif outcome.fate is Fate.REFUSED:
@@ -121,7 +121,7 @@ class Leading:
             self.look_soon()
 
     def meet(self) -> None:
-        """The members may have changed."""
+        """Notify the manager if the Raft membership has changed."""
         if self.memberships is not None and self.memberships.have_changed():
             self.manager.members_changed(self.moment)
             self.look_soon()
@@ -158,7 +158,7 @@ class Leading:
             self.look_soon()
 
     def _probe(self, node_id: str) -> None:
-        """A dial is refused where no process is; across a cut, or to a process that sleeps, it hangs."""
+        """Simulate dialing a node: the dial is refused if the node is down, and times out across a cut."""
         target = self.agents[node_id].node
         path, back = (self.node.id, target.id), (target.id, self.node.id)
         hangs = path in self.cluster.network.cuts or back in self.cluster.network.cuts
@@ -172,8 +172,7 @@ class Leading:
 
 
 class LeaderMembers:
-    """The role manager's view of the consensus, on one simulated leader. In virtual time nobody waits: `Leading` asks, and is
-    answered later."""
+    """The role manager's view of the Raft membership on a simulated leader. Requests are answered by callback."""
 
     def __init__(self, leading: Leading) -> None:
         self.leading = leading
@@ -185,13 +184,13 @@ class LeaderMembers:
         return memberships_of(core)
 
     def is_ready(self, node_id: str) -> bool:
-        """It runs as a manager, and no cut is between."""
+        """Whether the node is running and reachable from the leader in both directions."""
         target, own = self.leading.agents[node_id].node, self.leading.node
         cuts = self.leading.cluster.network.cuts
         return target.core is not None and (own.id, target.id) not in cuts and (target.id, own.id) not in cuts
 
     def have_changed(self) -> bool:
-        """Since this was asked last, which is at each turn."""
+        """Return whether the membership has changed since the last call."""
         before, self._known = self._known, self.memberships()
         return before != self._known
 

@@ -1,19 +1,18 @@
 """Checks whether a history of operations is linearizable.
 
-The search of Wing and Gong with the memory of Lowe, as Porcupine does it: keys are independent, so each is judged alone
-(Herlihy and Wing: linearizability is local); of a key's operations, any that began before the first end of those not yet
-placed may come next; a set of placed operations with a state that was met before is not tried again.
+This is the search of Wing and Gong with Lowe's memoization, as in Porcupine. Each key is checked separately, because
+linearizability is local (Herlihy and Wing). The search places operations in a sequential order: the next may be any
+that began before the earliest end of those not yet placed. No pair of placed set and state is visited twice.
 
-What makes it quick on real histories, without changing the answer:
-- an operation that can answer as it did and changes nothing is placed at once: placing it later cannot help anybody;
-- writes are tried by their version, which in a right history is their order;
-- an unknown write whose value somebody read has the version that was read with it, where only one write had that value;
-- an unknown write is placed only right before an operation that could not come next without it (they may happen as late
-  as one likes, and one that nobody sees may as well never happen), or not with the same meaning: after a write at a version
-  that nobody was told, an answer that names one says whose it is;
-- of several unknown writes that no answer tells apart only the first is tried.
+These optimizations do not change the result. An "open" write is one with an unknown outcome.
+- An operation that fits the current state and changes nothing is placed at once; placing it later never helps.
+- Writes are tried in version order, which is their order in a correct history.
+- An open write whose unique value was read gets the version that was read with it.
+- An open write may happen arbitrarily late or never, so it is placed only right before an operation that needs it, or
+  that would otherwise attribute its version to an earlier open write.
+- Of several open writes that no response distinguishes, only the first is tried.
 
-The search is bounded: after STEPS_MAX steps the verdict is UNDECIDED, which is neither.
+After STEPS_MAX steps the verdict is UNDECIDED.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ import attrs
 from swarmtui.sim.history import Ending, Kind, Operation
 from swarmtui.sim.register import Register, step
 
-STEPS_MAX = 400_000  # tried placements, of one key
+STEPS_MAX = 400_000  # placements tried per key
 
 
 class Verdict(enum.StrEnum):
@@ -38,8 +37,11 @@ class Verdict(enum.StrEnum):
 
 @attrs.frozen
 class Judgement:
-    """`order` is a witness if linearizable, else the longest that could be ordered, `register` the key after it, and
-    `stuck` the operations of which one had to come next and none could."""
+    """The result of checking one key.
+
+    `order` is a valid linearization, or else the longest valid prefix found. `register` is the state after it, and
+    `stuck` lists the operations that could have come next by their timing, none of which fits that state.
+    """
 
     key: str
     verdict: Verdict
@@ -50,7 +52,7 @@ class Judgement:
 
 
 def judge(history: Iterable[Operation], steps_max: int = STEPS_MAX) -> list[Judgement]:
-    """Of each key, sorted."""
+    """Check each key separately, and return the results sorted by key."""
     by_key: dict[str, list[Operation]] = {}
     for operation in history:
         by_key.setdefault(operation.key, []).append(operation)
@@ -58,7 +60,7 @@ def judge(history: Iterable[Operation], steps_max: int = STEPS_MAX) -> list[Judg
 
 
 def judge_key(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> Judgement:
-    """Of one key's operations, in any order."""
+    """Check the operations on one key, which may be given in any order."""
     key = operations[0].key if operations else ""
     search = _Search(_with_versions([one for one in operations if one.writes or not one.is_open]), steps_max)
     verdict = search.run()
@@ -66,8 +68,11 @@ def judge_key(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> Ju
 
 
 def check_versions(history: Iterable[Operation]) -> tuple[Operation, Operation] | None:
-    """Versions are indexes of one log, so over all keys a write that began after another operation had ended has a higher
-    version than that one was told. The first pair for which this is not so."""
+    """Return the first pair of operations whose versions contradict real time, or None.
+
+    Versions are indexes of one log, so a write has a higher version than any operation that ended before it began, even
+    on another key.
+    """
     operations = [one for one in history if one.ending is Ending.DONE and one.version]
     ended = sorted(operations, key=lambda one: one.ended)
     highest: Operation | None = None
@@ -86,7 +91,7 @@ def check_versions(history: Iterable[Operation]) -> tuple[Operation, Operation] 
 
 
 def _with_versions(operations: Sequence[Operation]) -> list[Operation]:
-    """Unknown writes with the version that was read with their value, where the value is theirs alone."""
+    """Give each open write the version with which its value was read, if no other write had that value."""
     writers = Counter(one.value for one in operations if one.writes)
     read = {one.value: one.version for one in operations if one.kind is Kind.GET and one.value is not None}
     return [
@@ -102,8 +107,10 @@ def _with_versions(operations: Sequence[Operation]) -> list[Operation]:
 
 @attrs.define
 class _Frame:
-    """A point of the search: what was placed (bits), the key then, and which placements are still to be tried. `low` is
-    the first operation with an end that is not placed, `placed` how many were placed to come here."""
+    """A state of the search, with the placements that remain to be tried from it.
+
+    The `placed_` fields are bit sets. `low` is the first closed operation not placed, and `depth` the number placed.
+    """
 
     placed_closed: int
     placed_open: int
@@ -114,7 +121,7 @@ class _Frame:
 
 
 class _Search:
-    """Over `closed` operations, which must all be placed, and `open` ones, which may be."""
+    """A depth-first search that must place every `closed` operation and may place `open` ones."""
 
     def __init__(self, operations: Sequence[Operation], steps_max: int) -> None:
         ordered = sorted(operations, key=lambda one: (one.began, one.ended))
@@ -153,7 +160,7 @@ class _Search:
         return Verdict.VIOLATED
 
     def _arrive(self, placed_closed: int, placed_open: int, low: int, register: Register, depth: int) -> _Frame | None:
-        """Place what can be placed for nothing, and see what may come next. None: been here before."""
+        """Place all operations that change nothing and return the resulting frame, or None if it was visited before."""
         closed = self.closed
         while True:
             while low < len(closed) and placed_closed >> low & 1:
@@ -178,7 +185,7 @@ class _Search:
         return _Frame(placed_closed, placed_open, low, register, depth, choices)
 
     def _candidates(self, placed: int, low: int) -> tuple[list[int], float]:
-        """The operations that began before the first end among those not placed, and that end."""
+        """Return the unplaced operations that began before the earliest unplaced end, and the time of that end."""
         limit = float("inf")
         found: list[int] = []
         for at in range(low, len(self.closed)):
@@ -193,7 +200,7 @@ class _Search:
     def _choices(
         self, candidates: list[int], limit: float, placed_open: int, register: Register
     ) -> list[tuple[bool, int, Register]]:
-        """The placements to try, the most likely one last: by version, those with an end before those without."""
+        """Return the placements to try, the most likely last: the lowest version, and closed before open."""
         choices: list[tuple[float, bool, float, int, Register]] = []
         for at in candidates:
             one = self.closed[at]
@@ -210,7 +217,7 @@ class _Search:
         return [(is_open, at, after) for _, is_open, _, at, after in choices]
 
     def _useful(self, candidates: list[int], limit: float, placed_open: int, register: Register) -> Iterator[int]:
-        """The unknown writes without which some operation could not come next, or would say whose a version is."""
+        """Yield the open writes that enable a next operation, or that compete for a version not yet attributed."""
         began = [(at, one) for at, one in enumerate(self.open) if not placed_open >> at & 1 and one.began <= limit]
         tells = register.version is None
         blocked = [self.closed[at] for at in candidates if tells or step(register, self.closed[at]) is None]

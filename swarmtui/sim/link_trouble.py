@@ -9,14 +9,14 @@ from swarmtui.raft.inputs import Reachable, Unreachable
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
-NOTICED_SHARE = 0.3  # of cuts are noticed by the transport, which says Unreachable
-REDIAL_S = 0.01  # mean, until a broken connection stands again
+NOTICED_SHARE = 0.3  # chance that the transport notices a cut and reports Unreachable
+REDIAL_S = 0.01  # mean time to reconnect
 
 Paths = set[tuple[str, str]]
 
 
 class LinkTrouble:
-    """Partitions of several shapes, one-way cuts, clogs that flush, connections that break."""
+    """Network faults: partitions, one-way cuts, congestion and broken connections."""
 
     def __init__(self, cluster: Testbed) -> None:
         self.cluster = cluster
@@ -33,7 +33,9 @@ class LinkTrouble:
     # ---- cuts ----
 
     def partition(self) -> None:
-        """Halves of any size, a ring in which everybody reaches a majority and no two the same, or each alone."""
+        """Split the nodes into two groups, isolate each, or form a ring in which each node reaches only its
+        neighbors.
+        """
         ids = self._ids()
         shape = self.rng.choice(["halves", "halves", "ring", "all alone"])
         if shape == "halves":
@@ -52,14 +54,14 @@ class LinkTrouble:
             self.cut(set(permutations(ids, 2)))
 
     def one_way(self) -> None:
-        """Somebody hears nothing of some others, or is not heard by them."""
+        """Cut one node off from some others, in one direction only."""
         one, *others = self._ids()
         outward = self.rng.random() < 0.5
         chosen = [other for other in others if self.rng.random() < 0.7]
         self.cut({(one, other) if outward else (other, one) for other in chosen})
 
     def cut(self, paths: Paths) -> None:
-        """For a while; healed together."""
+        """Cut the paths, and restore them together after a random time."""
         if not paths:
             return
         cluster = self.cluster
@@ -85,7 +87,7 @@ class LinkTrouble:
     # ---- clogs and breaks ----
 
     def clog(self) -> None:
-        """Nothing arrives on some paths for a while, then everything at once."""
+        """Hold back the messages on some paths for a while, then deliver them all at once."""
         network = self.cluster.network
         until = min(self.cluster.now + self._for_a_while(), self.cluster.parameters.duration_s)
         one, *others = self._ids()
@@ -97,7 +99,7 @@ class LinkTrouble:
                 network.clogs[path] = max(network.clogs.get(path, 0.0), until)
 
     def reset(self) -> None:
-        """One connection breaks, with whatever is on its way; both ends notice, and dial again."""
+        """Break one connection and lose its messages in flight. Both ends notice and reconnect."""
         if len(self.cluster.nodes) < 2:
             return
         one, other, *_ = self._ids()
@@ -115,7 +117,7 @@ class LinkTrouble:
                 self.connect(node, peer)
 
     def connect(self, one: SimulatedNode, other: SimulatedNode) -> None:
-        """Both run: a connection stands in each direction that is not cut."""
+        """Report two running nodes as reachable to each other, in each direction that is not cut."""
         for here, there in ((one, other), (other, one)):
             if here.core is not None and there.core is not None:
                 self._tell_reachable([(here.id, there.id)])

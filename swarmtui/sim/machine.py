@@ -1,7 +1,6 @@
 """The simulated nodes' state machine: the real store or a cheap substitute.
 
-Either way a checksum over everything that was ever applied goes along, so that one wrong, missing or repeated entry shows
-for ever.
+Both keep a running checksum of all applied entries, so a wrong, missing or repeated entry always stays detectable.
 """
 
 from __future__ import annotations
@@ -24,28 +23,27 @@ KEYS = ("color", "shape", "size")
 
 
 class StateMachine:
-    """`index` is the last entry applied, `digest` stands for the state after it."""
+    """The substitute, whose only state is the last applied `index` and the running checksum `digest`."""
 
     def __init__(self) -> None:
         self.index = 0
         self.digest = 0
 
     def apply(self, entry: Entry) -> Sequence[Result]:
-        """What each transaction in it is answered."""
+        """Apply an entry and return the result of each of its transactions."""
         self.digest = zlib.crc32(entry.data, zlib.crc32(b"%d %d" % (entry.index, entry.term), self.digest))
         self.index = entry.index
         return ()
 
     def read(self, key: str) -> KeyValue | None:
-        """Only the store has keys."""
         return None
 
     def state(self) -> str:
-        """A checksum of what the entries made, not of the entries."""
+        """Return a checksum of the state, for comparison between nodes."""
         return f"{self.digest:08x}"
 
     def snapshot(self) -> bytes:
-        """Padded to a size of its own, so that transfers have many pieces and a last one that is not full."""
+        """Return the state, padded to a varying size so that transfers have many chunks and a partial last one."""
         return self.head() + PADDING[: self.digest % len(PADDING)]
 
     def load(self, data: bytes) -> None:
@@ -56,17 +54,17 @@ class StateMachine:
         return self.index.to_bytes(8, "big") + self.digest.to_bytes(4, "big")
 
     def payload(self, rng: random.Random, bytes_max: int) -> bytes:
-        """Something to propose."""
+        """Return a random payload to propose."""
         return rng.randbytes(rng.randint(1, bytes_max))
 
 
 class StoreMachine(StateMachine):
-    """The store that nodes run, with the checksum beside it."""
+    """The real store, together with the running checksum."""
 
     def __init__(self) -> None:
         super().__init__()
         self.store = Store()
-        self._written: bytes | None = None  # the snapshot of the state as it is now, once somebody has asked for it
+        self._written: bytes | None = None  # cached snapshot of the current state
 
     def apply(self, entry: Entry) -> Sequence[Result]:
         super().apply(entry)
@@ -80,7 +78,7 @@ class StoreMachine(StateMachine):
         return self.store.get(KeyValue, key)
 
     def state(self) -> str:
-        """Of the whole snapshot: what differs in it would differ on who loads it."""
+        """Return a checksum of the whole snapshot, since any difference in it would spread to nodes that load it."""
         return hashlib.sha256(self.snapshot()).hexdigest()
 
     def snapshot(self) -> bytes:
@@ -94,7 +92,7 @@ class StoreMachine(StateMachine):
         self.store.restore([data[HEAD_BYTES:]])
 
     def payload(self, rng: random.Random, bytes_max: int) -> bytes:
-        """Writes of few keys, often with an expected version, so that some conflict; sometimes bytes that mean nothing."""
+        """Return random writes to a few keys, some of which conflict, or occasionally garbage bytes."""
         if rng.random() < 0.02:
             return rng.randbytes(rng.randint(1, bytes_max))
         encoded = []

@@ -1,8 +1,8 @@
 """Requests random membership changes, singly or concurrently, from leaders and non-leaders.
 
-A node that joins is new, with an empty log; one that was removed stops when it is told. As an operator would, nobody here asks
-for a change that leaves too few members with a disk; that the cluster itself refuses what the nodes in contact cannot bear is
-what is tried.
+A joining node starts with an empty log, and a removed node stops once it is notified. Like a careful operator, this
+module never requests a change that leaves too few members with an intact disk. The cluster itself must refuse changes
+that the reachable members cannot support.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ from swarmtui.sim.link_trouble import LinkTrouble
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
-NODES_MAX = 12  # ever, in one run
-NODES_OF_A_THEME_MAX = 20  # where members are what the run is about
+NODES_MAX = 12  # total created in one run
+NODES_OF_A_THEME_MAX = 20  # the same, in scenarios that focus on membership
 VOTERS_MAX = 7
-START_LATE_SHARE = 0.3  # of newcomers are made members before they run
+START_LATE_SHARE = 0.3  # chance that a new node is added before it starts
 
 
 class MemberTrouble:
@@ -39,7 +39,7 @@ class MemberTrouble:
         self.rng = cluster.rng
 
     def change(self) -> None:
-        """Mostly asked of the leader."""
+        """Request a random membership change, usually from the leader."""
         cluster = self.cluster
         leader = cluster.leader
         if leader is None or leader.core is None:
@@ -63,7 +63,7 @@ class MemberTrouble:
         return changes
 
     def _together(self, current: Configuration) -> dict[str, Change]:
-        """Several voters at once: replaced, demoted, removed, promoted."""
+        """Draw a joint change that replaces, demotes, removes or promotes several members at once."""
         changes: dict[str, Change] = {}
         for voter in self.rng.sample(current.voters, min(self.rng.randint(1, 3), len(current.voters))):
             changes[voter.id] = Demote(voter.id) if self.rng.random() < 0.3 else Remove(voter.id)
@@ -78,7 +78,7 @@ class MemberTrouble:
 
     @property
     def _has_room(self) -> bool:
-        """For one more node."""
+        """Whether the run may create another node."""
         limit = NODES_OF_A_THEME_MAX if self.cluster.parameters.changes_together else NODES_MAX
         return len(self.cluster.nodes) < limit
 
@@ -99,7 +99,7 @@ class MemberTrouble:
         return Move(attrs.evolve(member, address=f"sim:{self.rng.randint(100, 999)}"))
 
     def newcomer(self, current: Configuration) -> Member:
-        """A node that runs and is no member, or a new one, which often only starts when it is one."""
+        """Return a node to add: a spare non-member, or else a new node, which may start late."""
         cluster = self.cluster
         gone = {*cluster.observer.removed, *current.removed}
         spare = [
@@ -110,7 +110,7 @@ class MemberTrouble:
         if spare:
             id = self.rng.choice(spare)
         else:
-            node = cluster.add_node(Configuration(current.members))  # whom to listen to; as a manifest, it bars nobody
+            node = cluster.add_node(Configuration(current.members))  # like a manifest, this lists no removed members
             id = node.id
             late_s = self.rng.expovariate(2.0) if self.rng.random() < START_LATE_SHARE else 0.0
             cluster.after(late_s, self._begin, node)
@@ -127,12 +127,14 @@ class MemberTrouble:
         try:
             wanted = next_configuration(current, changes)
         except InvalidChange:
-            return True  # it will be refused
+            return True  # the leader will refuse it
         return self._enough(wanted, set(), 0)
 
     def may_lose(self, node: SimulatedNode) -> bool:
-        """Whether every configuration that anybody may act on has a quorum without this node; and one voter to spare, where
-        the members change while it is not yet noticed."""
+        """Whether every configuration that any node may act on keeps a quorum if this node's disk is lost.
+
+        Runs with membership changes need one spare voter, since members may change before the loss is noticed.
+        """
         spare = 1 if self.cluster.parameters.changes_rate else 0
         return all(self._enough(known, {node.id}, spare) for known in self._configurations())
 

@@ -13,20 +13,20 @@ from swarmtui.wire.codec import decode_message, encode_message
 from swarmtui.wire.frames import FrameReader, encode_frame
 
 Path = tuple[str, str]  # directed: (source, target)
-REPLAYED_AFTER_S = (0.2, 8.0)  # an old message comes again so much later
+REPLAYED_AFTER_S = (0.2, 8.0)  # range of the delay after which a message is replayed
 
 
 class Parcel:
-    """A message on its way, as an object or, where the run is through the wire, as the frame that carries it."""
+    """A message in flight. With `through_wire` it also carries its encoded frame."""
 
     def __init__(self, message: AnyMessage, path: Path, connection: int, through_wire: bool) -> None:
         self.message = message
         self.path = path
-        self.connection = connection  # the how-manieth of this path
+        self.connection = connection  # the path's connection number at the time of sending
         self.frame = encode_frame(Channel.RAFT, encode_message(message)) if through_wire else b""
 
     def unpack(self) -> AnyMessage:
-        """What arrives. Raises InvariantViolation if the wire makes something else of it."""
+        """Return the message. Raises InvariantViolation if its frame decodes to a different one."""
         if not self.frame:
             return self.message
         reader = FrameReader()
@@ -38,7 +38,7 @@ class Parcel:
         return self.message
 
     def tear(self, rng: random.Random) -> None:
-        """The connection ends in the middle of this frame: nothing of it may be taken for a message."""
+        """Cut the frame short, as a broken connection does, and check that no message is read from it."""
         if self.frame:
             reader = FrameReader()
             reader.feed(self.frame[: rng.randrange(len(self.frame))])
@@ -46,7 +46,7 @@ class Parcel:
 
 
 class SimulatedNetwork:
-    """`cuts` are directed. Nothing passes one, and nobody is told. `clogs`: nothing arrives before that time, then all."""
+    """The network. `cuts` silently drop messages in one direction; `clogs` hold them back until the given time."""
 
     def __init__(self, parameters: NetworkParameters, rng: random.Random) -> None:
         self.parameters = parameters
@@ -57,7 +57,7 @@ class SimulatedNetwork:
         self._last_arrival: dict[Path, float] = {}
 
     def heal(self) -> None:
-        """From now on: no cut, clog, loss, duplication or disorder. What was sent before may still arrive."""
+        """Stop all cuts, congestion, loss, duplication and reordering. Messages in flight may still arrive."""
         self.cuts.clear()
         self.clogs.clear()
         self.parameters = NetworkParameters(through_wire=self.parameters.through_wire)
@@ -67,12 +67,12 @@ class SimulatedNetwork:
         return Parcel(message, path, self.connections[path], self.parameters.through_wire)
 
     def reset(self, one: str, other: str) -> None:
-        """The connection between them breaks; whatever is on its way dies with it."""
+        """Break the connection between two nodes, which loses the messages in flight."""
         self.connections[one, other] += 1
         self.connections[other, one] += 1
 
     def arrivals(self, source: str, target: str, now: float) -> list[float]:
-        """When a message that leaves now arrives: never, once, or twice."""
+        """Return the arrival times of a message sent now: none, one or two."""
         parameters, rng = self.parameters, self.rng
         path = (source, target)
         if path in self.cuts or (parameters.loss and rng.random() < parameters.loss):
@@ -83,7 +83,7 @@ class SimulatedNetwork:
         return times
 
     def replayed_at(self, now: float) -> float | None:
-        """When this message is delivered once more, over whatever connection there is by then; mostly never."""
+        """Return when a message sent now is replayed, even over a later connection. Usually None."""
         share = self.parameters.replayed
         return now + self.rng.uniform(*REPLAYED_AFTER_S) if share and self.rng.random() < share else None
 

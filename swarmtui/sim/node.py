@@ -46,16 +46,17 @@ from swarmtui.store import Store
 
 @attrs.define
 class Hooks:
-    """How the nodes of a run reach what is built on them."""
+    """Callbacks from the nodes to the layers built on top of them."""
 
     transmit: Callable[[SimulatedNode, AnyMessage], None]
-    crash: Callable[[SimulatedNode], None] = lambda node: node.crash(Ruin.POWER)  # between two effects
-    first_applied: Callable[[Store], None] = lambda store: None  # after an entry that no node had applied before
+    crash: Callable[[SimulatedNode], None] = lambda node: node.crash(Ruin.POWER)  # called between two effects
+    # Called after an entry is applied for the first time on any node.
+    first_applied: Callable[[Store], None] = lambda store: None
     after_step: list[Callable[[SimulatedNode], None]] = attrs.Factory(list)
 
 
 class SimulatedNode:
-    """`core` is None while the node is down; `paused_until` is set while it is stopped."""
+    """A Raft node. `core` is None while it is down, and `paused_until` holds the start of a current pause."""
 
     def __init__(
         self, sim: Simulation, hooks: Hooks, id: str, configuration: Configuration, genesis: Entry | None
@@ -64,7 +65,7 @@ class SimulatedNode:
         self.hooks = hooks
         self.id = id
         self.joined_later = genesis is None
-        self.retired = False  # it was told that it is no member any more
+        self.retired = False  # it was removed from the cluster and has stopped
         disk_rng, segment_bytes = random.Random(f"disk {sim.seed} {id}"), sim.parameters.segment_bytes
         self.disk: SimulatedDisk = (
             StoredDisk(configuration, genesis, disk_rng, id, segment_bytes, sim.parameters.copies_rate > 0)
@@ -73,12 +74,12 @@ class SimulatedNode:
         )
         self.core: RaftCore | None = None
         self.machine = self._new_machine()
-        self.life = 0  # counts starts, so that nothing reaches a later life
+        self.life = 0  # incremented on each start and crash, to invalidate stale callbacks
         self.paused_until: float | None = None
         self.hung = False  # the disk completes nothing until the next crash
-        self.suspect = False  # its disk was damaged, which nobody has noticed yet
-        self.lost = False  # its disk is of no use any more: it never starts again
-        self.effects_left = 0  # until it crashes in the middle of carrying them out; 0: it does not
+        self.suspect = False  # its disk is damaged, but the damage is not yet detected
+        self.lost = False  # its disk is unusable, so it never starts again
+        self.effects_left = 0  # effects to carry out before a planned crash; 0 if none is planned
         self.to_apply: deque[Entry] = deque()
         self.held_back: list[Callable[[], None]] = []
         self.tick_at: float | None = None
@@ -95,7 +96,7 @@ class SimulatedNode:
 
     @property
     def is_out(self) -> bool:
-        """It never starts again."""
+        """Whether the node will never start again."""
         return self.lost or self.retired
 
     @property
@@ -128,7 +129,7 @@ class SimulatedNode:
         self.pump()
 
     def _open_disk(self) -> bool:
-        """Whether this node can start; if not, it never will."""
+        """Open the disk. If it is damaged, mark the node as lost and return False."""
         try:
             self.disk.reopen()
         except StorageError as error:
@@ -140,14 +141,14 @@ class SimulatedNode:
         return True
 
     def lose_disk(self, why: str) -> None:
-        """What was on it cannot be had any more, and a voter that forgot its vote may not vote again."""
+        """Take the node out for good, because a voter that has forgotten its vote must not vote again."""
         self.lost = True
         self.suspect = False
         self.sim.note(self.id, f"lost: {why}", None)
         self.sim.counts["disks lost"] += 1
 
     def crash(self, ruin: Ruin) -> None:
-        """Memory is gone, and of what the disk had not reported some first part or nothing is there."""
+        """Lose the node's memory, and some or all of the writes that the disk has not yet reported."""
         self.sim.note(self.id, f"crash ({ruin})", None)
         self.core = None
         self.life += 1
@@ -159,14 +160,14 @@ class SimulatedNode:
         self.requests.forget()
 
     def _retire(self, life: int) -> None:
-        """It was told that it is no member any more: its part is over."""
+        """Stop the node for good after it learned of its removal."""
         if self.life == life and self.core is not None:
             self.crash(Ruin.KILLED)
             self.retired = True
             self.sim.counts["retired"] += 1
 
     def resume(self) -> None:
-        """Wake from a pause: first the gap, if this node notices it, then everything that came meanwhile."""
+        """End a pause: usually report a long one as a Gap, then deliver the inputs that were held back."""
         slept = self.sim.now - (self.paused_until or 0.0)
         self.paused_until = None
         self.sim.note(self.id, f"resume after {slept:.3f} s", None)
@@ -178,7 +179,7 @@ class SimulatedNode:
         self.schedule_tick()
 
     def mend_clock(self) -> None:
-        """From now on it runs as true time does."""
+        """Remove the clock's drift and reschedule the tick."""
         self.clock.mend()
         self.tick_at = None
         if self.core is not None:
@@ -187,7 +188,7 @@ class SimulatedNode:
     # ---- inputs and effects ----
 
     def feed(self, event: Input) -> None:
-        """Feed and drain; sometimes leave the draining to the next input, as a busy shell does."""
+        """Feed an input to the core and drain its effects, sometimes only after further inputs, as a busy node does."""
         if self.core is None:
             return
         if self.paused_until is not None:
@@ -197,13 +198,13 @@ class SimulatedNode:
         self.pump_soon()
 
     def take(self, event: Input) -> None:
-        """Feed, and leave what follows from it to the next drain."""
+        """Feed an input to the core without draining its effects."""
         assert self.core is not None
         self.sim.note(self.id, "<", event)
         self.core.feed(event, self.clock.time)
 
     def when_awake(self, action: Callable[[], None]) -> None:
-        """Now, or, while this node is paused, when it wakes."""
+        """Run `action` now, or on resuming if the node is paused."""
         if self.paused_until is not None:
             self.held_back.append(action)
         else:
@@ -222,7 +223,7 @@ class SimulatedNode:
             self.pump()
 
     def pump(self) -> None:
-        """Carry out effects until there are none."""
+        """Carry out the core's effects until none remain."""
         core = self.core
         assert core is not None
         sim = self.sim
@@ -287,7 +288,7 @@ class SimulatedNode:
             self.requests.refused(effect)
 
     def _apply_soon(self, entries: tuple[Entry, ...]) -> int:
-        """Now, or piece by piece when the state machine gets to it. The last index that was applied now, or 0."""
+        """Apply the entries now, or queue them to be applied late. Return the last index applied now, or 0."""
         late_s = self.sim.parameters.apply_late_s
         if not late_s and not self.to_apply:
             return self._apply(entries)
@@ -320,10 +321,10 @@ class SimulatedNode:
         return entries[-1].index
 
     def schedule_tick(self) -> None:
-        """Wake at the core's deadline; an alarm that comes too early only looks again."""
+        """Set a timer for the core's deadline. A timer that fires too early only sets a new one."""
         deadline = None if self.core is None else self.core.deadline
         if deadline is None:
-            return  # or it has crashed meanwhile
+            return
         at = self.clock.true_time(deadline)
         if self.tick_at is None or at < self.tick_at - 1e-9:
             late = self.sim.parameters.tick_late_s
@@ -355,7 +356,9 @@ class SimulatedNode:
             self.sim.after(self.sim.sync_time(), self._synced, self.life)
 
     def _synced(self, life: int) -> None:
-        """One sync is done. The disk works on while the process is paused; its reports wait."""
+        """Finish the disk's batch and report it. The disk keeps working during a pause, but its reports are held
+        back.
+        """
         if life != self.life or self.hung:
             return
         before, base = list(self.disk.entries), self.disk.base
@@ -367,7 +370,7 @@ class SimulatedNode:
             )
         for report in reports:
             if self.life != life:
-                return  # what the last report led to, it did not survive
+                return  # the node crashed while handling the previous report
             if isinstance(report, SnapshotTaken):
                 self.saving = False
             elif isinstance(report, SnapshotInstalled):

@@ -35,7 +35,7 @@ from swarmtui.sim.update_orders import UpdateOrders
 from swarmtui.store import Store
 
 REPLICAS_MAX = 4
-ORDERS_EVERY_S = 1.0  # mean, of the operator
+ORDERS_EVERY_S = 1.0  # mean time between the operator's commands
 VARIED_EVERY_S = 0.4
 SERVICES_MAX = 4
 MODES: tuple[ServiceMode, ...] = (ReplicatedMode(3), GlobalMode()) * 2 + JOB_MODES
@@ -51,10 +51,12 @@ class Operator:
         self.cluster, self.rng = scheduling.cluster, scheduling.rng
         self.is_varied = self.cluster.parameters.varied
         self.updates = UpdateOrders(scheduling, agents, power) if self.cluster.parameters.updates else None
-        self.overlapping: set[str] = set()  # services that were ever to be updated start-first
+        self.overlapping: set[str] = set()  # services that have ever had a start-first update
 
     def order(self) -> None:
-        """Something is wanted, of the leader: first that there is a cluster, then changes, and at last that what has paused goes on."""
+        """Submit one command to the leader and schedule the next: a random change, or in the recovery phase a
+        repair.
+        """
         if not self.scheduling.goes_on:
             return
         every_s = VARIED_EVERY_S if self.is_varied or self.updates else ORDERS_EVERY_S
@@ -83,7 +85,7 @@ class Operator:
         return (Update(attrs.evolve(node, spec=spec_of_node), spec_version=node.spec_version),)
 
     def _changed(self, service: Service) -> Update:
-        """Scaled, updated or rolled back."""
+        """Return an operation that scales, updates or rolls back the service."""
         if service.is_job:
             return Update(self.jobs.changed(service), version=service.version)
         chance = self.rng.random()
@@ -105,6 +107,7 @@ class Operator:
         return Update(respecified(service, spec), spec_version=service.spec_version)
 
     def _birth(self) -> tuple[Operation, ...]:
+        """Return the operations that create the cluster record, the nodes and the first services."""
         nodes = [
             Create(
                 Node(
@@ -131,7 +134,7 @@ class Operator:
             for number in range(1, self.cluster.parameters.services + 1)
             for health in [
                 HealthConfig(("TCP",)) if number % 2 == 0 else None
-            ]  # each second one waits for the one before
+            ]  # every second service depends on the previous one
         ]
         return (
             Create(Cluster(id="sim", name="sim", restart_delay_s=0.5, node_timeout_s=1.5, agent_heartbeat_s=0.4)),
@@ -140,7 +143,7 @@ class Operator:
         )
 
     def _varied(self, store: Store) -> Operation:
-        """Services of every mode come and go, and nodes are paused or cease to fit them."""
+        """Return an operation that creates or removes a service of any mode, or pauses or relabels a node."""
         chance = self.rng.random()
         if chance < 0.5:
             node = self.rng.choice(store.all(Node))
@@ -155,7 +158,10 @@ class Operator:
         return Create(Service(id=id, spec=ServiceSpec(id, task_template=template, mode=self.rng.choice(MODES))))
 
     def _mending(self, store: Store) -> tuple[Operation, ...]:
-        """Paused updates go on, except in an update run; there and in a varied run every node is to take tasks again."""
+        """Return the operations that let the cluster settle.
+
+        They resume paused updates, except in an update run, and reactivate all nodes in update runs and varied runs.
+        """
         services = [(service, self.jobs.mended(resumed(service))) for service in store.all(Service) if not self.updates]
         updates = [Update(after, version=service.version) for service, after in services if after != service]
         updates += self.updates.mending(store) if self.updates else ()

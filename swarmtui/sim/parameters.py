@@ -1,10 +1,9 @@
 """Derives a run's parameters from its seed, so that load and fault rates vary between runs.
 
-The order of the draws in `draw_parameters` is a contract: all of them take from one stream, so a draw that is added, taken
-away, moved, or given another number of choices changes every figure behind it, and with them what each seed that was kept
-(tests/sim/seeds.txt) means: it would run green and show nothing. The order is that of the lines there, not of the fields
-of the classes; `sometimes` draws twice whatever comes of it. What is new stays at its default here and is drawn in
-`scenarios`, from a stream of its own, for the seeds from `THEMED_FROM` on.
+Never add, remove or reorder a draw in `draw_parameters`, or change its number of choices. All draws share one random
+stream, so the regression seeds in tests/sim/seeds.txt would still pass but no longer test anything. Draws happen in the
+order of the lines, and `sometimes` always draws twice. Leave a new parameter at its default here, and draw it in
+`scenarios` from its own stream, for seeds from `THEMED_FROM` on.
 """
 
 from __future__ import annotations
@@ -15,9 +14,9 @@ import attrs
 
 from swarmtui.raft.options import RaftOptions
 
-DURATION_MIN_S = 1.0  # of trouble
+DURATION_MIN_S = 1.0  # length of the fault phase
 DURATION_MAX_S = 8.0
-DURATION_SKEW = 2.0  # most runs are short, so that there are many; a tenth of them go on for more than 6.7 s
+DURATION_SKEW = 2.0  # favors short runs, so that more seeds are tried; a tenth exceed 6.7 s
 
 
 @attrs.frozen(kw_only=True)
@@ -26,9 +25,9 @@ class NetworkParameters:
     delay_mean_s: float = 0.001  # exponential, on top of the minimum
     loss: float = 0.0  # share of messages
     duplication: float = 0.0
-    keeps_order: bool = True  # as TCP does; else every message takes its own time
-    replayed: float = 0.0  # share of messages that come once more, seconds later
-    through_wire: bool = False  # every message is written as a frame and read again
+    keeps_order: bool = True  # as with TCP; otherwise messages can overtake each other
+    replayed: float = 0.0  # share of messages that are delivered again seconds later
+    through_wire: bool = False  # encode and decode every message as a frame
 
 
 @attrs.frozen(kw_only=True)
@@ -41,7 +40,7 @@ class DiskParameters:
 
 @attrs.frozen(kw_only=True)
 class Parameters:
-    """Rates are events per simulated second, over the whole cluster."""
+    """The settings of one run. Rates are events per simulated second across the whole cluster."""
 
     nodes: int = 3
     duration_s: float = 10.0
@@ -66,34 +65,34 @@ class Parameters:
     resets_rate: float = 0.0
     tick_bursts_rate: float = 0.0
     damages_rate: float = 0.0
-    copies_rate: float = 0.0  # of directories that are copied, or put back to an older copy
-    changes_rate: float = 0.0  # of the members
-    changes_together: float = 0.0  # share of them that certainly are several at once
-    timed_faults: float = 0.0  # share of rare moments at which something else goes wrong
+    copies_rate: float = 0.0  # backing up a node's directory, or restoring the backup
+    changes_rate: float = 0.0  # membership changes
+    changes_together: float = 0.0  # share of membership changes forced to affect several members
+    timed_faults: float = 0.0  # chance that entering a rare state triggers a fault
     fault_s: float = 1.0  # mean time until a fault is healed
-    clock_drift: float = 0.0  # clocks run at between 2^-this and 2^this
-    apply_late_s: float = 0.0  # entries wait up to so long before they are applied
-    tick_late_s: float = 0.0  # ticks come up to this late
-    batching: float = 0.0  # share of inputs that are not drained at once but together with the next
-    snapshot_entries: int = 1000  # a node takes a snapshot each so many applied entries
-    clients: int = 0  # of kv, whose histories are judged
-    client_rate: float = 10.0  # operations of one, while it does not wait
+    clock_drift: float = 0.0  # clock rates lie between 2^-drift and 2^drift
+    apply_late_s: float = 0.0  # longest delay before entries are applied
+    tick_late_s: float = 0.0  # longest delay of a tick
+    batching: float = 0.0  # share of inputs whose effects are drained together with later ones
+    snapshot_entries: int = 1000  # applied entries between two snapshots
+    clients: int = 0  # kv clients
+    client_rate: float = 10.0  # operations per second of one idle client
     client_patience_s: float = 1.0
     keys: int = 2
-    attested: float = 0.0  # share of their reads that ask a quorum by themselves
+    attested: float = 0.0  # share of client reads that are quorum reads
     services: int = 0  # scheduled by the manager's loops, with simulated agents
-    varied: bool = False  # services of all modes come and go, labels change, tasks end in every way
-    updates: bool = False  # good and bad versions are deployed instead, and each update's verdict is checked
-    roles_rate: float = 0.0  # of promotions and demotions, where there are services
-    sessions: float = 0.0  # share of clients that have one
-    wall_speed: float = 1.0  # of the time in entries, so that idle sessions are forgotten within a run
-    loses_majority: bool = False  # when all is over, and begins a new epoch; on the store and the real storage
-    with_store: bool = False  # the store as the state machine; else a checksum only
-    segment_bytes: int = 0  # the real storage beneath, in segments of this size; 0: a model of it only
+    varied: bool = False  # services of all modes are created and removed, labels change, tasks end in every way
+    updates: bool = False  # deploy good and bad versions, and check each update's verdict
+    roles_rate: float = 0.0  # promotions and demotions; needs services
+    sessions: float = 0.0  # share of clients that use a session
+    wall_speed: float = 1.0  # speeds up the time in entries, so that idle sessions expire within a run
+    loses_majority: bool = False  # end with quorum loss and a new epoch; needs the real store and storage
+    with_store: bool = False  # use the real store as the state machine, not just a checksum
+    segment_bytes: int = 0  # log segment size of the real storage; 0 uses only the disk model
 
 
 def draw_parameters(seed: int) -> Parameters:
-    """A wild run: each kind of trouble is present in about half of the seeds, each to its own degree."""
+    """Draw unbiased parameters, in which each kind of fault appears in about half of the seeds at a random rate."""
     rng = random.Random(f"parameters {seed}")
 
     def sometimes(chance: float, low: float, high: float) -> float:
@@ -176,7 +175,7 @@ def draw_parameters(seed: int) -> Parameters:
 
 
 def scheduled(drawn: Parameters, services: int) -> Parameters:
-    """Scheduling needs time, and machines that stay what they are."""
+    """Adapt parameters to a run with services, which needs more time, fixed members and undamaged disks."""
     return attrs.evolve(
         drawn,
         services=services,

@@ -11,13 +11,13 @@ from swarmtui.sim.member_trouble import MemberTrouble
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
-LEADER_SHARE = 0.4  # of crashes meet the leader
+LEADER_SHARE = 0.4  # chance that a crash targets the leader
 EFFECTS_UNTIL_CRASH_MAX = 30
 TICKS_OF_A_BURST_MAX = 20
 
 
 class PowerTrouble:
-    """Crashes, pauses, disks that hang, fail or forget."""
+    """Node faults: crashes, pauses, and disks that hang, fail or lose data."""
 
     def __init__(self, cluster: Testbed, links: LinkTrouble, members: MemberTrouble) -> None:
         self.cluster = cluster
@@ -41,20 +41,20 @@ class PowerTrouble:
         self.crash(self._victim())
 
     def kill_one(self) -> None:
-        """The process ends, the machine does not: what was written is there, synced or not."""
+        """Kill a node's process. The machine stays up, so unsynced writes survive."""
         self.crash(self._victim(), Ruin.KILLED)
 
     def crash_midway(self) -> None:
-        """Between two steps of carrying out what the core wants: some was sent or handed to the disk, the rest never is."""
+        """Plan a crash between two effects, so that only some of a step's messages and writes happen."""
         self._victim().effects_left = self.rng.randint(1, EFFECTS_UNTIL_CRASH_MAX)
 
     def cut_power(self) -> None:
-        """Everything at once."""
+        """Crash all nodes at once."""
         for node in self.cluster.nodes.values():
             self.crash(node)
 
     def crash(self, node: SimulatedNode, ruin: Ruin = Ruin.POWER) -> None:
-        """One node ends; its peers' connections break, and new dials are refused until it is back."""
+        """Crash a node, let its peers notice the broken connections, and restart it after a random time."""
         if node.core is None:
             return
         cluster = self.cluster
@@ -67,7 +67,9 @@ class PowerTrouble:
         cluster.after(self._for_a_while(), self._restart, node, node.life)
 
     def _lost(self, peer: SimulatedNode, life: int, node: SimulatedNode, node_life: int, led: bool, term: int) -> None:
-        """A peer's connection to a crashed node broke; while the dial is refused, that is a true hint."""
+        """Tell a peer that the crashed node is unreachable, and that its leader is lost if that leader is still
+        down.
+        """
         if peer.life != life or peer.core is None or (peer.id, node.id) in self.cluster.network.cuts:
             return
         peer.feed(Unreachable(node.id))
@@ -79,7 +81,7 @@ class PowerTrouble:
             self.start(node)
 
     def start(self, node: SimulatedNode) -> None:
-        """It may find that its disk is not what it was; then it stays down."""
+        """Start a node and connect it to its peers. It stays down if it finds its disk damaged."""
         node.start()
         self.links.connect_to_all(node)
 
@@ -100,7 +102,7 @@ class PowerTrouble:
             node.resume()
 
     def tick_burst(self) -> None:
-        """Ticks that nobody was owed."""
+        """Feed a node several ticks that are not due."""
         node = self._any_node()
         for _ in range(self.rng.randint(2, TICKS_OF_A_BURST_MAX)):
             node.feed(Tick())
@@ -108,7 +110,7 @@ class PowerTrouble:
     # ---- disks ----
 
     def fail_disk(self) -> None:
-        """The disk hangs for good, fills up, or a write or a sync fails: then the node stops, as it must."""
+        """Make a disk hang, fill up or return an I/O error. The node crashes in every case."""
         node = self._any_node()
         if node.core is None:
             return
@@ -125,7 +127,7 @@ class PowerTrouble:
             self.crash(node)
 
     def copy_or_put_back(self) -> None:
-        """A directory is copied while its node runs, and put back while it is down: of a minority at most, as with damage."""
+        """Back up a running node's directory, or restore the backup on a stopped node if a quorum stays intact."""
         node = self._any_node()
         if not isinstance(node.disk, StoredDisk) or node.is_out or node.suspect:
             return
@@ -137,8 +139,10 @@ class PowerTrouble:
             self.cluster.counts["copies put back"] += 1
 
     def damage_disk(self) -> None:
-        """A bit flips on the disk of a node that is down, or its whole directory is gone. Of a minority at most, for beyond
-        that no algorithm helps; and what was noticed stays down."""
+        """Flip a bit on a stopped node's disk, or delete its directory.
+
+        Only a minority is damaged, since no algorithm survives more. A node that detects damage stays down.
+        """
         down = [node for node in self.cluster.nodes.values() if node.core is None and not node.is_out and node.life]
         if not down:
             return

@@ -32,14 +32,14 @@ def program_of(spec: TaskSpec) -> Program:
 
 @attrs.define
 class Execution:
-    """One start of a program, in simulated seconds."""
+    """One run of a program. Times are in simulated seconds."""
 
     task: Task
     started_at: float
     healthy_s: float = 0.0
 
     def run_until(self, now: float) -> bool:
-        """The program has been running until now. Returns whether it has gone wrong."""
+        """Advance the program to `now`, and return whether it has crashed or turned unhealthy."""
         program, age_s = program_of(self.task.spec), now - self.started_at
         if program is not Program.NEVER_HEALTHY:
             self.healthy_s = age_s if program is Program.GOOD else min(age_s, FAILS_AFTER_S)

@@ -1,7 +1,7 @@
 """The sequential model of one `kv` key, used to check linearizability.
 
-A version is the log index of the write, so it only rises, also over a deletion. What an operation with an unknown outcome
-wrote has a version that nobody was told, until a later answer tells it.
+A version is the log index of a write, so it only increases, even across a deletion. The version of a write with an
+unknown outcome stays unknown until a later response reveals it.
 """
 
 from __future__ import annotations
@@ -13,8 +13,11 @@ from swarmtui.sim.history import Ending, Kind, Operation
 
 @attrs.frozen
 class Register:
-    """`version` 0: the key does not exist; None: written, at a version not known yet. `floor` is the least version that the
-    last change of this key can have had."""
+    """The state of one key.
+
+    `version` is 0 if the key does not exist, and None if it is unknown. `floor` is the lowest version that the key's
+    last change can have had.
+    """
 
     version: int | None = 0
     value: bytes | None = None
@@ -28,7 +31,7 @@ class Register:
 
 
 def step(register: Register, operation: Operation) -> Register | None:
-    """The register after this operation with this answer; None if it could not have answered so here."""
+    """Return the register after the operation, or None if the operation's response is impossible in this state."""
     if operation.kind is Kind.GET:
         found = _at(register, operation.version)
         return found if found is not None and found.value == operation.value else None
@@ -41,7 +44,7 @@ def step(register: Register, operation: Operation) -> Register | None:
 
 
 def _write(register: Register, operation: Operation) -> Register | None:
-    """A change that was made, or that may have been."""
+    """Return the register after a successful or open write, or None if the write is impossible in this state."""
     if operation.expected is not None:
         found = _at(register, operation.expected)
         if found is None:
@@ -59,7 +62,7 @@ def _write(register: Register, operation: Operation) -> Register | None:
 
 
 def _at(register: Register, version: int | None) -> Register | None:
-    """The register if it can be at this version (0: absent; None: not told), with what that tells."""
+    """Return the register fixed at `version`, or None if it cannot have that version. None matches any version."""
     if version is None or version == register.version:
         return register
     if register.version is None and version >= register.floor > 0 and version != 0:
@@ -68,7 +71,7 @@ def _at(register: Register, version: int | None) -> Register | None:
 
 
 def why_not(register: Register, operation: Operation) -> str:
-    """Why `step` gives nothing, in a sentence."""
+    """Explain why `step` rejects the operation."""
     if operation.kind is Kind.GET:
         return f"the key is at {register}"
     if operation.ending is Ending.ABSENT:

@@ -1,7 +1,6 @@
 """Handles a simulated node's requests with the real `Proposals`, `Reads` and `LeaderRequests`.
 
-The observer is told what was acknowledged, and what each read was promised. Nothing that waits here outlives a crash: its
-client is told nothing.
+Acknowledged writes and confirmed reads are reported to the observer. A crash drops pending requests without a reply.
 """
 
 from __future__ import annotations
@@ -25,14 +24,14 @@ from swarmtui.sim.invariants import ObservedNode
 from swarmtui.sim.simulation import Simulation
 from swarmtui.wire.node_calls import Outcome
 
-ENTRY_BYTES_MAX = 300  # of transactions in one entry; small, so that some share one and some do not
-SERVED_LATE_S = 0.002  # a read may be served this long after it was allowed to be
-TIMEOUT_S = 30.0  # of a write, as of the manager's own
-NOT_WAITED_FOR = 0  # a ticket that neither `Proposals` nor `LeaderRequests` gives
+ENTRY_BYTES_MAX = 300  # small, so that some transactions share an entry and some do not
+SERVED_LATE_S = 0.002  # longest delay between confirming a read and serving it
+TIMEOUT_S = 30.0  # timeout of a write, as for the real manager's writes
+NOT_WAITED_FOR = 0  # a ticket that neither `Proposals` nor `LeaderRequests` issues
 
 
 class AskedNode(ObservedNode, Protocol):
-    """What requests need of their node."""
+    """The parts of a node that `Requests` uses."""
 
     clock: NodeClock
     life: int
@@ -50,14 +49,14 @@ class Requests:
         self.forget()
 
     def forget(self) -> None:
-        """The node lost its memory."""
+        """Drop all pending requests, as a crash does."""
         self.proposals = Proposals(
             self.node.take, self.node.pump_soon, now=self._now, wall=self._wall, entry_bytes_max=ENTRY_BYTES_MAX
         )
         self.reads = Reads(self._ask_read)
         self.leader_requests = LeaderRequests(self.node.feed)
         self.terms_led: set[int] = set()
-        self.read_index = 0  # of the last read that was allowed
+        self.read_index = 0  # index of the last confirmed read
 
     def _now(self) -> float:
         return self.node.clock.time
@@ -68,7 +67,7 @@ class Requests:
     # ---- writes ----
 
     def propose(self, payloads: tuple[bytes, ...]) -> None:
-        """Data of entries, whatever they hold."""
+        """Propose raw entry payloads, without waiting for their outcome."""
         core = self.node.core
         if core is not None:
             self.node.feed(Proposed(NOT_WAITED_FOR, core.term, payloads))
@@ -81,14 +80,14 @@ class Requests:
         term: int | None = None,
         timeout_s: float = TIMEOUT_S,
     ) -> None:
-        """To a node that leads (in this term)."""
+        """Propose a transaction in `term` (default: the current one), and pass its outcome to `told`."""
         core = self.node.core
         if core is not None:
             bundle = Bundle.of([codec.encode(transaction)])
             self.proposals.begin(bundle, term or core.term, timeout_s, lambda outcomes: told(outcomes[0]))
 
     def flush(self) -> None:
-        """Hand everything that waits to the core."""
+        """Pass all queued proposals to the core."""
         if self.proposals.has_pending:
             self.proposals.flush()
 
@@ -101,7 +100,9 @@ class Requests:
             self.proposals.refused(effect)
 
     def applied(self, entry: Entry, results: Sequence[Result]) -> None:
-        """Who led when it was appended, and has not crashed since, acknowledges it."""
+        """Resolve an applied entry's proposals. The leader that appended it acknowledges it, unless it crashed
+        since.
+        """
         if entry.kind is EntryKind.TRANSACTIONS and entry.term in self.terms_led:
             self.sim.observer.acknowledges(self.node, entry.index, entry.term)
             self.sim.counts["writes"] += 1
@@ -110,7 +111,7 @@ class Requests:
     # ---- changes of the members, transfers of leadership ----
 
     def change(self, changes: tuple[Change, ...], told: Told = lambda refused: None) -> None:
-        """In the term of now; `told` hears whether it was begun."""
+        """Request a membership change in the current term. `told` receives the refusal, or None if it was accepted."""
         if self.node.core is not None:
             self.leader_requests.change_members(self.node.core.term, changes, told)
 
@@ -120,8 +121,7 @@ class Requests:
     # ---- reads ----
 
     def read(self, told: Callable[[str], None]) -> None:
-        """`told` is called with "" when the local state may be read, else with why not. A paused node only sees it when it
-        wakes."""
+        """Confirm a read, and call `told` with "" once the local state may be read, or with the reason for refusal."""
         if self.node.core is not None:
             floor = self.sim.observer.acknowledged
             self.node.when_awake(lambda: self.reads.begin(partial(self._read, floor, told)))

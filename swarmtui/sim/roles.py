@@ -1,8 +1,8 @@
-"""Simulates promotions and demotions: an operator requests them, the leader's role manager changes the membership, and the
-host gives each node the role in its record.
+"""Simulates promotions and demotions.
 
-A node that is demoted stops when its record says that it is a worker: its member of the consensus is gone for ever, with its
-log, and its tasks go elsewhere. One that is promoted again comes back with an empty disk, as a new member.
+An operator requests a role, the leader's role manager changes the membership, and the host applies the role in each
+node's record. When a record says worker, the node stops, its Raft member and log are gone for good, and its tasks move
+elsewhere. A node that is promoted again returns as a new member with an empty disk.
 """
 
 from __future__ import annotations
@@ -27,13 +27,13 @@ from swarmtui.sim.power_trouble import PowerTrouble
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.store import Store
 
-HOST_LATE_S = 0.1  # mean, until the host has written down what a record says
-MEMBERS_MAX = 24  # ever, in one run
-DEMOTIONS_SHARE = 0.6  # of orders, while two managers are wanted
+HOST_LATE_S = 0.1  # mean delay before the host applies a recorded role
+MEMBERS_MAX = 24  # total created in one run
+DEMOTIONS_SHARE = 0.6  # chance that a request is a demotion, if another manager would remain
 
 
 class Roles:
-    """The operator, and the host. Nothing happens unless the parameters say how often."""
+    """Plays the operator and the host in role changes. Does nothing if `roles_rate` is 0."""
 
     def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: PowerTrouble) -> None:
         self.scheduling = scheduling
@@ -52,7 +52,7 @@ class Roles:
     # ---- the operator ----
 
     def _order(self) -> None:
-        """Promote or demote somebody; somebody is always wanted as a manager."""
+        """Request the promotion or demotion of a random node, always keeping one manager."""
         if not self.scheduling.trouble_goes_on:
             return
         self.cluster.after(self.rng.expovariate(self.rate), self._order)
@@ -81,7 +81,7 @@ class Roles:
     # ---- the host ----
 
     def applied(self, store: Store) -> None:
-        """After an entry that nobody had applied before: what the records say is written down a little later."""
+        """Schedule the host's reaction to every role that a newly committed entry changed."""
         if not self.rate:
             return
         for record in store.all(Node):
@@ -101,7 +101,7 @@ class Roles:
     def _write_down(self, record: Node, introduction: Configuration) -> None:
         agent = self.agents[record.id]
         if (record.role, record.promotions) != self._written_down[record.id]:
-            return  # it is something else by now
+            return  # the role has changed again
         if record.role is NodeRole.WORKER:
             self._forget(agent.node)
         elif agent.node.id != record.member_id:
@@ -109,7 +109,7 @@ class Roles:
             agent.move_to(self._new_member(record, introduction))
 
     def _forget(self, node: SimulatedNode) -> None:
-        """Its log and its vote are gone, and it never speaks again."""
+        """Stop a member for good, as if its log and vote were deleted."""
         if node.core is not None:
             self.power.crash(node, Ruin.KILLED)
         node.retired = True
@@ -126,7 +126,7 @@ class Roles:
     # ---- what must come about ----
 
     def unsettled(self, core: RaftCore, store: Store) -> str:
-        """Whose wanted role, record and membership do not agree yet, on this leader."""
+        """Describe a node whose desired role, recorded role and membership disagree on this leader, or return ""."""
         if not self.rate:
             return ""
         if store.index < core.log.last:
@@ -145,8 +145,11 @@ class Roles:
         return ""
 
     def _corrects(self, nodes: Sequence[Node], memberships: Memberships) -> bool:
-        """What only the operator can do: demote who was put out while it was wanted again, as the manager says itself, and want
-        the last manager to stay one."""
+        """Request a correction that only an operator can make, and return whether one was needed.
+
+        That is demoting a node whose member was removed although it is wanted as a manager again, as the manager
+        advises, or keeping the last manager.
+        """
         for node in nodes:
             if NodeRole.MANAGER is node.spec.role is node.role and node.member_id in memberships.removed:
                 self._correct(node, NodeRole.WORKER)
@@ -157,7 +160,7 @@ class Roles:
         return False
 
     def _correct(self, node: Node, role: NodeRole) -> None:
-        """Once a second: the request may be refused, or lost with its leader."""
+        """Request a role at most once per second. It is repeated because a request can be refused or lost."""
         key = (node.id, int(self.cluster.now))
         if key not in self._corrected:
             self._corrected.add(key)

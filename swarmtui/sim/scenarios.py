@@ -1,9 +1,8 @@
 """Scenarios that bias a run's parameters toward otherwise rare situations.
 
-Seeds below `THEMED_FROM` are drawn as they always were, so that those that failed once tell the same story for ever. From
-there on a second stream of the seed decides what the run is about, turns up what belongs to it, and lays timed_faults
-(`timed_faults`): faults that wait for a moment that is rare by itself. From `ATTESTED_FROM` on clients have some of their reads
-attested, and more runs have clients.
+Seeds below `THEMED_FROM` use unbiased parameters, so that regression seeds keep their runs. For higher seeds a second
+random stream picks a scenario and enables `timed_faults`. From `ATTESTED_FROM` on, more runs have clients, and some of
+their reads are quorum reads.
 """
 
 from __future__ import annotations
@@ -17,13 +16,13 @@ from swarmtui.sim.parameters import Parameters, draw_parameters, scheduled
 
 THEMED_FROM = 10**9
 ATTESTED_FROM = 2 * 10**9
-VARIED_FROM = 25 * 10**8  # three tenths of all fresh seeds
-UPDATES_FROM = 28 * 10**8  # a fifth of them: those with services are update runs
-LOST_MAJORITY_SHARE = 0.1  # of runs without services end in a new epoch
+VARIED_FROM = 25 * 10**8  # 30 % of new seeds give varied runs
+UPDATES_FROM = 28 * 10**8  # 20 % of new seeds give update runs, if they have services
+LOST_MAJORITY_SHARE = 0.1  # chance that a run without services ends with quorum loss
 
 
 def parameters_of(seed: int) -> Parameters:
-    """What this seed is like."""
+    """Return the seed's parameters, with its scenario applied."""
     drawn = draw_parameters(seed)
     if seed < THEMED_FROM:
         return drawn
@@ -43,7 +42,7 @@ def parameters_of(seed: int) -> Parameters:
 
 
 def _attested(themed: Parameters, rng: random.Random) -> Parameters:
-    """A third of those that have no clients get some."""
+    """Enable quorum reads, and add clients to a third of the runs that have none."""
     share = rng.choice([0.2, 0.5, 0.9])
     if not themed.clients and rng.random() < 1 / 3:
         themed = attrs.evolve(themed, clients=rng.choice([2, 4]), with_store=True)
@@ -51,7 +50,7 @@ def _attested(themed: Parameters, rng: random.Random) -> Parameters:
 
 
 def _members(drawn: Parameters, rng: random.Random) -> Parameters:
-    """Members come and go all the time, often several at once, by way of snapshots as often as by the log."""
+    """Change the membership constantly, often several members at once, with catch-up by snapshot or by log."""
     return attrs.evolve(
         drawn,
         nodes=rng.choice([2, 3, 3, 4, 5]),
@@ -63,7 +62,7 @@ def _members(drawn: Parameters, rng: random.Random) -> Parameters:
 
 
 def _joint(drawn: Parameters, rng: random.Random) -> Parameters:
-    """Every change is joint, and stays so for long: disks and links are slow, and leaders come and go."""
+    """Make every change a joint one, and prolong it with slow disks, slow links and frequent crashes."""
     return attrs.evolve(
         _members(drawn, rng),
         changes_together=1.0,
@@ -76,7 +75,7 @@ def _joint(drawn: Parameters, rng: random.Random) -> Parameters:
 
 
 def _snapshots(drawn: Parameters, rng: random.Random) -> Parameters:
-    """Who was away, or not heard, for a moment gets a snapshot, in many pieces, while everybody reads."""
+    """Make even briefly absent followers need a snapshot, sent in many chunks under a heavy read load."""
     options = attrs.evolve(
         drawn.options,
         keep_entries=rng.choice([0, 1]),
@@ -101,7 +100,7 @@ def _snapshots(drawn: Parameters, rng: random.Random) -> Parameters:
 
 
 def _stale_leaders(drawn: Parameters, rng: random.Random) -> Parameters:
-    """Leaders are cut off or stopped with entries, configurations among them, that nobody else has."""
+    """Cut off or pause leaders that hold unreplicated entries, including configurations."""
     return attrs.evolve(
         drawn,
         nodes=rng.choice([3, 4, 5, 5]),
@@ -115,7 +114,7 @@ def _stale_leaders(drawn: Parameters, rng: random.Random) -> Parameters:
 
 
 def _roles(drawn: Parameters, rng: random.Random) -> Parameters:
-    """An operator promotes and demotes nodes, whose seats the manager's own loop gives and takes."""
+    """Promote and demote nodes through the manager's role loop."""
     return attrs.evolve(
         scheduled(drawn, 1),
         nodes=rng.choice([3, 3, 4, 5]),
@@ -125,7 +124,7 @@ def _roles(drawn: Parameters, rng: random.Random) -> Parameters:
 
 
 def _copies(drawn: Parameters, rng: random.Random) -> Parameters:
-    """Directories are copied, and put back to what they were some starts ago."""
+    """Back up node directories and restore them some restarts later."""
     return attrs.evolve(
         drawn,
         nodes=rng.choice([3, 3, 4, 5]),

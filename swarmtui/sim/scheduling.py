@@ -1,10 +1,13 @@
 """Runs the manager on simulated leaders, with simulated agents and an operator.
 
-Each node that leads, and has applied its own first entry, runs the manager (`leading`). Checked at every entry: the
-table of `transitions`, never two tasks that are meant to run in one slot (three with start-first),
-nothing placed on a node that is known to be down, and no update called over while an
-old task is meant to run; when all is healed, and the operator has let paused updates go on, every service runs at its count, as it
-is wanted, on machines that run, each slot once. An update run ends by the rules of `update_verdicts` instead.
+A leader runs the manager (`leading`) once it has applied the first entry of its term. Checked after every entry:
+- Task states change according to the table in `transitions`.
+- A slot has at most one task that is meant to run, or two with start-first updates.
+- No task is placed on a node that is known to be down.
+- No update is reported as completed while an old task is meant to run.
+
+After recovery, every service must run its desired number of current tasks on live nodes, one per slot. An update run is
+checked by `update_verdicts` instead.
 """
 
 from __future__ import annotations
@@ -36,11 +39,11 @@ from swarmtui.sim.transitions import Transitions
 from swarmtui.sim.update_verdicts import UpdateVerdicts
 from swarmtui.store import Store
 
-SETTLED_S = 40.0  # within which every service of a healed cluster runs at its count
+SETTLED_S = 40.0  # time allowed for all services to converge after recovery
 
 
 class Scheduling:
-    """Everything about tasks in one run; without services in its parameters it does nothing."""
+    """The managers, agents, operator and task checks of one run. Does nothing in a run without services."""
 
     def __init__(self, cluster: Testbed, power: PowerTrouble) -> None:
         self.cluster = cluster
@@ -53,7 +56,7 @@ class Scheduling:
         self._completed_at: dict[str, float] = {}
         self.verdicts = UpdateVerdicts(self.state) if cluster.parameters.updates else None
         self.transitions = Transitions()
-        self._placed: set[str] = set()  # tasks that were seen with a node
+        self._placed: set[str] = set()  # tasks whose assignment was already checked
 
     def begin(self) -> None:
         if not self.state.goes_on:
@@ -68,7 +71,7 @@ class Scheduling:
     # ---- leaders ----
 
     def turn(self, node: SimulatedNode) -> None:
-        """Called whenever something happened at this node: open or close its leadership."""
+        """Start or stop the node's manager to match its leadership. Called after every step of the node."""
         leading, core = self.leading.get(node.id), node.core
         if leading is not None and not leading.goes_on:
             leading.manager.close()
@@ -85,7 +88,7 @@ class Scheduling:
                 self.cluster.counts["leaderships"] += 1
 
     def to_leader(self, agent: SimulatedAgent, session: Session, message: DispatchMessage) -> None:
-        """From an agent to the node that its own takes for the leader."""
+        """Send an agent's message to the leader of its session."""
         leader = self.cluster.nodes[session.leader]
         carry(self.cluster, agent.node, leader, session, partial(self._arrive, leader, agent, session, message))
 
@@ -97,7 +100,7 @@ class Scheduling:
     # ---- what must hold ----
 
     def applied(self, store: Store) -> None:
-        """After an entry that nobody had applied before."""
+        """Check the task invariants after an entry is applied for the first time."""
         self.roles.applied(store)
         self.jobs.applied(store)
         self.transitions.applied(store)
@@ -111,7 +114,7 @@ class Scheduling:
             if task.desired_state <= TaskState.RUNNING:
                 slots[slot_key(task)] += 1
                 if task.status.state is not TaskState.ASSIGNED or task.id in self._placed:
-                    continue  # not placed by this entry, whatever else it says of the task
+                    continue  # this entry did not place the task
                 self._placed.add(task.id)
                 node = nodes.get(task.node_id)
                 down = node is not None and node.version < store.index and node.status.state is NodeState.DOWN
@@ -129,16 +132,16 @@ class Scheduling:
             require(count <= most, "one task that is meant to run in a slot", slot=slot, count=count)
 
     def _is_news(self, service_id: str, status: UpdateStatus) -> bool:
-        """True if this is the first look at a completed update. Its status stays through later writes."""
+        """Return True only the first time that a completed update is seen, since its status outlives later writes."""
         before, self._completed_at[service_id] = self._completed_at.get(service_id), status.completed_at
         return bool(status.completed_at) and status.completed_at != before
 
     def heal(self) -> None:
-        """The operator wants nothing more, and programs do not fail any more."""
+        """Stop the operator's random changes and the random task failures."""
         self.state.trouble_goes_on = False
 
     def settle(self) -> None:
-        """Every service comes to run at its count, on machines that run, each slot once."""
+        """Run until all services have converged. Raises InvariantViolation if that takes too long."""
         if not self.state.goes_on:
             return
         cluster = self.cluster
@@ -147,6 +150,7 @@ class Scheduling:
         self.state.goes_on = False
 
     def _missing(self) -> str:
+        """Describe what the services still lack to have converged, or return ""."""
         leader = self.cluster.leader
         if leader is None or leader.core is None or not isinstance(leader.machine, StoreMachine):
             return "a leader"
@@ -169,7 +173,7 @@ class Scheduling:
                 return f"{service.name}: {found} of {wanted}"
             if service.is_job and places and (owed := unfinished(service, len(places))):
                 return owed
-            if places and (old := _outdated(store, service, store.index)):  # without a node, an update has to wait
+            if places and (old := _outdated(store, service, store.index)):  # an update cannot finish without a node
                 return f"{service.name}: {old} replaced"
         if self.operator.is_varied and (left := _unreaped(store)):
             return left
@@ -177,8 +181,11 @@ class Scheduling:
 
 
 def _outdated(store: Store, service: Service, since: int) -> list[str]:
-    """Its tasks that are meant to run and are not as they are wanted now. A global service leaves paused nodes alone, which
-    a node that was changed after index `since` may have been."""
+    """Return the IDs of the service's outdated tasks that are meant to run.
+
+    A global service does not update tasks on paused nodes, so those are skipped. So are nodes changed after index
+    `since`, which may have been paused.
+    """
     paused = {
         node.id for node in store.all(Node) if node.spec.availability is Availability.PAUSE or node.spec_version > since
     }
@@ -191,10 +198,11 @@ def _outdated(store: Store, service: Service, since: int) -> list[str]:
 
 
 def _unreaped(store: Store) -> str:
+    """Describe what the reaper has yet to delete, or return ""."""
     lengths: Counter[SlotKey] = Counter()
     for task in store.all(Task):
         if task.node_id and not task.status.state.is_terminal and is_down(store.get(Node, task.node_id)):
-            continue  # kept for a day, in case its node returns
+            continue  # such a task is kept for a day, in case its node returns
         if store.get(Service, task.service_id) is None or task.desired_state is TaskState.REMOVE:
             return f"{task.id} deleted"
         lengths[slot_key(task)] += 1

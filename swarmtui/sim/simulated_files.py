@@ -1,11 +1,8 @@
-"""A disk in memory that can lose power, tear, flip bits, fill up and fail: what tests and the simulator run storage on.
+"""An in-memory file system that can lose power, tear writes, flip bits, fill up and fail.
 
-It knows two states of everything: what programs see, and what is durable. `sync` makes a file's bytes durable and
-`sync_directory` the names in a directory; `lose_power` goes back to what is durable, plus whatever part of the rest the
-caller's randomness says had reached the disk: any sectors of unsynced writes in any combination, and unsynced changes of
-names up to some point.
-
-Deterministic: nothing here but the caller draws.
+Files and names each have a visible and a durable state. `sync` makes a file's bytes durable, and `sync_directory` the
+names in a directory. `lose_power` reverts to the durable state plus a random part of the rest: any subset of the
+unsynced sectors, and a prefix of the unsynced name changes. All randomness comes from the caller.
 """
 
 from __future__ import annotations
@@ -23,7 +20,7 @@ CAPACITY_BYTES = 1 << 40
 
 @attrs.define(eq=False)
 class Content:
-    """One file's bytes, whatever its name: as seen, as durable, and the writes in between."""
+    """The bytes of one file (an inode): the visible state, the durable state, and the unsynced writes."""
 
     seen: bytearray = attrs.field(factory=bytearray)
     durable: bytearray = attrs.field(factory=bytearray)
@@ -39,7 +36,7 @@ class Content:
         self.unsynced.clear()
 
     def fail_to_sync(self, draw: Callable[[], float]) -> None:
-        """Some of it reached the disk. The rest is seen, and is not tried again."""
+        """Persist a random subset of the unsynced sectors. The rest stays visible, but no later sync retries it."""
         for offset, data in self.unsynced:
             for start, piece in _sectors(offset, data):
                 if draw() < 0.5:
@@ -58,7 +55,7 @@ def _overlay(content: bytearray, offset: int, data: bytes) -> None:
 
 
 def _sectors(offset: int, data: bytes) -> list[tuple[int, bytes]]:
-    """The pieces of a write that each lie in one sector."""
+    """Split a write at sector boundaries."""
     pieces = []
     start = 0
     while start < len(data):
@@ -69,11 +66,11 @@ def _sectors(offset: int, data: bytes) -> list[tuple[int, bytes]]:
 
 
 NameChange = tuple[Path, Content | None]
-"""A name that was given to a content, or taken away (None)."""
+"""A path that was linked to a content, or unlinked (None)."""
 
 
 class SimulatedFile:
-    """An open file. Dead after a loss of power."""
+    """An open file. It becomes unusable when the power fails or the process is killed."""
 
     def __init__(self, disk: SimulatedDisk, path: Path, content: Content) -> None:
         self._disk, self._path, self._content = disk, path, content
@@ -86,7 +83,7 @@ class SimulatedFile:
         self._content.write(offset, bytes(data))
 
     def write_durably_at(self, data: bytes, offset: int) -> None:
-        """In two steps, so that power can fail between them."""
+        """Write and sync as two steps, so that the power can fail between them."""
         self.write_at(data, offset)
         self.sync()
 
@@ -95,7 +92,7 @@ class SimulatedFile:
         return bytes(self._content.seen[offset : offset + length])
 
     def truncate(self, size: int) -> None:
-        """Durable at once: who cuts what a loss of power could still bring back shall lose it here."""
+        """Truncate durably at once. That is the worst case for a caller that expects a power cut to undo it."""
         self._step("truncate", size)
         del self._content.seen[size:]
         del self._content.durable[size:]
@@ -113,7 +110,7 @@ class SimulatedFile:
         self._content.seen = bytearray(self._content.durable)
 
     def close(self) -> None:
-        """Closing changes nothing."""
+        """Do nothing: closing a file does not sync it."""
 
     def _step(self, what: str, length: int) -> None:
         if self._life != self._disk.lives:
@@ -122,16 +119,18 @@ class SimulatedFile:
 
 
 class SimulatedDisk:
-    """`FileOps` in memory. `on_step(what, path, length)` is called before every operation and may raise OSError or what
-    the test makes of a power cut. A sync that raises is over: what it was about is seen as before, and only as much of it as
-    `draw` says is on the disk."""
+    """An in-memory implementation of `FileOps`.
+
+    `on_step(what, path, length)` is called before every operation, and may raise OSError or any exception that stands
+    for a power cut. After a failed sync the data stays visible, but `draw` decides how much of it is durable.
+    """
 
     def __init__(self, capacity_bytes: int = CAPACITY_BYTES) -> None:
         self.capacity_bytes = capacity_bytes
         self.on_step: Callable[[str, Path, int], None] | None = None
         self.draw: Callable[[], float] = lambda: 1.0
         self.steps = 0
-        self.lives = 0  # rises with every loss of power
+        self.lives = 0  # incremented to invalidate all open files
         self._seen: dict[Path, Content] = {}
         self._durable: dict[Path, Content] = {}
         self._unsynced: list[NameChange] = []
@@ -192,7 +191,7 @@ class SimulatedDisk:
     # ---- what happens to it
 
     def lose_power(self, draw: Callable[[], float]) -> None:
-        """Everything unsynced happened or not, as `draw` (in [0, 1)) says; open files are dead."""
+        """Keep a random part of the unsynced changes, and invalidate open files. `draw` returns values in [0, 1)."""
         self.lives += 1
         for path, content in self._unsynced[: int(draw() * (len(self._unsynced) + 1))]:
             _rename(self._durable, path, content)
@@ -202,14 +201,14 @@ class SimulatedDisk:
         self._seen = dict(self._durable)
 
     def lose_process(self) -> None:
-        """The process was killed: what it wrote is seen by the next one, durable or not."""
+        """Simulate a killed process: invalidate open files, but keep all writes visible."""
         self.lives += 1
 
     def flip(self, path: Path, offset: int, bit: int) -> None:
         self.damage(path, offset, bytes([self._find(path).seen[offset] ^ (1 << bit)]))
 
     def damage(self, path: Path, offset: int, data: bytes) -> None:
-        """These bytes are on the disk now, and nobody wrote them."""
+        """Overwrite bytes in both the visible and the durable state, as disk corruption does."""
         content = self._find(path)
         _overlay(content.seen, offset, data)
         _overlay(content.durable, offset, data)
@@ -218,7 +217,7 @@ class SimulatedDisk:
         return bytes(self._find(path).seen)
 
     def copy(self) -> SimulatedDisk:
-        """Another disk with the same durable and unsynced content."""
+        """Return an independent disk with the same visible, durable and unsynced content."""
         other = SimulatedDisk(self.capacity_bytes)
         known = {*self._seen.values(), *self._durable.values(), *(c for _, c in self._unsynced if c is not None)}
         twins = {
@@ -232,7 +231,7 @@ class SimulatedDisk:
         return other
 
     def put_back(self, copy: SimulatedDisk, directory: Path) -> None:
-        """Everything below this directory is, durably, as that copy saw it; the rest stays. Open files are dead."""
+        """Durably replace everything below `directory` with the copy's visible state, and invalidate open files."""
         self.lives += 1
         for names in (self._seen, self._durable):
             for path in [path for path in names if path.is_relative_to(directory)]:

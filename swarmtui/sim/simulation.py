@@ -16,12 +16,12 @@ from swarmtui.sim.invariants import ObservedNode, Observer
 from swarmtui.sim.network import SimulatedNetwork
 from swarmtui.sim.parameters import DiskParameters, Parameters
 
-RECENT_LINES = 60  # of the trace, shown when something is violated
-EVENTS_MAX = 250_000  # more than ten times what the busiest parameters need: beyond that messages beget messages
+RECENT_LINES = 60  # trace lines shown on a failure
+EVENTS_MAX = 250_000  # over ten times what the busiest run needs; more indicates a message storm
 
 
 class Simulation:
-    """`now` is the simulated time in seconds; `say`, if given, gets every line of the trace."""
+    """The state of a run. `now` is the simulated time in seconds; `say`, if given, receives every trace line."""
 
     def __init__(
         self, seed: int, parameters: Parameters, say: Callable[[str], None] | None, nodes: Mapping[str, ObservedNode]
@@ -50,7 +50,7 @@ class Simulation:
         self.at(self.now + delay, action, *arguments)
 
     def run_until(self, end: float, done: Callable[[], bool] | None = None) -> bool:
-        """Let time pass; True if `done` came true (it is asked after every event)."""
+        """Run events until time `end`. Return True early as soon as `done`, checked after every event, is true."""
         queue = self._queue
         while queue and queue[0][0] <= end:
             time, _, action, arguments = heapq.heappop(queue)
@@ -74,7 +74,7 @@ class Simulation:
     # ---- the trace ----
 
     def note(self, id: str, mark: str, what: Input | Effect | None) -> None:
-        """`id` is the node where it happened, "" for none."""
+        """Add a line to the trace. `id` is the node concerned, or ""."""
         self._recent.append((self.now, id, mark, what))
         if self.say is not None:
             self.say(_line(self.now, id, mark, what))

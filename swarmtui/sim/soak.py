@@ -18,15 +18,15 @@ from swarmtui.sim.scenarios import ATTESTED_FROM
 
 REPORT_EVERY_S = 10.0
 LOOK_S = 0.5
-FRESH_SEEDS = 10**9  # from `ATTESTED_FROM` on
-GARBAGE_OBJECTS = 50_000  # until the collector looks: a run makes much garbage, and hardly any of it in circles
+FRESH_SEEDS = 10**9  # size of the range of new seeds, which starts at `ATTESTED_FROM`
+GARBAGE_OBJECTS = 50_000  # allocations between collections; a run creates few reference cycles
 
 Say = Callable[[str], None]
 
 
 @attrs.frozen
 class Ran:
-    """One seed; `failure` is "" if it went well."""
+    """The result of one seed. `failure` is "" if it passed."""
 
     seed: int
     simulated_s: float
@@ -35,7 +35,7 @@ class Ran:
 
 @attrs.define
 class Report:
-    """`simulated_s` are cluster-seconds of all runs, `real_s` what they took on all cores together."""
+    """The totals of a soak. `simulated_s` is summed over all runs, and `real_s` is the elapsed wall time."""
 
     first: int
     ran: int = 0
@@ -58,8 +58,10 @@ def fresh_seed() -> int:
 def soak(
     first: int, seconds: float, say: Say, jobs: int | None = None, failures_max: int = 5, runs: int | None = None
 ) -> Report:
-    """Run seeds from `first` on until the time is up, so many have failed, or all of so many `runs` have ended. Every failure
-    is said at once, with the command that replays it."""
+    """Run seeds from `first` on, until `seconds` have passed, `failures_max` have failed or `runs` have finished.
+
+    Each failure is passed to `say` at once, with the command that replays it.
+    """
     jobs = jobs or os.cpu_count() or 1
     began = time.monotonic()
     report = Report(first)

@@ -1,4 +1,4 @@
-"""The nodes of a run and the messages between them: what faults, clients and the scheduler act on."""
+"""The nodes of a run and the messages between them, on which the faults, clients and scheduler act."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ class Testbed(Simulation):
         self.nodes: dict[str, SimulatedNode] = {}
         super().__init__(seed, parameters, say, self.nodes)
         self.hooks = Hooks(self.transmit)
-        self.messages = 0  # of the consensus, sent, but for what those who are out say to one another
-        self.echoes_until = 0.0  # when the last old message comes once more
+        self.messages = 0  # Raft messages sent, except between removed nodes
+        self.echoes_until = 0.0  # when the last replayed message arrives
         members = Configuration(
             tuple(Member(f"n{i}", f"n{i}", f"sim:{i}") for i in range(1, self.parameters.nodes + 1))
         )
@@ -31,12 +31,12 @@ class Testbed(Simulation):
 
     @property
     def leader(self) -> SimulatedNode | None:
-        """Who leads in the highest term."""
+        """The leader with the highest term, if any."""
         leading = [node for node in self.nodes.values() if node.core and node.core.role.kind is Role.LEADER]
         return max(leading, key=lambda node: node.core.term if node.core else 0, default=None)
 
     def add_node(self, introduction: Configuration) -> SimulatedNode:
-        """A machine that is no member yet, not started, with an empty log."""
+        """Create a stopped node with an empty log that is not yet a member."""
         id = f"n{len(self.nodes) + 1}"
         node = self.nodes[id] = SimulatedNode(self, self.hooks, id, introduction, None)
         self.counts["nodes added"] += 1
@@ -50,7 +50,7 @@ class Testbed(Simulation):
         self.observer.sends(node, message)
         network, target = self.network, self.nodes.get(message.target)
         if target is None:
-            return  # its seat was taken before its host has made it
+            return  # the member was added before the host created its node
         parcel = network.pack(message)
         for at in network.arrivals(node.id, message.target, self.now):
             self.at(at, self._deliver, target, parcel)
@@ -60,14 +60,13 @@ class Testbed(Simulation):
             self.at(again_at, self._deliver_again, target, message)
 
     def carry(self, source: SimulatedNode, target: SimulatedNode, arrive: Callable[[], None]) -> None:
-        """Something that is no message of the consensus, over the same network: once at most, as over one connection, and
-        never to a later life."""
+        """Deliver a non-Raft message over the network, at most once and never after the target has restarted."""
         for at in self.network.arrivals(source.id, target.id, self.now)[:1]:
             self.at(at, self.hand_over, target, target.life, arrive)
 
     @staticmethod
     def hand_over(target: SimulatedNode, life: int, arrive: Callable[[], None]) -> None:
-        """Unless the target has died since."""
+        """Call `arrive` once the target is not paused, unless it has crashed since `life`."""
         if target.core is not None and target.life == life:
             target.when_awake(arrive)
 
@@ -80,7 +79,7 @@ class Testbed(Simulation):
             parcel.tear(self.rng)
 
     def _deliver_again(self, target: SimulatedNode, message: AnyMessage) -> None:
-        """What is answered to it at once is not counted: nobody meant to send it."""
+        """Deliver a replayed message, without counting its immediate replies in `messages`."""
         if target.core is not None:
             sent = self.messages
             target.feed(Received(message))

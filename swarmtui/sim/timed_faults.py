@@ -1,8 +1,8 @@
 """Injects faults at the moment a node enters a rare state.
 
-A moment is where the core is in the middle of something: a configuration that is joint or not yet committed, a learner on its
-way to a vote, a snapshot that arrives or is installed, a transfer, a leader that has committed nothing. Each is met once; a
-share of them is struck, at once or a few messages later, by one of what goes wrong elsewhere at random.
+Rare states are a joint or uncommitted configuration, a pending promotion, a snapshot being received or installed, a
+leadership transfer, an election, and a leader that has not committed its first entry. Each occurrence has one chance to
+trigger random faults, which happen at once or a few messages later.
 """
 
 from __future__ import annotations
@@ -18,17 +18,17 @@ from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 from swarmtui.sim.trouble import Trouble
 
-STEPS_UNTIL_STRIKE = (0.0, 0.5, 1.0, 3.0)  # mean of one of these, in times that a message and a sync take
-STRIKES_MAX = 2  # at one moment
+STEPS_UNTIL_STRIKE = (0.0, 0.5, 1.0, 3.0)  # mean delays, in units of one message plus one sync
+STRIKES_MAX = 2  # faults per trigger
 READS_AT_ONCE = 3
 STRIKES_PER_RUN_MAX = 200
 
 Moment = tuple[str, int]
-"""What is under way, and the index, term or size that tells it from the last one of its kind."""
+"""The name of a rare state, and the index or term that identifies this occurrence of it."""
 
 
 class TimedFaults:
-    """`met` are the moments of each node that were looked at."""
+    """Triggers faults on rare states. `met` holds the occurrences already seen on each node."""
 
     def __init__(self, cluster: Testbed, trouble: Trouble) -> None:
         self.cluster = cluster
@@ -56,7 +56,7 @@ class TimedFaults:
         )
 
     def look(self, node: SimulatedNode) -> None:
-        """Called whenever something happened at this node."""
+        """Possibly schedule faults for each rare state that the node has just entered. Called after every step."""
         for moment in moments(node):
             if (node.id, moment) in self.met:
                 continue
@@ -93,14 +93,14 @@ class TimedFaults:
         self.trouble.make_leader_stale()
 
     def _transfer(self, node: SimulatedNode) -> None:
-        """Mostly to the node in the middle of something, else to the best one."""
+        """Transfer leadership, usually to this node and otherwise to the best candidate."""
         leader = self.cluster.leader
         if leader is not None:
             target = node.id if node is not leader and self.rng.random() < 0.6 else ""
             leader.requests.transfer(target)
 
     def _snapshot(self, node: SimulatedNode) -> None:
-        """Some take a snapshot of this very state."""
+        """Make some nodes take a snapshot at their next step."""
         for other in self.cluster.nodes.values():
             if self.rng.random() < 0.6:
                 other.snapshot_due_after = 0
@@ -110,7 +110,7 @@ class TimedFaults:
             node.requests.read(lambda why: None)
 
     def _hint(self, node: SimulatedNode) -> None:
-        """This one and some others believe that the leader is gone."""
+        """Falsely tell this node and some others that the leader is down."""
         for other in self.cluster.nodes.values():
             if other.core is not None and (other is node or self.rng.random() < 0.3):
                 other.feed(LeaderLost(other.core.role.leader, other.core.term))
@@ -124,7 +124,7 @@ class TimedFaults:
 
 
 def moments(node: SimulatedNode) -> Iterator[Moment]:
-    """What this node is in the middle of."""
+    """Yield the rare states that the node is in."""
     core = node.core
     if core is None:
         return

@@ -1,7 +1,7 @@
 """Checks every task state transition in a simulated log against a table of permitted ones.
 
-The table is swarmkit's, with two shortcuts: orchestrators create tasks PENDING (`manager.allocator`), and an agent reports only the
-newest state of a task, so the store may miss steps of its chain.
+The table is swarmkit's, with two shortcuts. Orchestrators may create tasks as PENDING (`manager.allocator`), and an
+agent reports only a task's latest state, so the store may skip states.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.raft.errors import require
 from swarmtui.store import Store
 
-State = TaskState | None  # None: there is no such task
+State = TaskState | None  # None: the task does not exist
 
 
 def _span(first: TaskState, last: TaskState) -> set[State]:
@@ -27,7 +27,7 @@ ENDED = _span(TaskState.COMPLETE, TaskState.ORPHANED)
 DESIRED = {TaskState.READY, TaskState.RUNNING, TaskState.COMPLETE, TaskState.SHUTDOWN, TaskState.REMOVE}
 
 TRANSITIONS: tuple[tuple[set[str], set[State], set[State]], ...] = (
-    # loops, from, to; "reports" writes what agents say
+    # Each row is (loops, from states, to states). The "reports" loop writes the states that agents report.
     ({"replicated", "global", "jobs"}, {None}, UNPLACED),
     ({"allocator"}, {TaskState.NEW}, {TaskState.PENDING}),
     ({"scheduler"}, {TaskState.PENDING}, {TaskState.ASSIGNED}),
@@ -40,7 +40,7 @@ TRANSITIONS: tuple[tuple[set[str], set[State], set[State]], ...] = (
 
 
 class Transitions:
-    """Told what each loop proposes, and shown the store after each entry. `seen` counts (loop, new state)."""
+    """Attributes each task transition to the loop that proposed it. `seen` counts (loop, new state) pairs."""
 
     def __init__(self) -> None:
         self.seen: Counter[tuple[str, State]] = Counter()

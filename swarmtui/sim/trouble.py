@@ -13,11 +13,11 @@ from swarmtui.sim.testbed import Testbed
 
 
 def _ignore(why: str) -> None:
-    """The observer has looked at it; nobody else asked."""
+    """Discard a read's result, which the observer has already checked."""
 
 
 class Trouble:
-    """Each kind strikes at random moments, at its rate, until `end`; each fault is healed after a while."""
+    """Triggers each kind of load and fault at random times until `end` is called. Most faults heal after a while."""
 
     def __init__(self, cluster: Testbed) -> None:
         self.cluster = cluster
@@ -53,7 +53,7 @@ class Trouble:
                 self._again(rate, trouble)
 
     def end(self) -> None:
-        """Nothing new happens from now on."""
+        """Stop generating load and faults."""
         self.goes_on = False
 
     def _again(self, rate: float, trouble: Callable[[], None]) -> None:
@@ -70,7 +70,7 @@ class Trouble:
         return self.cluster.rng.choice(list(self.cluster.nodes.values()))
 
     def _propose(self) -> None:
-        """Mostly to the leader, sometimes to one that believes to lead, sometimes to any."""
+        """Propose random entries, usually to the leader and otherwise to a random node."""
         leader = self.cluster.leader
         node = leader if leader is not None and self.cluster.rng.random() < 0.8 else self._any_node()
         count = self.cluster.rng.choice([1, 1, 1, 3, 10])
@@ -78,7 +78,7 @@ class Trouble:
         node.requests.propose(tuple(node.machine.payload(self.cluster.rng, size) for _ in range(count)))
 
     def _propose_still(self) -> None:
-        """Unless everything is healed by now: then nothing new is asked."""
+        """Propose random entries, unless the fault phase has ended."""
         if self.goes_on:
             self._propose()
 
@@ -86,7 +86,7 @@ class Trouble:
         self._any_node().requests.read(_ignore)
 
     def _read_still(self, node: SimulatedNode) -> None:
-        """Unless everything is healed by now: each read costs a round of messages where silence is expected."""
+        """Start a read, unless the fault phase has ended: its messages would fail the check for a quiet cluster."""
         if self.goes_on:
             node.requests.read(_ignore)
 
@@ -99,14 +99,13 @@ class Trouble:
     # ---- leadership ----
 
     def _false_hint(self) -> None:
-        """Somebody believes, wrongly, that its leader is gone."""
+        """Falsely tell a random node that its leader is down."""
         node = self._any_node()
         if node.runs and node.core is not None:
             node.feed(LeaderLost(node.core.role.leader, node.core.term))
 
     def make_leader_stale(self) -> None:
-        """The worst case for stale leaders: cut off or stopped, and everybody else is told at once that it is gone, while
-        it is still asked to read and write."""
+        """Create a stale leader: cut it off or pause it, make the others replace it, and keep sending it requests."""
         leader = self.cluster.leader
         if leader is None or leader.core is None:
             return
@@ -121,7 +120,7 @@ class Trouble:
                 self.cluster.rng.expovariate(200.0), self.cluster.nodes[other].feed, LeaderLost(leader.id, term)
             )
         if self.cluster.parameters.timed_faults and self.cluster.parameters.changes_rate:
-            self.members.change()  # which only the one that is replaced will know of
+            self.members.change()  # only the stale leader will know of this change
         for _ in range(10):
             self.cluster.after(self.cluster.rng.expovariate(5.0), self._read_still, leader)
             self.cluster.after(self.cluster.rng.expovariate(5.0), self._propose_still)

@@ -1,5 +1,7 @@
-"""The operator of an update run: deploys good and bad versions under every restart policy, and interrupts the updates
-with every other order."""
+"""The operator of an update run.
+
+It deploys good and bad versions under every restart policy, and interrupts the updates with other commands.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +44,7 @@ from swarmtui.store import Store
 MONITOR_S = 1.5
 REPLICAS_MAX = 3
 DOWN_TAKES_S = 0.2
-FORCED_LABEL = "forced"  # the count of the last forced update, by which the checks tell it from a restart
+FORCED_LABEL = "forced"  # holds the last forced update's counter, so that the checks can tell it from a restart
 MODES: tuple[ServiceMode, ...] = (GlobalMode(), ReplicatedMode(1), ReplicatedMode(REPLICAS_MAX))
 POLICIES = (
     RestartPolicy(RestartCondition.ANY),
@@ -56,7 +58,7 @@ class UpdateOrders:
     def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: PowerTrouble) -> None:
         self.scheduling, self.agents, self.power = scheduling, agents, power
         self.cluster, self.rng = scheduling.cluster, scheduling.rng
-        self._downs: set[int] = set()  # versions of the cluster record that ordered one
+        self._downs: set[int] = set()  # versions of the cluster record whose shutdown was carried out
 
     def services(self) -> list[Create]:
         specs = [
@@ -89,7 +91,7 @@ class UpdateOrders:
         return (Update(order(service), version=service.version),)
 
     def mending(self, store: Store) -> tuple[Update, ...]:
-        """A verdict takes tasks, so the healed cluster runs every service."""
+        """Return the operations that start every idle service, because an update needs tasks to reach a verdict."""
         return tuple(Update(self._running(one), version=one.version) for one in store.all(Service) if one.wants_none)
 
     def _running(self, service: Service) -> Service:

@@ -1,10 +1,10 @@
-"""The invariants of an update run. A verdict is compared with what the programs really did (`programs.Execution`), never with
-what agents reported or the updater noted.
+"""The invariants of an update run.
 
+Each verdict is compared with what the programs actually did (`programs.Execution`), not with what agents reported.
 - Completed: every slot has run the new version healthily for the monitor period.
-- Paused or rolled back: the version is bad, or its restart policy replaces no lost task.
-- A restart or a start opens no update, and no version that has completed is rolled back by itself.
-- In the healed cluster every update has a verdict, and a service that still asks for a bad version is paused.
+- Paused or rolled back: the version is bad, or its restart policy does not replace lost tasks.
+- A restart or a start begins no update, and a completed version is never rolled back automatically.
+- After recovery every update has a verdict, and a service whose spec is still a bad version is paused.
 """
 
 from __future__ import annotations
@@ -25,8 +25,11 @@ from swarmtui.store import Store
 
 @attrs.frozen
 class Deployment:
-    """A version that was ordered at `index`. The slots in `untouched` still had it then, as before a rollback.
-    `has_completed` stays true when the version is restarted."""
+    """A version that was deployed at log `index`.
+
+    The slots in `untouched` already had that version, as happens in a rollback. `has_completed` stays true when the
+    version is restarted.
+    """
 
     spec: TaskSpec
     index: int
@@ -58,7 +61,7 @@ class UpdateVerdicts:
             self._deployments[service.id] = deployment
 
     def _check(self, store: Store, service: Service, status: UpdateStatus, deployment: Deployment) -> Deployment:
-        """Checks a new state of the update."""
+        """Check an update's new state, and return the deployment as it now stands."""
         if status.completed_at:
             self._check_completed(store, service, deployment)
             return attrs.evolve(deployment, has_completed=True)
@@ -92,7 +95,7 @@ class UpdateVerdicts:
         )
 
     def missing(self, store: Store) -> str:
-        """What the healed cluster still owes; "" if nothing."""
+        """Describe what the services still lack after recovery, or return ""."""
         for service in store.all(Service):
             status = service.update_status
             if service.wants_none:
@@ -124,7 +127,7 @@ def _slots_with_a_node(store: Store, service: Service, since: int) -> set[SlotKe
     newest = {slot_key(task): task for task in tasks if task.desired_state is not TaskState.REMOVE}
     if not isinstance(service.mode, GlobalMode):
         return {slot for slot, task in newest.items() if task.node_id}
-    # A node that has just returned may have done so after the leader decided; it has no task yet.
+    # A node without a task is skipped if it changed recently: it may have returned after the leader decided.
     return {
         slot
         for node in store.all(Node)
