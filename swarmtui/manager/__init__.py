@@ -1,22 +1,24 @@
 """The control loops that run on the leader: orchestrators, scheduler, dispatcher and role manager.
 
-Every task passes through these stages:
+The life of a task, in which each step is a change to the store that triggers the next:
 
-    service spec -> orchestrator creates the task: PENDING (allocator) -> scheduler: ASSIGNED to a node
-    -> dispatcher sends it to the node's agent: ACCEPTED .. RUNNING -> dispatcher stores the report -> orchestrator
+    orchestrator/   creates the task from its service's spec, in state PENDING
+    scheduler       chooses a node: ASSIGNED
+    dispatcher/     sends the task to that node's agent, and stores the agent's reports: ACCEPTED .. RUNNING
+    orchestrator/   replaces the task when it exits, loses its node or is outdated
 
-Each stage except the dispatcher is a `Reconciler`: a plain class with no clock, randomness, await or thread. It receives store
-changes and returns `Decision`s (atomic groups of operations) and its next deadline. `driver` steps one reconciler and `manager`
-steps them all. Only `loop` uses trio; the simulator drives the same `Manager` in virtual time.
+Each step is a control loop (`reconciler`): a plain class with no clock, randomness, await or thread. It receives store
+changes and returns `Decision`s (atomic groups of operations) and its next deadline. `driver` turns one loop's decisions
+into transactions, and `manager` combines all loops. `loop` runs that `Manager` in trio; the simulator runs it in
+virtual time.
 
-- A reconciler can rebuild all its state from the store, so nothing is lost when the leader changes.
-- At most one transaction is pending per service, slot, node or task. After an unknown outcome, the reconciler reads the store
-  again instead of retrying.
+- A loop can rebuild all its state from the store, so nothing is lost when the leader changes.
+- At most one transaction is pending per service, slot, node or task. An unknown outcome is not retried: the loop
+  reads the store again.
 - If nothing has changed, a second step proposes nothing.
-- Reconcilers communicate only through the store.
+- Loops communicate only through the store.
 
-Modules name the github.com/moby/swarmkit package whose rules they follow, and note deliberate differences.
-
-This package does not access sockets, disks or Raft directly. A node's health depends only on its session and on whether its
-address accepts connections.
+`roles` promotes and demotes nodes, `leases` expires locks, and `genesis` creates a new cluster's records. `leadership`
+and `membership` are the interfaces to the node: this package does not access sockets, disks or Raft directly. Modules
+name the github.com/moby/swarmkit package whose rules they follow, and note deliberate differences.
 """

@@ -1,8 +1,7 @@
-"""NEW -> PENDING: gives a task what it needs from the cluster as a whole before a node is chosen (swarmkit manager/allocator).
+"""NEW -> PENDING: allocates cluster-wide resources for a task before it is scheduled (swarmkit manager/allocator).
 
-A task of processes needs nothing: its port is chosen by its node, near the hint that it inherited from its slot's last
-task (`tasks.new_task`). So the orchestrators create tasks `allocated` already, which saves a round of consensus for every
-task that starts; the reconciler is for tasks that somebody else made, and the place for what is to be allocated some day.
+Tasks currently need none, because each node chooses its own ports. The orchestrators therefore create tasks as PENDING,
+which saves one consensus round per task. This loop only handles tasks that other writers create as NEW.
 """
 
 from __future__ import annotations
@@ -17,12 +16,12 @@ from swarmtui.store import Change
 
 
 def allocated(wall: float) -> TaskStatus:
-    """The status of a task that has everything but a node."""
+    """Return the status of a task that is ready to be scheduled."""
     return TaskStatus(TaskState.PENDING, timestamp=wall, message="pending task scheduling")
 
 
 class Allocator(Reconciler):
-    """One key a new task."""
+    """Advances NEW tasks to PENDING. Keys are task IDs."""
 
     name: ClassVar[str] = "allocator"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE})

@@ -1,8 +1,8 @@
-"""Steps one reconciler: merges its decisions into transactions and reports their outcomes back to it.
+"""Steps one control loop: merges its decisions into transactions and reports their outcomes back to it.
 
-Decisions are independent of each other, so they may share a transaction for speed: one round for the fifty services that
-a dead node held. If a shared transaction is not done, one of them was out of date; each of them is then looked at again
-and travels alone, so that one stubborn decision never holds up the others.
+Decisions are independent, so they can share a transaction: the fifty services of a dead node take one consensus round.
+If a shared transaction fails, each of its keys is reconciled again in a transaction of its own, so that one failing
+decision cannot block the others.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ from swarmtui.manager.sizes import TRANSACTION_WEIGHT_MAX, weight
 from swarmtui.objects.operations import OPERATIONS_MAX, Operation, Require, Transaction, Verdict
 
 IN_FLIGHT_MAX = 16
-"""Transactions of one reconciler without a result; natural batching does the rest."""
+"""Pending transactions per loop. Beyond this, work accumulates into larger batches."""
 
 
 @attrs.frozen(eq=False)
 class Batch:
-    """One transaction on its way and the decisions in it."""
+    """A proposed transaction and the decisions that it contains."""
 
     driver: Driver
     decisions: tuple[Decision, ...]
@@ -40,9 +40,9 @@ class Driver:
         return self.reconciler.deadline if self._in_flight < IN_FLIGHT_MAX else None
 
     def step(self, moment: Moment) -> Iterator[Batch | None]:
-        """What to propose now, and pauses (see `reconciler`)."""
+        """Yield the batches to propose now, and None wherever the caller may pause."""
         if self._in_flight >= IN_FLIGHT_MAX:
-            return  # what is dirty stays dirty; a result will bring us back
+            return  # dirty keys stay dirty until an outcome triggers the next step
         decisions: list[Decision] = []
         for decision in self.reconciler.step(moment):
             if decision is None:
@@ -54,7 +54,7 @@ class Driver:
             yield Batch(self, tuple(group), Transaction(operations=_operations(group)))
 
     def settled(self, batch: Batch, verdict: Verdict | None, moment: Moment) -> list[Narration]:
-        """`verdict` None: refused, or unknown and since decided. Returns what is to be told."""
+        """Pass a batch's outcome to the loop (see `Loop.settled`), and return the narrations to log."""
         self._in_flight -= 1
         done = verdict is Verdict.DONE
         says: list[Narration] = []
@@ -89,7 +89,7 @@ class Driver:
 
 
 def _operations(decisions: list[Decision]) -> tuple[Operation, ...]:
-    """All operations in order, every guard only once."""
+    """Concatenate the decisions' operations, without duplicate guards."""
     guards: set[Require] = set()
     operations: list[Operation] = []
     for decision in decisions:

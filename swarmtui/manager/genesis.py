@@ -1,6 +1,6 @@
 """Creates the Cluster record and the initial Node records when the first leader is elected.
 
-Once the Cluster record exists the manifest has had its say: a node removed later stays removed.
+Once the Cluster record exists the manifest is ignored, so a node that is removed later stays removed.
 """
 
 from __future__ import annotations
@@ -12,8 +12,10 @@ from swarmtui.store import Store
 
 
 def genesis(store: Store, manifest: Manifest) -> list[Transaction]:
-    """What is still to be created, as one transaction unless there are more nodes than one can hold (then the Cluster
-    record comes last, so that a leader that dies in between is continued)."""
+    """Return the transactions that create the missing records.
+
+    The Cluster record comes last, so that the next leader finishes the work if this one dies between transactions.
+    """
     if store.get(Cluster, manifest.id) is not None:
         return []
     operations: list[Operation] = [
@@ -27,7 +29,7 @@ def genesis(store: Store, manifest: Manifest) -> list[Transaction]:
 
 
 def cluster_record(manifest: Manifest) -> Cluster:
-    """The settings of the cluster file as the one record that all managers obey."""
+    """Return the Cluster record with the manifest's settings."""
     return Cluster(
         id=manifest.id,
         name=manifest.name,

@@ -1,7 +1,4 @@
-"""The manager's interface to its node: the store, proposals and agent sessions.
-
-Protocols only; `node` and `sim` implement them. Errors are sorted by what is known of the proposal.
-"""
+"""The manager's interface to its node: the store, proposals and agent sessions. `node` and `sim` implement it."""
 
 from __future__ import annotations
 
@@ -17,11 +14,11 @@ from swarmtui.store import Store
 
 
 class ProposalRefused(Exception):
-    """Certainly not appended: no contact with a quorum, a full disk. Worth trying later, if this is still the leader."""
+    """The proposal was not appended, for example for lack of a quorum or of disk space. It may be retried."""
 
 
 class LeadershipLost(ProposalRefused):
-    """Certainly not appended: this leadership has ended, or is about to; the node will cancel it."""
+    """The proposal was not appended because this leadership is ending. The node is about to cancel the manager."""
 
 
 class OutcomeUnknown(Exception):
@@ -29,18 +26,18 @@ class OutcomeUnknown(Exception):
 
 
 class Leadership(Protocol):
-    """One term in which this node leads. Everything proposed is proposed in exactly this term, or refused."""
+    """One term in which this node leads. Every proposal is appended in exactly this term, or refused."""
 
     @property
     def term(self) -> int: ...
     @property
     def store(self) -> Store: ...
     async def propose(self, transaction: Transaction) -> Result:
-        """Returns when the result is applied here. Raises ProposalRefused (LeadershipLost) or OutcomeUnknown."""
+        """Propose a transaction and wait until it is applied locally. Raises ProposalRefused or OutcomeUnknown."""
         ...
 
     async def confirmed(self) -> None:
-        """Returns once a quorum has confirmed this leadership in a round that began after the call."""
+        """Wait until a quorum has confirmed this leadership in a round that began after the call."""
         ...
 
     @property
@@ -52,8 +49,9 @@ class Leadership(Protocol):
 
 @attrs.frozen
 class SessionKey:
-    """One session of one node's agent: `node_id` as certified, `session` the agent's own random text, `via` the manager
-    that relays it."""
+    """Identifies an agent's session. `node_id` comes from the node's certificate, `session` is a random ID chosen by
+    the agent, and `via` is the manager that relays the session.
+    """
 
     node_id: str
     session: str
@@ -62,20 +60,20 @@ class SessionKey:
 
 @attrs.frozen
 class SessionBroken:
-    """The connection that carried the session has ended. `reason` is for people."""
+    """The session's connection has closed. `reason` is human-readable."""
 
     reason: str = ""
 
 
 class SessionPort(Protocol):
-    """Where agents' sessions come in, whichever manager they connected to."""
+    """The transport for all agent sessions, including those that other managers relay."""
 
     @property
     def incoming(self) -> trio.MemoryReceiveChannel[tuple[SessionKey, DispatchMessage | SessionBroken]]: ...
     def send(self, key: SessionKey, message: DispatchMessage) -> None:
-        """Never blocks; a message to a session that is gone is dropped."""
+        """Send a message without blocking. It is dropped if the session has ended."""
         ...
 
     async def probe(self, node_id: str, address: str) -> bool:
-        """Dials. True: the dial was *refused*, which is evidence of death; a dial that succeeds or hangs is none."""
+        """Connect to a node and return whether the connection was refused. Only a refusal is evidence of death."""
         ...

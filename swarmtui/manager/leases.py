@@ -1,10 +1,9 @@
-"""Expires leases that were not renewed, which deletes their keys and releases their locks.
+"""Expires leases that were not renewed within their `ttl_s`, which deletes their keys and releases their locks.
 
-A lease that was not renewed for its `ttl_s` is removed, by the version that was seen: a renewal that came first wins. The
-entry decides, alike on every replica. When to propose it the leader measures on its own monotonic clock, from when it saw
-the last renewal; a new leader, one that slept, and one that is shutting the cluster down give each lease its whole time
-again. So a lease ends late at worst, never early, and its holder, who counts from when it *asked* for the renewal, knows
-of the end before anybody else can.
+The removal is conditional on the lease's version, so a renewal that commits first wins. The leader measures the TTL on
+its monotonic clock, from when it saw the last renewal. It restarts every TTL after an election or a suspension, and
+during a cluster shutdown. A lease can therefore expire late but never early. Its holder counts from when it requested
+the renewal, so the holder is always the first to consider the lease expired.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from swarmtui.store import Change, Store
 
 
 class LeaseKeeper(Reconciler):
-    """Keys are ids of leases."""
+    """Removes expired leases. Keys are lease IDs."""
 
     name: ClassVar[str] = "leases"
     tables: ClassVar[frozenset[str]] = frozenset({Lease.TABLE})
@@ -29,7 +28,7 @@ class LeaseKeeper(Reconciler):
     def __init__(self, store: Store, new_id: Callable[[], str]) -> None:
         super().__init__(store, new_id)
         self._silence = SilenceClock()
-        self._silent: dict[str, float] = {}  # whose time is over, and since when nothing was heard, in seconds
+        self._silent: dict[str, float] = {}  # expired leases, with the seconds since their last renewal
 
     def notice(self, change: Change, moment: Moment) -> None:
         if isinstance(change.after, Lease):
@@ -47,7 +46,7 @@ class LeaseKeeper(Reconciler):
         self._silence.listen(lease.id, moment.now, lease.ttl_s)
 
     def gap(self, now: float) -> None:
-        """This node slept: every lease has its whole time again."""
+        """Restart every TTL, because this process was suspended."""
         self._silence.gap(now)
 
     def step(self, moment: Moment) -> Iterator[Decision | None]:

@@ -1,7 +1,7 @@
 """Runs the manager in trio, in one nursery per leadership.
 
-One task looks and proposes; every proposal, dial and confirmation is a short task of its own beside it. Nothing polls: the
-looking task sleeps until the store, an agent, a result or a deadline wakes it.
+One task runs the control loops, and sleeps until a store change, an agent's message, an outcome or a deadline wakes it.
+Every proposal, probe and leadership confirmation runs in a short task of its own.
 """
 
 from __future__ import annotations
@@ -23,15 +23,15 @@ from swarmtui.objects.records import Task
 from swarmtui.stretched_clock import NODE_CLOCK
 
 RETRY_S = 0.1
-"""After a refusal or an unknown outcome, before asking the same again."""
+"""The delay before retrying after a refusal or an unknown outcome."""
 
 TURN_S = 0.005
-"""At most, where there is much to look at."""
+"""The longest time that the control loops run before other tasks get a turn."""
 
 MESSAGES_A_TURN_MAX = 500
 
 PROBE_TIMEOUT_S = 1.0
-"""A dial that hangs says nothing; it is given up and made again later."""
+"""A probe that times out is not evidence of death. It is repeated later."""
 
 
 async def run_manager(
@@ -43,16 +43,18 @@ async def run_manager(
     trust_refusals_from: float = 0.0,
     members: MembershipPort | None = None,
 ) -> None:
-    """Runs everything that only the leader runs, until cancelled. `gaps` brings the monotonic time after each gap of this
-    node. `manifest`: what the cluster was born with, for its first leader. `trust_refusals_from`,
-    `members`: see `Manager`."""
+    """Run the leader's control loops until cancelled.
+
+    `gaps` delivers the monotonic time after each suspension of this process. `manifest` provides the initial records of
+    a new cluster. See `Manager` for the other arguments.
+    """
     if manifest is not None:
         await _be_born(leadership, manifest)
     await _Running(leadership, sessions, gaps, trust_refusals_from, members).run()
 
 
 async def _be_born(leadership: Leadership, manifest: Manifest) -> None:
-    """Genesis, once. Whatever becomes of a proposal, the store is read again before the next."""
+    """Create the cluster's initial records, unless they exist. The store is read again after every attempt."""
     while transactions := genesis(leadership.store, manifest):
         try:
             result = await leadership.propose(transactions[0])
@@ -66,8 +68,10 @@ async def _be_born(leadership: Leadership, manifest: Manifest) -> None:
 
 
 async def _decide_everything_before(leadership: Leadership) -> None:
-    """Returns when everything proposed by this leadership so far is decided: a log is a sequence, so a proposal with a
-    result (this one writes nothing) has no undecided one before it."""
+    """Wait until the outcome of every earlier proposal is known.
+
+    The log is applied in order, so it is enough to wait for the result of one more transaction that writes nothing.
+    """
     nothing = Transaction((Require(Task.TABLE, leadership.new_id()),))
     while True:
         try:
@@ -78,7 +82,7 @@ async def _decide_everything_before(leadership: Leadership) -> None:
 
 
 class _Running:
-    """The tasks of one leadership and the event that wakes the reconciling one."""
+    """Performs the I/O for one `Manager`."""
 
     def __init__(
         self,
@@ -139,7 +143,10 @@ class _Running:
                 await self._bell.wait()
 
     async def _look(self, nursery: trio.Nursery) -> None:
-        """Of ten thousand tasks it takes a second: others have their turn meanwhile, heartbeats before all."""
+        """Step the control loops and propose their batches.
+
+        With 10,000 tasks this takes a second, so it yields regularly to let heartbeats through.
+        """
         began = self._leadership.now()
         for batch in self._manager.look_in_portions(self._moment()):
             if batch is not None:
@@ -149,7 +156,7 @@ class _Running:
                 began = self._leadership.now()
 
     def _carry_out(self, nursery: trio.Nursery) -> None:
-        """What the dispatcher wants done, and what there is to tell."""
+        """Perform the dispatcher's effects and the membership requests, and log the narrations."""
         for effect in self._manager.effects(self._moment()):
             self._do(effect, nursery)
         for request in self._manager.requests():
@@ -197,7 +204,7 @@ class _Running:
         self._ring()
 
     async def _listen(self, nursery: trio.Nursery) -> None:
-        """All that wait, in one turn: a busy leader has few turns, and beats must not queue up behind reports."""
+        """Feed the agents' messages to the manager, in batches so that heartbeats do not queue up behind reports."""
         incoming = self._sessions.incoming
         async for first in incoming:
             waiting = min(incoming.statistics().current_buffer_used, MESSAGES_A_TURN_MAX)

@@ -1,10 +1,9 @@
-"""Combines a leader's reconcilers. It does no I/O: `loop` drives it in trio, and the simulator in virtual time.
+"""Combines a leader's control loops. It does no I/O: `loop` drives it in trio, and the simulator in virtual time.
 
-look(moment)                 takes what changed in the store, tells everybody, steps them: the transactions to propose
-settled(batch, verdict, ...) what became of one of them
-feed, effects                messages of agents in; messages, dials and confirmations out
-requests, answered             changes of the consensus' members out; what became of each
-deadline                     when to look again though nothing happens
+- `look` returns the transactions to propose, and `settled` receives the outcome of each.
+- `feed` receives the agents' messages, and `effects` returns the messages, probes and confirmations to perform.
+- `requests` returns changes to the Raft membership, and `answered` receives the result of each.
+- `deadline` is when to call `look` again even if nothing else happens.
 """
 
 from __future__ import annotations
@@ -36,11 +35,11 @@ from swarmtui.store import Resync, Store
 
 
 class Manager:
-    """`wake` is called when the store has something new; the owner then calls `look`, in its own time.
+    """All control loops of one leadership.
 
-    `trust_refusals_from` (monotonic): until then a refused dial to a node that this leadership never heard of is no evidence
-    of death, as when a whole cluster has just been started and some nodes do not listen yet. `members`: the consensus; without
-    it roles are not managed.
+    `wake` is called when the store changes; the caller should then call `look` soon. Before the monotonic time
+    `trust_refusals_from`, a node that has not yet registered is not marked Down for refusing connections: after a
+    cluster start, it may not be listening yet. Without `members`, roles are not managed.
     """
 
     def __init__(
@@ -84,16 +83,15 @@ class Manager:
         self._look_at_everything()
 
     def close(self) -> None:
-        """The leadership has ended: nothing more is watched."""
+        """Stop watching the store."""
         self._watch.close()
 
     def look(self, moment: Moment) -> list[Batch]:
-        """Takes in what changed and returns what is to be proposed. Asked again without a change: nothing."""
+        """Process the store's changes and return the batches to propose."""
         return [batch for batch in self.look_in_portions(moment) if batch is not None]
 
     def look_in_portions(self, moment: Moment) -> Iterator[Batch | None]:
-        """The same, with pauses (None) for a caller that has something else to do as well. It is taken to its end
-        before the next."""
+        """Like `look`, but also yield None wherever the caller may pause. Exhaust the iterator before calling again."""
         self.take_in(moment)
         while self._unread:
             self._unread.pop(0).look_at_everything(moment)
@@ -103,7 +101,7 @@ class Manager:
             yield None
 
     def take_in(self, moment: Moment) -> None:
-        """Tells every reconciler what changed in the store."""
+        """Pass the store's new changes to the loops that watch their tables."""
         changes = self._watch.take()
         if isinstance(changes, Resync):
             self._look_at_everything()
@@ -117,21 +115,20 @@ class Manager:
                 self.dispatcher.notice(change)
 
     def settled(self, batch: Batch, verdict: Verdict | None, moment: Moment) -> None:
-        """A transaction's result is applied to the store here. None: it was refused, or its outcome was unknown for a while
-        and everything proposed before now is decided."""
+        """Handle the outcome of a batch (see `Loop.settled`)."""
         self.take_in(moment)
         self._says += batch.driver.settled(batch, verdict, moment)
 
     def feed(self, key: SessionKey, message: DispatchMessage | SessionBroken, moment: Moment) -> bool:
-        """A message of an agent's session. Returns whether to `look`; `effects` is to be called anyway."""
+        """Handle a session's message and return whether `look` must be called. Call `effects` in either case."""
         return self.dispatcher.feed(key, message, moment)
 
     def effects(self, moment: Moment) -> list[Effect]:
-        """What is to be sent, dialled and confirmed now."""
+        """Return the messages, probes and leadership confirmations that are due."""
         return self.dispatcher.drain(moment)
 
     def says(self) -> list[Narration]:
-        """Events to tell, each once."""
+        """Return and clear the narrations to log."""
         says = self._says + self.dispatcher.says
         self._says = []
         self.dispatcher.says.clear()
@@ -141,31 +138,31 @@ class Manager:
         return says
 
     def requests(self) -> list[MembershipRequest]:
-        """What is to be asked of the consensus now; each is answered by `answered`."""
+        """Return and clear the membership changes to request from Raft. Pass each result to `answered`."""
         return self.roles.requests() if self.roles is not None else []
 
     def answered(self, refusal: Refusal | None, moment: Moment) -> None:
-        """The last request was begun, or refused."""
+        """Handle the result of the last membership request; `refusal` is None if Raft accepted it."""
         if self.roles is not None:
             self.roles.answered(refusal, moment)
 
     def members_changed(self, moment: Moment) -> None:
-        """The members, or who is ready to become one, may be different."""
+        """Reconcile all roles, because the Raft membership or a node's readiness to join may have changed."""
         if self.roles is not None:
             self.roles.look_at_everything(moment)
 
     def gap(self, now: float) -> None:
-        """This node slept: nodes that were silent meanwhile get a full new period."""
+        """Restart all heartbeat and lease timeouts, because this process was suspended."""
         self.health.gap(now)
         self._leases.gap(now)
 
     @property
     def deadline(self) -> float | None:
-        """Monotonic seconds."""
+        """The monotonic time at which the manager next has work to do."""
         deadlines = (self.dispatcher.deadline, *(driver.deadline for driver in self._drivers))
         return min((when for when in deadlines if when is not None), default=None)
 
     def _look_at_everything(self) -> None:
-        """One after the other, at the next look: until then they need not hear of changes."""
+        """Make every loop rescan the store at the next `look`. Until then the loops receive no changes."""
         self._unread = list(self.reconcilers)
         self.dispatcher.look_at_everything()

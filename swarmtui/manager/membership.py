@@ -1,7 +1,6 @@
-"""The role manager's interface to Raft: the current members and membership change requests.
+"""The role manager's interface to Raft: the current members and membership change requests. `node` implements it.
 
-Protocols and plain data only; `node` implements them on raft, tests on a table. A node has a membership while it is a
-manager, under an id of its own (`objects.membership`).
+A node is a Raft member while it is a manager. Its member ID is derived from its node ID (`objects.membership`).
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from swarmtui.objects.membership import node_of
 
 @attrs.frozen
 class Membership:
-    """One member. `votes`: its vote counts; else it is a learner that is being caught up, or waits to be."""
+    """One Raft member: a voter if `votes`, or else a learner."""
 
     id: str
     name: str
@@ -30,8 +29,9 @@ class Membership:
 
 @attrs.frozen
 class Memberships:
-    """Who is a member. `settled`: that is committed, and no step of a larger change is under way. `removed` were members
-    once and can never be again."""
+    """The Raft configuration. `settled` means that it is committed and no multi-step change is under way. The IDs in
+    `removed` can never rejoin.
+    """
 
     current: tuple[Membership, ...]
     removed: frozenset[str] = frozenset()
@@ -43,7 +43,7 @@ class Memberships:
 
 @attrs.frozen
 class AddMember:
-    """Let this member in: it receives the log first, and votes when it has caught up."""
+    """Adds a learner, which becomes a voter once it has caught up."""
 
     membership: Membership
 
@@ -53,7 +53,7 @@ class AddMember:
 
 @attrs.frozen
 class RemoveMember:
-    """Put this member out, for ever."""
+    """Removes a member permanently."""
 
     membership: Membership
 
@@ -67,7 +67,7 @@ class RemoveMember:
 
 @attrs.frozen
 class MoveMember:
-    """Another name or address for this member."""
+    """Changes a member's name or address."""
 
     membership: Membership
 
@@ -80,31 +80,33 @@ MembershipRequest = AddMember | RemoveMember | MoveMember
 
 @attrs.frozen
 class Refusal:
-    """Nothing was changed. `rule` is a short fixed name (quorum, leader-leaves, in-flight …), `reason` has the operands."""
+    """Why Raft refused a request. `rule` is a fixed name such as "quorum" or "in-flight"; `reason` gives the
+    details.
+    """
 
     rule: str
     reason: str
 
 
 class MembersView(Protocol):
-    """What is decided from."""
+    """Read access to the Raft membership."""
 
     def memberships(self) -> Memberships:
-        """As the leader's own log has them, committed or not."""
+        """Return the latest configuration in the leader's log, committed or not."""
         ...
 
     def is_ready(self, node_id: str) -> bool:
-        """The node speaks to this one with a manager's certificate: its manager's side is open."""
+        """Whether the node has connected with a manager's certificate, and so can join Raft."""
         ...
 
 
 class MembershipPort(MembersView, Protocol):
-    """And how the decisions are carried out."""
+    """Read and write access to the Raft membership."""
 
     def watch(self, ring: Callable[[], None] | None) -> None:
-        """Call `ring` whenever memberships or readiness may be different; None: no longer."""
+        """Set the callback for possible changes of membership or readiness. None removes it."""
         ...
 
     async def change(self, request: MembershipRequest) -> Refusal | None:
-        """None once the change is begun: it is in force here, and what becomes of it shows in the memberships."""
+        """Request a change. Return None once it has begun; its progress then shows in `memberships`."""
         ...

@@ -1,8 +1,8 @@
 """Node predicates for orchestrators, and the orphaning of tasks whose node stays down.
 
-An *invalid* node is gone, Down or drained: runnable tasks on it are restarted elsewhere by the orchestrators; when it
-returns, its dispatcher session brings the desired state Shutdown of those old tasks and its agent stops them. A node that
-is paused, unknown or disconnected is not invalid: its tasks stay.
+An *invalid* node is removed, Down or drained, and the orchestrators restart its tasks elsewhere. If the node returns,
+its agent learns that the old tasks should be shut down and stops them. A paused, unknown or disconnected node keeps its
+tasks.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.store import Change, Store
 
 ORPHANED_AFTER_S = 24 * 3600.0
-ENDS_MAX = (OPERATIONS_MAX - 1) // 2  # of `end_task` in one transaction, beside one more guard
+ENDS_MAX = (OPERATIONS_MAX - 1) // 2  # `end_task` pairs per transaction, leaving room for one more guard
 
 
 def is_down(node: Node | None) -> bool:
-    """Its processes are believed dead, or nobody can tell any more."""
+    """Whether the node is Down or removed, so that its processes are presumed dead."""
     return node is None or node.status.state is NodeState.DOWN
 
 
@@ -30,7 +30,7 @@ def is_drained(node: Node | None) -> bool:
 
 
 def is_invalid(node: Node | None) -> bool:
-    """Missing, Down or drained: nothing may go on running there."""
+    """Whether the node is removed, Down or drained, so that its tasks must move."""
     return is_down(node) or is_drained(node)
 
 
@@ -39,12 +39,14 @@ def is_paused(node: Node) -> bool:
 
 
 def end_task(task: Task, status: TaskStatus) -> tuple[Require, Advance]:
-    """In its agent's stead. Guarded, for a report of how it really ended may be on its way into the log."""
+    """Return the operations that end a task on its agent's behalf. The guard lets a report from the agent win the
+    race.
+    """
     return Require(Task.TABLE, task.id, version=task.version), Advance(task.id, status=status)
 
 
 class Orphaner(Reconciler):
-    """Gives up tasks nobody can report on any more: their node was removed, or has been Down for a day."""
+    """Marks tasks as ORPHANED when their node is removed or has been Down for a day. Keys are node IDs."""
 
     name: ClassVar[str] = "orphaner"
     tables: ClassVar[frozenset[str]] = frozenset({Node.TABLE})

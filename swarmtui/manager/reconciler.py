@@ -1,11 +1,11 @@
-"""The interface of the manager's control loops: receive changes, return decisions, receive their outcomes.
+"""The base of the manager's control loops, which receive store changes, return decisions and receive their outcomes.
 
-A reconciler sorts its work by keys (a service's id, a slot, a node's id). A key is *dirty* when something about it
-changed, *due* when a deadline has come, and *undecided* while a transaction about it has no result yet; an undecided key
-is left alone, and looked at again afterwards if it became dirty meanwhile.
+A loop organises its work by *key*, such as a service ID or a node ID. A key is *dirty* when something about it has
+changed, *due* when its deadline has passed, and *pending* while a transaction about it has no outcome. A pending key is
+skipped, and reconciled afterwards if it became dirty meanwhile.
 
-Thousands of keys, or of tasks of one service, are looked at in portions: between two of them a loop pauses, by yielding None,
-and the node hears its peers and beats. What changes in a pause makes dirty, as what changes while a decision is on its way.
+Long computations are generators that yield None every `PORTION` items, so that the caller can pause and let heartbeats
+through. A change that arrives during a pause makes its key dirty again.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from swarmtui.objects.records import Cluster
 from swarmtui.store import Change, Store
 
 PORTION = 200  # keys, or slots of one service, between two pauses
-OPERATIONS_UNDECIDED_MAX = 300  # of one loop; more, applied in one go, would keep the managers from their heartbeats
+OPERATIONS_UNDECIDED_MAX = 300  # per loop; applying more at once would delay the managers' heartbeats
 RETRY_FIRST_S = 0.02
 RETRY_MAX_S = 1.0
 
 
 @attrs.frozen
 class Moment:
-    """Now, twice: `now` is monotonic and measures; `wall` is the time of day and only labels, but for schedules."""
+    """The current time on two clocks: monotonic `now` for durations, and `wall` for timestamps and job schedules."""
 
     now: float
     wall: float
@@ -36,10 +36,10 @@ class Moment:
 
 @attrs.frozen
 class Narration:
-    """One event to tell: kind, whole line, the id of the object it is about, and data.
+    """An event to log about the object with ID `object`.
 
-    Only what the store's changes do not say by themselves: causes. That a node is Down or a task failed is told by
-    the node's `store_events`.
+    Narrations explain the causes of decisions. Changes themselves, such as a node going Down, are logged by the node's
+    `store_events`.
     """
 
     kind: str
@@ -50,10 +50,10 @@ class Narration:
 
 @attrs.frozen
 class Decision:
-    """Operations that happen together or not at all, about `keys`; `says` is told once they have happened.
+    """Operations on `keys` that are applied atomically. `says` is logged once they have been applied.
 
-    `more`: the decision was cut at the limits of a transaction, so its keys are looked at again once it is applied.
-    `alone`: never merged with others into one transaction.
+    `more` means that not all the work fitted into one transaction, so the keys are reconciled again afterwards. `alone`
+    means that the decision must not share a transaction with others.
     """
 
     keys: tuple[str, ...]
@@ -64,7 +64,7 @@ class Decision:
 
 
 def cluster_of(store: Store) -> Cluster:
-    """The settings that all managers obey. Genesis writes them before anything here runs."""
+    """Return the Cluster record, which holds the cluster's settings. `genesis` creates it before any loop runs."""
     clusters = store.all(Cluster)
     return clusters[0] if clusters else _DEFAULT_CLUSTER
 
@@ -73,7 +73,7 @@ _DEFAULT_CLUSTER = Cluster(id="", name="")
 
 
 class Loop(abc.ABC):
-    """What is dirty, due and undecided; `step` says what is to be done about it."""
+    """A control loop. It tracks which keys are dirty, due and pending; subclasses decide what to do about them."""
 
     name: ClassVar[str]
     tables: ClassVar[frozenset[str]]
@@ -89,32 +89,34 @@ class Loop(abc.ABC):
 
     @abc.abstractmethod
     def notice(self, change: Change, moment: Moment) -> None:
-        """Something of `tables` changed, and the store is already past it: mark what it makes dirty."""
+        """Mark the keys that a change in one of `tables` affects. The store already includes the change."""
 
     @abc.abstractmethod
     def look_at_everything(self, moment: Moment) -> None:
-        """At the start, and whenever changes were lost."""
+        """Find all work by reading the store. Called at the start, and whenever changes were missed."""
 
     def mark(self, keys: Iterable[str]) -> None:
-        """In an order that is the same in every process: what is decided follows it, and a seed is to be repeated."""
+        """Mark keys as dirty. Their order must be deterministic, so that a simulation can be replayed from its seed."""
         for key in keys:
             self._dirty[key] = None
 
     def look_again_at(self, key: str, when: float) -> None:
-        """Ask about `key` at `when` (monotonic seconds) at the latest; the earliest of several wins."""
+        """Reconcile `key` again no later than the monotonic time `when`."""
         self._deadlines[key] = min(when, self._deadlines.get(key, when))
 
     @property
     def deadline(self) -> float | None:
-        """When `step` has something to do even if nothing changes."""
+        """When `step` must run even if nothing changes."""
         return min((when for key, when in self._deadlines.items() if key not in self._undecided), default=None)
 
     @abc.abstractmethod
     def step(self, moment: Moment) -> Iterable[Decision | None]:
-        """What is to be proposed now, and pauses. Every key in it is undecided until `settled`."""
+        """Yield the decisions to propose, and None wherever the caller may pause. Their keys are pending until
+        `settled`.
+        """
 
     def take_dirty(self, moment: Moment) -> list[str]:
-        """The keys to look at now: those that are dirty or due, and decided."""
+        """Remove and return the keys that are dirty or due, except the pending ones."""
         if self._deadlines:
             self.mark([key for key, when in self._deadlines.items() if when <= moment.now])
         keys = [key for key in self._dirty if key not in self._undecided]
@@ -124,20 +126,23 @@ class Loop(abc.ABC):
         return keys
 
     def proposing(self, decision: Decision) -> Decision:
-        """Notes it as undecided."""
+        """Mark the decision's keys as pending, and return it."""
         self._undecided.update(decision.keys)
         self._operations_undecided += len(decision.operations)
         return decision
 
     @property
     def is_full(self) -> bool:
-        """Other keys are to stay dirty until a result comes."""
+        """Whether so many operations are pending that further keys must wait for an outcome."""
         return self._operations_undecided >= OPERATIONS_UNDECIDED_MAX
 
     def settled(self, decision: Decision, verdict: Verdict | None, moment: Moment) -> None:
-        """The result of the transaction is applied here; None: it was refused, or what became of it was unknown for a
-        while and is decided by now. Unless done, look again: at once the first time, then later and later (what is never
-        accepted must not become a busy loop)."""
+        """Handle a decision's outcome, which the store already reflects.
+
+        `verdict` is None if the proposal was refused, or if its result was lost but it can no longer be applied later.
+        After a failure the keys are reconciled again: at once after a first rejection by the store, and otherwise with
+        backoff.
+        """
         done = verdict is Verdict.DONE
         self._undecided.difference_update(decision.keys)
         self._operations_undecided -= len(decision.operations)
@@ -156,18 +161,20 @@ class Loop(abc.ABC):
 
 
 Deciding = Generator[None, None, Decision | None]
-"""A decision that is made with pauses."""
+"""A generator that yields wherever the caller may pause, and returns a decision."""
 
 
 class Reconciler(Loop):
-    """`decide` is its heart: one key, looked at afresh, and what is to be done about it or None."""
+    """A control loop that reconciles one key at a time. Subclasses override `decide`, or `deciding` if it can take
+    long.
+    """
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
-        """For subclasses to define."""
+        """Read the key's current state from the store, and return what to do about it, if anything."""
         raise NotImplementedError
 
     def deciding(self, key: str, moment: Moment) -> Deciding:
-        """As `decide`, with pauses."""
+        """Like `decide`, but yield wherever the caller may pause."""
         yield from ()
         return self.decide(key, moment)
 

@@ -1,19 +1,17 @@
 """The role manager: reconciles each node's desired role with its observed role and its Raft membership.
 
-    promote   spec manager  ->  record manager, as a new member (the node gets a manager's certificate by that)
-              ->  it speaks as a manager  ->  it joins as a learner  ->  raft gives it a vote when it has caught up
-    demote    spec worker   ->  its member is removed (the leader hands over first; raft refuses what would cost the quorum)
-              ->  that is committed  ->  record worker (and by that the node forgets its log)
-    removed   no record     ->  its member is removed
-    moved     another address or name in the record  ->  of its member
+    promote   record the role with a new member ID -> the node gets a manager's certificate and connects with it
+              -> add it as a learner -> Raft makes it a voter once it has caught up
+    demote    remove its member (a leader hands over first; Raft refuses if the quorum would be lost)
+              -> wait until that is committed -> record the role -> the node deletes its log
+    remove    remove the member of a node that has no record
+    move      copy a changed name or address to the member
 
-The order is what makes it safe, and it is swarmkit's (role_manager.go): a vote is taken away before a node is told that it
-is a worker, so no log is forgotten that still counts; and a certificate is given before that, so no member counts that cannot
-speak. A member that left never comes back under its id: a node that is promoted again is a new member.
+This order is swarmkit's (role_manager.go), and safety depends on it: no voter deletes its log, and no member is added
+before it can communicate. A node that is promoted again joins under a new member ID.
 
-What raft refuses is told once, with its reason, and tried again later and later. So is a leader's own leaving, where nobody
-takes over from it: writes wait while leadership is being handed over. One request is under way at a time: raft changes one thing
-at a time as well.
+Like Raft, this loop makes one change at a time. A refusal is logged once and retried with backoff. So is a failed
+leadership handover, with longer delays, because each attempt blocks writes.
 """
 
 from __future__ import annotations
@@ -39,25 +37,25 @@ from swarmtui.objects.states import NodeRole
 from swarmtui.store import Change, Store
 
 RETRY_FIRST_S = 0.1
-RETRY_MAX_S = 5.0  # as swarmkit's role manager
-HANDOVER_PAUSE_FIRST_S = 5.0  # once two targets, or one twice, did not take over; doubles up to
+RETRY_MAX_S = 5.0  # the same as in swarmkit's role manager
+HANDOVER_PAUSE_FIRST_S = 5.0  # after the second failed handover; doubles with each further one
 HANDOVER_PAUSE_MAX_S = 30.0
-LOOK_S = 1.0  # a change that was begun, or a node that is not ready, is looked at again at the latest then
+LOOK_S = 1.0  # how often to recheck a change in progress or a node that is not ready
 SOON = frozenset({"own-term", "in-flight", "transfer", "leader-leaves", "wrong-term", "not-leader"})
-"""Refusals that pass by themselves; the others stand until somebody changes something."""
+"""Refusals that resolve by themselves. All others last until the cluster changes."""
 
 
 @attrs.define
 class _Refused:
-    """What was refused last about a node."""
+    """The recent refusals of requests about one node."""
 
     reason: str
     times: int = 0
-    handovers: int = 0  # of this leader, who was to leave; it leads still
+    handovers: int = 0  # attempts by this leader to hand over and leave
 
 
 class RoleManager(Reconciler):
-    """One key a node."""
+    """Promotes and demotes nodes. Keys are node IDs."""
 
     name: ClassVar[str] = "roles"
     tables: ClassVar[frozenset[str]] = frozenset({Node.TABLE, Cluster.TABLE})
@@ -69,10 +67,10 @@ class RoleManager(Reconciler):
         self._unsent: list[MembershipRequest] = []
         self._refused: dict[str, _Refused] = {}
         self._not_before: dict[str, float] = {}
-        self._waiting_for: dict[str, str] = {}  # told once: what a node is waited for
+        self._waiting_for: dict[str, str] = {}  # the last wait logged for each node, to avoid repeating it
         self.says: list[Narration] = []
 
-    # ---- what is heard
+    # ---- inputs
 
     def notice(self, change: Change, moment: Moment) -> None:
         match change.after or change.before:
@@ -86,12 +84,12 @@ class RoleManager(Reconciler):
         self.mark(one.node_id for one in self._members.memberships().current)
 
     def requests(self) -> list[MembershipRequest]:
-        """What is to be asked of the consensus now. Each is answered by `answered`."""
+        """Return and clear the membership changes to request from Raft. Pass each result to `answered`."""
         unsent, self._unsent = self._unsent, []
         return unsent
 
     def answered(self, refusal: Refusal | None, moment: Moment) -> None:
-        """The last request was begun, or refused."""
+        """Handle the result of the last request; `refusal` is None if Raft accepted it."""
         if self._asked is None:
             return
         (key, request), self._asked = self._asked, None
@@ -102,7 +100,7 @@ class RoleManager(Reconciler):
             self._say(str(request), membership, address=membership.address, member=membership.id)
         else:
             self._note_refusal(key, request, refusal, moment)
-        self.look_at_everything(moment)  # others may have waited for their turn
+        self.look_at_everything(moment)  # other nodes may be waiting for their turn
         self.look_again_at(key, moment.now + LOOK_S)
 
     def _note_refusal(self, key: str, request: MembershipRequest, refusal: Refusal, moment: Moment) -> None:
@@ -136,7 +134,7 @@ class RoleManager(Reconciler):
         self._not_before[key] = moment.now + wait_s
         self.look_again_at(key, moment.now + wait_s)
 
-    # ---- what is to be done
+    # ---- decisions
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         if cluster_of(self.store).shutting_down:
@@ -175,12 +173,12 @@ class RoleManager(Reconciler):
         return None
 
     def _keep_place(self, node: Node, membership: Membership, moment: Moment) -> None:
-        """It is a member, under this address and name."""
+        """Request a change if the member's name or address differs from the node's."""
         wanted = attrs.evolve(membership, name=node.name, address=node.status.address or membership.address)
         if wanted != membership:
             self._request(node.id, MoveMember(wanted), moment)
         else:
-            self._refused.pop(node.id, None)  # a request that was taken back
+            self._refused.pop(node.id, None)  # any refused request is obsolete now
             self._not_before.pop(node.id, None)
 
     def _demote(self, node: Node, moment: Moment) -> Decision | None:
@@ -213,7 +211,7 @@ class RoleManager(Reconciler):
         elif self._asked is None:
             self._asked = key, request
             self._unsent.append(request)
-        # else: looked at again when the answer to the other one is there
+        # Otherwise another request is in flight, and `answered` marks this key dirty again.
 
     def _wait(self, node: Node, text: str, moment: Moment) -> None:
         if self._waiting_for.get(node.id) != text:

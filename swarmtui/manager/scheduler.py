@@ -1,9 +1,9 @@
 """PENDING -> ASSIGNED: chooses a node for each unassigned task, and validates preassigned nodes.
 
-Tasks of the same service and spec are placed as one group (swarmkit manager/scheduler). Each assignment is guarded by the versions of
-the nodes it uses: a drain that is committed meanwhile makes it conflict, and the group is looked at again. Placements
-whose result is not known yet are in the books already. What fits nowhere stays PENDING with the reason in its status and
-is tried again when a node changes or something frees room, and only then.
+Tasks with the same service and spec are placed as a group (swarmkit manager/scheduler); `placement` chooses the nodes.
+Each assignment is guarded by its node's version, so a concurrent drain makes it fail and the tasks are scheduled again.
+A task counts towards its node's usage as soon as its assignment is proposed. A task that fits no node stays PENDING
+with the reason in its status, and is retried only when a node or the cluster changes, or a task frees room.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ from swarmtui.placement.node_usage import Ledger, NodeUsage, Version, has_failed
 from swarmtui.store import Change, Store
 
 TASKS_PER_DECISION = OPERATIONS_MAX // 2
-"""At most one guard beside each assignment."""
+"""Each assignment may need one guard."""
 
 Had = Mapping[str, tuple[int, int]]
-"""By task: how many tasks of its service, and how many in all, its node had when it was chosen."""
+"""For each task ID, how many tasks its node had when it was chosen: (of the same service, in total)."""
 
 
 class Scheduler(Loop):
-    """One key a task. Unlike its siblings it decides about many keys at once."""
+    """Assigns pending tasks to nodes. Keys are task IDs, and one decision may cover many."""
 
     name: ClassVar[str] = "scheduler"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE, Node.TABLE, Cluster.TABLE})
@@ -40,7 +40,7 @@ class Scheduler(Loop):
     def __init__(self, store: Store, new_id: Callable[[], str]) -> None:
         super().__init__(store, new_id)
         self._ledger = Ledger()
-        self._unplaced: set[str] = set()  # tasks that fitted nowhere when last tried
+        self._unplaced: set[str] = set()  # IDs of the tasks that fitted no node at the last attempt
 
     def notice(self, change: Change, moment: Moment) -> None:
         match change.after or change.before:
@@ -66,7 +66,7 @@ class Scheduler(Loop):
             self._try_unplaced()
             return
         if task.id in self._undecided and not task.node_id:
-            return  # placed in the books; the change is of something else
+            return  # keep counting the task on the node that its pending assignment chose
         self._ledger.put(task)
         if isinstance(before, Task):
             if (
@@ -98,7 +98,7 @@ class Scheduler(Loop):
                 self.mark([task.id])
 
     def step(self, moment: Moment) -> Iterator[Decision | None]:
-        """In portions, or ten thousand that wait for a node would hold up everybody."""
+        """Schedule in batches, so that thousands of pending tasks do not block the other loops."""
         keys = self.take_dirty(moment)
         for first in range(0, len(keys), PORTION):
             if self.is_full:
@@ -129,6 +129,7 @@ class Scheduler(Loop):
         return decisions
 
     def settled(self, decision: Decision, verdict: Verdict | None, moment: Moment) -> None:
+        """Handle a decision's outcome. If the assignment failed, stop counting its tasks on the chosen nodes."""
         super().settled(decision, verdict, moment)
         if verdict is Verdict.DONE:
             return
@@ -139,7 +140,7 @@ class Scheduler(Loop):
                 self._ledger.put(task)
 
     def _confirm(self, task: Task, moment: Moment) -> list[Decision]:
-        """A task of a global service was made for its node; it waits there until it fits."""
+        """Assign a global service's task to the node it was created for, or record why it does not fit there yet."""
         page = self._ledger.pages.get(task.node_id)
         if page is None:
             return self._explain([task], [], moment)
@@ -151,6 +152,7 @@ class Scheduler(Loop):
         return [self._assign([(task, page)], moment)]
 
     def _place(self, group: list[Task], moment: Moment) -> list[Decision]:
+        """Choose nodes for a group of identical tasks, and record why any of them do not fit."""
         sample = group[0]
         pages = list(self._ledger.pages.values())
         placed: list[tuple[Task, NodeUsage]] = []
@@ -185,7 +187,7 @@ class Scheduler(Loop):
         return Decision(keys, tuple(operations), _say_assigned(placed, had) if had else ())
 
     def _explain(self, tasks: list[Task], reasons: Iterable[Filter], moment: Moment) -> list[Decision]:
-        """Writes why nothing fits into the tasks that do not say so yet."""
+        """Mark tasks as unplaced, and write the reason into each status that does not have it yet."""
         error = explain(reasons)
         self._unplaced.update(task.id for task in tasks)
         unsaid = [task for task in tasks if task.status.error != error]
@@ -202,7 +204,7 @@ def _is_pending(task: Task) -> bool:
 
 
 def _still_pending(task: Task, error: str, moment: Moment) -> TaskStatus:
-    """The same state with another reason: it replaces the stored one only with a later time."""
+    """Return a PENDING status with a new error. Its timestamp must increase, or the store would ignore it."""
     later = max(moment.wall, task.status.timestamp + 1e-6)
     return TaskStatus(TaskState.PENDING, timestamp=later, message="pending task scheduling", error=error)
 
@@ -212,7 +214,7 @@ def _as_assigned(task: Task, node_id: str) -> Task:
 
 
 def _say_assigned(placed: Sequence[tuple[Task, NodeUsage]], had: Had) -> tuple[Narration, ...]:
-    """One line for a whole group, with the numbers that decided: the records will soon have others."""
+    """Describe a group's assignment in one event, including the task counts on which the choice was based."""
     task, page = placed[0]
     ids = [task.id for task, _ in placed]
     data = {"name": task.service_name, "tasks": ids, "had": [count for id in ids for count in had[id]]}

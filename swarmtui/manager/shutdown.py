@@ -1,7 +1,7 @@
-"""Tracks a cluster shutdown, during which task exits are not failures and no node is marked down.
+"""Tracks a cluster shutdown, during which task exits are not failures and no node is marked Down.
 
-The flag lives in the Cluster record, so it survives changes of leader and a power cut; `up` clears it, whereupon every
-orchestrator looks at everything again.
+The flag is in the Cluster record, so it survives leader changes and power loss. `up` clears it, and every orchestrator
+then reconciles all services.
 """
 
 from __future__ import annotations
@@ -19,8 +19,9 @@ def is_shutting_down(store: Store) -> bool:
 
 
 def as_ordered(status: TaskStatus) -> TaskStatus:
-    """An end reported while shutting down is an ordered one, whatever the process made of its signal: it comes back with
-    `up` without a delay, and it counts as no attempt."""
+    """Turn any exit during a cluster shutdown into SHUTDOWN, so that `up` restarts the task without a delay or an
+    attempt.
+    """
     if status.state in (TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED):
         return attrs.evolve(status, state=TaskState.SHUTDOWN)
     return status

@@ -9,14 +9,14 @@ from swarmtui.objects.records import Node, Task
 from swarmtui.objects.specs import TaskSpec
 
 OPERATION_BYTES = 400
-"""What an operation costs beside the texts that grow without bound."""
+"""An operation's size without its variable-length strings."""
 
 TRANSACTION_WEIGHT_MAX = TRANSACTION_BYTES_MAX // 2
-"""The estimate may be wrong by half."""
+"""Half the real limit, because the estimate may be too low by a factor of two."""
 
 
 def weight(operation: Operation) -> int:
-    """Bytes, roughly, from above for plain texts."""
+    """Estimate the operation's encoded size in bytes. The estimate is an upper bound for ASCII text."""
     match operation:
         case Create(Task() as task):
             return OPERATION_BYTES + _task_spec_weight(task.spec)
@@ -29,7 +29,7 @@ def weight(operation: Operation) -> int:
 
 
 def tasks_per_transaction(spec: TaskSpec, operations_each: int) -> int:
-    """How many tasks of this spec one transaction can create, at `operations_each` operations for each of them."""
+    """Return how many tasks of this spec one transaction can create, if each takes `operations_each` operations."""
     by_weight = TRANSACTION_WEIGHT_MAX // (OPERATION_BYTES * operations_each + _task_spec_weight(spec))
     return max(1, min((OPERATIONS_MAX - 10) // operations_each, by_weight))
 

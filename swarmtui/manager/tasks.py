@@ -1,6 +1,6 @@
 """Pure functions that inspect and create tasks.
 
-Two orders of states run through everything (objects.states): what was *observed* and what is *desired*; both only rise.
+A task has an observed state (`status.state`) and a desired state. Both only ever increase (`objects.states`).
 """
 
 from __future__ import annotations
@@ -19,15 +19,15 @@ from swarmtui.objects.states import TaskState
 from swarmtui.store import Store
 
 ENDED_BY_ITSELF = frozenset({TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED})
-"""Ends that nobody ordered. SHUTDOWN was ordered, or the node was stopped under the task; ORPHANED is unknown."""
+"""Terminal states that the cluster did not ask for. SHUTDOWN is a requested stop, and ORPHANED an unknown fate."""
 
 
 HEALTHY_AGAIN_S = 10.0
-"""A task that had been healthy for so long ended for a reason of its own: it is no longer the same failure."""
+"""A task that was healthy for this long resets its slot's count of consecutive failures."""
 
 
 def is_runnable(task: Task) -> bool:
-    """Meant to run, now or soon: this is what occupies a slot."""
+    """Whether the task is meant to run, now or after a delay. Such a task occupies its slot."""
     return task.desired_state <= TaskState.RUNNING
 
 
@@ -36,7 +36,7 @@ def has_ended(task: Task) -> bool:
 
 
 def died_with_its_node(task: Task) -> bool:
-    """Its agent says so, having come back before the node was found to be Down."""
+    """Whether the task was lost in a restart of its node that was too quick for the node to be marked Down."""
     return task.status.state is TaskState.FAILED and task.status.error == NODE_WAS_RESTARTED
 
 
@@ -45,28 +45,27 @@ def ended_by_itself(task: Task) -> bool:
 
 
 def failures_with(task: Task) -> int:
-    """How many tasks of its slot ended one after another, it being the last: those before it count unless it had been healthy for a
-    while."""
+    """Count the slot's consecutive failures, including this task's."""
     return 1 if task.status.healthy_s >= HEALTHY_AGAIN_S else task.failures + 1
 
 
 def was_assigned(task: Task) -> bool:
-    """An agent knows of it, or is about to."""
+    """Whether the task has been assigned to a node, so that an agent may know of it."""
     return bool(task.node_id) and task.status.state >= TaskState.ASSIGNED
 
 
 def is_stopped(task: Task, node_is_gone: bool) -> bool:
-    """No process of it can be running: it ended, never reached an agent, or lost its node."""
+    """Whether the task cannot have a running process: it ended, was never assigned or lost its node."""
     return has_ended(task) or not was_assigned(task) or node_is_gone
 
 
 def creation_order(task: Task) -> tuple[int, str]:
-    """Sorts the tasks of a slot by age: a task's spec is written once, when it is created."""
+    """Return a key that sorts tasks oldest first. A task's `spec_version` is set once, when it is created."""
     return (task.spec_version, task.id)
 
 
 SlotKey = tuple[str, int, str]
-"""Service id, number, node id; of a replicated service the node id is empty, of a global one the number is 0."""
+"""(service ID, number, "") for a replicated service, and (service ID, 0, node ID) for a global one."""
 
 
 def slot_key(task: Task) -> SlotKey:
@@ -74,7 +73,7 @@ def slot_key(task: Task) -> SlotKey:
 
 
 def slot_tasks(store: Store, key: SlotKey) -> Sequence[Task]:
-    """Everything the slot holds, history and all."""
+    """Return all tasks of a slot, including its history."""
     service_id, number, node_id = key
     if number:
         return store.tasks(service_id=service_id, slot=number)
@@ -82,7 +81,7 @@ def slot_tasks(store: Store, key: SlotKey) -> Sequence[Task]:
 
 
 def preferred_node(store: Store, task: Task) -> str:
-    """The node that a rebalance chose, or the one that has a container for this task to reuse; "" if there is neither."""
+    """Return the ID of the node that a rebalance chose, or that has a container for the task to reuse, or else ""."""
     if task.node_hint or not keeps_container(task):
         return task.node_hint
     last = max((one for one in slot_tasks(store, slot_key(task)) if one.node_id), key=creation_order, default=None)
@@ -94,8 +93,7 @@ def preferred_node(store: Store, task: Task) -> str:
 def new_task(
     service: Service, id: str, *, slot: int, node_id: str, history: Iterable[Task], desired: TaskState, wall: float
 ) -> Task:
-    """The next task of a slot. `history`: what the slot has held, from which it inherits its preferred port, and how many
-    have ended by themselves, one after another and altogether."""
+    """Build a slot's next task. It inherits its preferred port and its failure and restart counts from `history`."""
     last_port = failures = restarts = 0
     for task in sorted(history, key=creation_order):
         last_port = task.status.port or task.port_hint or last_port
@@ -121,7 +119,7 @@ def new_task(
 
 
 def want(task: Task, desired: TaskState) -> tuple[Advance, ...]:
-    """The operation that raises the task's desired state; nothing if it is there or beyond."""
+    """Return the operation that raises the task's desired state, or () if it is already that high."""
     return (Advance(task_id=task.id, desired_state=desired),) if task.desired_state < desired else ()
 
 
@@ -130,7 +128,7 @@ def want_all(tasks: Sequence[Task], desired: TaskState) -> tuple[Advance, ...]:
 
 
 def why_ended(task: Task) -> str:
-    """How it ended, in the words that events use: `exit status 1`."""
+    """Describe how the task ended, such as `exit status 1`."""
     status = task.status
     if status.state is TaskState.FAILED and status.exit_code:
         return f"exit status {status.exit_code}"
@@ -144,13 +142,14 @@ def why_ended(task: Task) -> str:
 
 
 def task_name(task: Task, node: Node | None = None) -> str:
-    """`web.2`, or `agent on n3` for a task of a global service: events are sentences, and say it so on purpose
-    where lists show the name `agent.n3` (Task.name_on)."""
+    """Return the task's name for use in a sentence: `web.2`, or `agent on n3` where lists show `agent.n3`."""
     if task.slot:
         return task.name
     return f"{task.service_name} on {node.name if node is not None else task.node_id}"
 
 
 def placement_of(service: Service | None, task: Task) -> Placement:
-    """The constraints that count now: the service's, or its own if the service is gone."""
+    """Return the placement rules that apply to the task: its service's current ones, or its own if the service is
+    gone.
+    """
     return service.spec.task_template.placement if service is not None else task.spec.placement

@@ -14,12 +14,14 @@ SPREAD_PREFIX = "spread="
 
 
 def spread_keys(task: Task) -> list[str]:
-    """What its service is spread over, as `node.labels.zone`, the most important first."""
+    """Return the keys to spread over, such as `node.labels.zone`, most important first."""
     return [preference.removeprefix(SPREAD_PREFIX) for preference in task.spec.placement.preferences]
 
 
 def choose(count: int, sample: Task, pages: Sequence[NodeUsage], now: float, put: Callable[[NodeUsage], None]) -> None:
-    """Calls `put` with a node for each of `count` tasks like `sample`, as long as one fits. `put` enters the task there."""
+    """Choose nodes for up to `count` tasks like `sample`. `put` is called with each choice and must count the task
+    there.
+    """
     version = version_of(sample)
     place(
         count,
@@ -33,7 +35,7 @@ def choose(count: int, sample: Task, pages: Sequence[NodeUsage], now: float, put
 
 
 def best_node(sample: Task, pages: Sequence[NodeUsage], now: float) -> NodeUsage | None:
-    """Where one more such task would go; None if it fits nowhere."""
+    """Return the node that would get one more task like `sample`, or None if it fits nowhere."""
     chosen: list[NodeUsage] = []
     choose(1, sample, pages, now, chosen.append)
     return next(iter(chosen), None)

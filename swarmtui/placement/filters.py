@@ -1,8 +1,4 @@
-"""Filters the nodes that can run a task, and explains why none can (swarmkit manager/scheduler/filter.go).
-
-A filter is a sentence for one node and for many, and a predicate. They are asked in order, and the first that refuses a
-node is the one that counts for it.
-"""
+"""Filters the nodes that can run a task, and explains why none can (swarmkit manager/scheduler/filter.go)."""
 
 from __future__ import annotations
 
@@ -19,6 +15,8 @@ from swarmtui.placement.node_usage import NodeUsage
 
 @attrs.frozen(eq=False)
 class Filter:
+    """A condition that a node must meet, with the messages for `one` node and for `many` nodes that fail it."""
+
     name: str
     one: str
     many: str
@@ -26,7 +24,7 @@ class Filter:
 
 
 def is_available(node: Node) -> bool:
-    """New tasks may be scheduled there."""
+    """Whether new tasks may be scheduled on the node."""
     return node.status.state is NodeState.READY and node.spec.availability is Availability.ACTIVE
 
 
@@ -73,7 +71,7 @@ FILTERS = (
 
 
 def refusal(ledger: NodeUsage, task: Task) -> Filter | None:
-    """The first filter that the node does not pass; None: the task fits."""
+    """Return the first filter that the node fails, or None if the task fits."""
     for candidate in FILTERS:
         if not candidate.passes(ledger, task):
             return candidate
@@ -81,8 +79,10 @@ def refusal(ledger: NodeUsage, task: Task) -> Filter | None:
 
 
 def explain(refusals: Iterable[Filter]) -> str:
-    """`no suitable node (3 nodes do not satisfy the placement constraints; 2 nodes not available for new tasks)`: the most
-    frequent reason first, and among equals the order of the filters."""
+    """Summarise why no node fits, such as `no suitable node (2 nodes not available for new tasks)`.
+
+    The most frequent reason comes first; ties follow the order of `FILTERS`.
+    """
     counts = Counter(refusal.name for refusal in refusals)
     if not counts:
         return "no suitable node (there are no nodes)"

@@ -1,8 +1,7 @@
-"""Counts each node's current and planned tasks, for ranking and filtering.
+"""Counts each node's current and planned tasks, for ranking and filtering. Every update takes constant time.
 
-A task counts from the decision to place it, so that placements still undecided are never forgotten. Two counts differ on
-purpose, as in swarmkit (manager/scheduler/nodeinfo.go): a task that was told to stop no longer counts as *active*, but its *reservations* count until it
-really has stopped. Every change costs the same whatever the number of tasks.
+As in swarmkit (manager/scheduler/nodeinfo.go), a task that is meant to stop no longer counts as *active*, but its
+reservations count until it has stopped.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ FAILURES_TOLERATED = 5
 FAILURES_KEPT_MAX = 50
 
 Version = tuple[str, int]
-"""A service and the version of its spec."""
+"""A service ID and the version of its spec."""
 
 
 def version_of(task: Task) -> Version:
@@ -33,7 +32,7 @@ def has_failed(task: Task) -> bool:
 
 
 def is_tracked(task: Task) -> bool:
-    """On its way, or running."""
+    """Whether the task is starting or running, so that its reservations count."""
     return TaskState.PENDING <= task.status.state <= TaskState.RUNNING
 
 
@@ -43,7 +42,7 @@ def is_active(task: Task) -> bool:
 
 @attrs.define(eq=False)
 class NodeUsage:
-    """One node's page."""
+    """The tasks, reservations and recent failures on one node."""
 
     node: Node
     tasks: dict[str, Task] = attrs.field(factory=dict)
@@ -62,7 +61,7 @@ class NodeUsage:
         return Resources(total.nano_cpus - self._nano_cpus, total.memory_bytes - self._memory_bytes)
 
     def put(self, task: Task) -> None:
-        """Enters the task, or what has become of it."""
+        """Add or update a task. A task that has ended is removed."""
         self.drop(task.id)
         if not is_tracked(task):
             return
@@ -90,7 +89,7 @@ class NodeUsage:
         self._failures.setdefault(version, deque(maxlen=FAILURES_KEPT_MAX)).append(now)
 
     def penalty(self, version: Version, now: float) -> int:
-        """How often tasks of this version failed here lately; 0 while it is not often enough to matter."""
+        """Return how many tasks of this version recently failed here, or 0 if fewer than `FAILURES_TOLERATED` did."""
         times = self._failures.get(version)
         if times is None:
             return 0
@@ -103,7 +102,7 @@ class NodeUsage:
 
 @attrs.define(eq=False)
 class Ledger:
-    """All pages, and where each task is entered."""
+    """The usage of every node, and the node on which each task is counted."""
 
     pages: dict[str, NodeUsage] = attrs.field(factory=dict)
     _page_of: dict[str, str] = attrs.field(factory=dict)
@@ -122,7 +121,7 @@ class Ledger:
                 self._page_of.pop(task_id, None)
 
     def put(self, task: Task) -> None:
-        """Enters a task under its node; one that has none, or has ended, is crossed out."""
+        """Count a task on its node. A task that has ended or has no node is no longer counted."""
         known = self._page_of.get(task.id)
         if known is not None and known != task.node_id:
             self.drop(task.id)
@@ -142,7 +141,7 @@ class Ledger:
 
 
 def ledger_of(nodes: Iterable[Node], tasks: Iterable[Task]) -> Ledger:
-    """The books for someone who has only the records. Failures are those still in the task history, by the time of day."""
+    """Build the usage from stored records. Failures come from the task history, so their times are wall-clock times."""
     ledger = Ledger()
     for node in nodes:
         ledger.put_node(node)

@@ -1,7 +1,7 @@
 """Plans which running tasks to replace on other nodes to even out a service.
 
-A task is taken off the fullest node and given to the scheduler's choice. It moves only if that makes the spread more even, so a
-service that is one task off on some node is left alone, and a second rebalance finds nothing to do.
+Each step takes a task from the fullest node and asks where the scheduler would put it. The task moves only if the
+spread becomes more even, so a difference of one task is left alone and a second rebalance does nothing.
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ from swarmtui.placement.choice import best_node, spread_keys
 from swarmtui.placement.filters import is_available
 from swarmtui.placement.node_usage import Ledger, ledger_of
 
-MOVES_MAX = 1000  # of one rebalance: they are kept in the service's record
+MOVES_MAX = 1000  # per rebalance, because the moves are stored in the service's record
 
 
 def why_no_rebalance(service: Service) -> str:
-    """Why its tasks cannot be moved now; "" if they can."""
+    """Return why the service cannot be rebalanced now, or "" if it can."""
     name, update = service.name, service.update_status
     if not isinstance(service.mode, ReplicatedMode):
         return f"{name} is not a replicated service: its tasks stay on their nodes"
@@ -36,7 +36,7 @@ def why_no_rebalance(service: Service) -> str:
 def plan_moves(
     service: Service, nodes: Iterable[Node], tasks: Sequence[Task], now: float, most: int = MOVES_MAX
 ) -> tuple[Move, ...]:
-    """`tasks` are those of all services, for they share the nodes. Tasks on a paused node stay."""
+    """Plan the moves that even out a service. `tasks` must include all services' tasks. Tasks on a paused node stay."""
     ledger = ledger_of(nodes, tasks)
     movable: dict[str, list[Task]] = {}
     for task in sorted((task for task in tasks if task.service_id == service.id), key=lambda task: task.slot):
@@ -47,7 +47,7 @@ def plan_moves(
     balance = _Balance(sample_of(service), ledger, now)
     moves: list[Move] = []
     moved = True
-    while moved:  # a move may make another one worthwhile that was not before
+    while moved:  # one move can make another worthwhile
         moved = False
         sources = [node_id for node_id, own in movable.items() if own]
         while sources and len(moves) < most:
@@ -62,7 +62,7 @@ def plan_moves(
 
 
 def sample_of(service: Service) -> Task:
-    """A task as the service would make it now, to ask filters about."""
+    """Build a task from the service's current spec, to test against the filters."""
     return Task(
         id="",
         service_id=service.id,
@@ -73,7 +73,7 @@ def sample_of(service: Service) -> Task:
 
 
 class _Balance:
-    """How many tasks of one service each node holds, and each group of nodes that it is spread over."""
+    """Counts one service's tasks on each node, and in each group of nodes that it is spread over."""
 
     def __init__(self, sample: Task, ledger: Ledger, now: float) -> None:
         self._sample, self._ledger, self._now = sample, ledger, now
@@ -89,11 +89,11 @@ class _Balance:
             self._counts[group] += more
 
     def loads(self, node_id: str) -> list[int]:
-        """Of its widest group first, and its own last."""
+        """Return the task counts of the node's groups, widest first, followed by the node's own."""
         return [self._counts[group] for group in self._groups[node_id]]
 
     def move(self, task: Task) -> Move | None:
-        """Enters the task on a better node, if there is one."""
+        """Move the task to a better node in these counts and return the move, or None if there is no better node."""
         self._ledger.drop(task.id)
         self._count(task.node_id, -1)
         best = best_node(self._sample, list(self._ledger.pages.values()), self._now)

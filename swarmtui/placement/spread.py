@@ -1,9 +1,8 @@
 """Spreads a group of tasks over ranked nodes (swarmkit manager/scheduler/decision_tree.go).
 
-Each placement preference is a level of the tree, each value of its label a branch (a missing label is an empty value and a
-branch of its own), and nodes are its leaves. A task goes down the branch that holds the fewest tasks of the service, so
-that branches fill like connected vessels; a branch that can take no more is closed and the rest goes elsewhere. Within a
-branch the best node is taken: fewer recent failures (if either has many), fewer tasks of the service, fewer tasks at all.
+Each placement preference is a level of a tree, and each value of its label is a branch; a missing label counts as the
+empty value. A task follows the branch with the fewest tasks of its service, skipping branches that are full. At the
+leaf it takes the best node: the one with the fewest recent failures, then tasks of the service, then tasks in total.
 """
 
 from __future__ import annotations
@@ -20,8 +19,10 @@ Rank = tuple[int, ...]
 
 @attrs.define(eq=False)
 class _Leaf(Generic[N]):
-    """The nodes under one combination of labels, best first. A node's rank only grows while tasks are placed, so a rank
-    that is out of date is put right when it comes to the top."""
+    """A heap of the nodes that share one combination of labels, best first.
+
+    Ranks only grow while tasks are placed, so a stale rank is corrected when it reaches the top.
+    """
 
     rank: Callable[[N], Rank]
     heap: list[tuple[Rank, int, N]]
@@ -52,7 +53,7 @@ class _Branch(Generic[N]):
     total: int
 
     def best(self, fits: Callable[[N], bool]) -> Rank | None:
-        """The rank of what `take` would take, None when full; closes branches that are full."""
+        """Return the rank of the node that `take` would return, or None if none fits. Full branches are dropped."""
         child = self._choose(fits)
         return None if child is None else child.best(fits)
 
@@ -83,11 +84,11 @@ def place(
     levels: Sequence[Callable[[N], str]],
     put: Callable[[N], None],
 ) -> int:
-    """Places up to `count` tasks that are all alike and returns how many found a node.
+    """Place up to `count` identical tasks and return how many found a node.
 
-    `put(node)` places one task, after which `fits` and `rank` must answer accordingly. `load` is how many tasks of the
-    service a node holds now; branches are balanced by it, counting also the nodes that do not fit. `levels` give a node's
-    value at each preference.
+    `put(node)` places one task, which `fits` and `rank` must then reflect. `load` returns a node's number of tasks of
+    the service; it balances the branches and includes nodes that do not fit. Each of `levels` returns a node's value
+    for one preference.
     """
     root = _grow(list(enumerate(nodes)), levels, rank, load)
     for placed in range(count):

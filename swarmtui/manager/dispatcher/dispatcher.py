@@ -1,14 +1,14 @@
-"""The dispatcher: the leader's end of every agent session. Feed it messages, drain its effects and read its deadline.
+"""The leader's end of every agent session. The caller feeds it messages, drains its effects and honours its deadline.
 
-    Register        refused, or: Registered, then the complete set of the node's tasks as soon as this leadership is
-                    confirmed, then changes as the store makes them; the node is Ready
-    Beat            answered by a Beat
-    StatusReport    to `reports`; acknowledged once it is in the store
-    SessionEnded,   the node is dialled: if that is refused it is Down at once (`node_health`)
-    broken
+    message         response
+    Register        Registered; all the node's tasks once a quorum has confirmed this leader; then each change
+    Beat            Beat
+    StatusReport    ReportReceived, once `reports` has written it to the store
+    SessionEnded,   none; `node_health` probes the node, and marks it Down if the connection is refused
+    SessionBroken
 
-A later session of a node takes the place of the earlier one. Messages of a session that is not known (an old one, or one
-of an earlier leader) are answered by SessionEnded, and the agent opens a new one.
+A node's new session replaces its previous one. A message from an unknown session, such as one with an earlier leader,
+is answered with SessionEnded, and the agent then opens a new session.
 """
 
 from __future__ import annotations
@@ -39,11 +39,12 @@ from swarmtui.store import Change, Store
 ORDERS_A_SECOND = 150
 ORDERS_AHEAD_S = 3.0
 ORDERS_WAIT_S = 0.05
-"""A token bucket for messages with orders. Beyond it they grow instead of multiplying: a message, its report and the receipt cost far
-more than one more task in each."""
+"""A token bucket for Assignment messages. Above this rate, changes accumulate into larger messages: one more task per
+message costs far less than another message, report and acknowledgement.
+"""
 
 STOPPING = "stopping"
-"""How the reason of an agent's SessionEnded begins when its node is being stopped in good order."""
+"""The prefix of `SessionEnded.reason` when the agent's node is shutting down gracefully."""
 
 
 @attrs.frozen
@@ -54,14 +55,14 @@ class Send:
 
 @attrs.frozen
 class Confirm:
-    """Have this leadership confirmed by its quorum, then call `confirmed(keys)`."""
+    """Asks the caller to confirm this leadership with a quorum, and then to call `Dispatcher.confirmed`."""
 
     keys: tuple[SessionKey, ...]
 
 
 @attrs.frozen
 class Probe:
-    """Dial, then call `probed`."""
+    """Asks the caller to connect to a node, and to pass the result to `Health.probed`."""
 
     node_id: str
     address: str
@@ -71,7 +72,7 @@ Effect = Send | Confirm | Probe
 
 
 class Dispatcher:
-    """Owns `node_health` and `reports`, which decide about nodes and tasks; itself it only talks."""
+    """Exchanges messages with agents. It leaves all writes to the store to `Health` and `Reports`."""
 
     tables = frozenset({Task.TABLE, Node.TABLE})
 
@@ -84,15 +85,15 @@ class Dispatcher:
         self._limit = RegistrationLimit()
         self._effects: list[Effect] = []
         self._unconfirmed: list[SessionKey] = []
-        self._stirred: dict[str, None] = {}  # nodes whose session may have orders to be sent
-        self._orders_paid_at = float("-inf")  # when those sent so far would have left at their rate
+        self._stirred: dict[str, None] = {}  # nodes that may have assignments to send, oldest first
+        self._orders_paid_at = float("-inf")  # token bucket: when it is full again
         self._are_orders_held = False
         self.says: list[Narration] = []
 
     # ---- feed
 
     def feed(self, key: SessionKey, message: DispatchMessage | SessionBroken, moment: Moment) -> bool:
-        """Returns whether the reconcilers may have something to do now; a heartbeat concerns only `drain`."""
+        """Handle a session's message. Return whether the control loops must run; a heartbeat only needs `drain`."""
         if isinstance(message, Register):
             self._register(key, message, moment)
             return True
@@ -120,7 +121,7 @@ class Dispatcher:
         return True
 
     def confirmed(self, keys: Iterable[SessionKey]) -> None:
-        """A quorum confirmed this leadership after these sessions were opened."""
+        """Allow these sessions their first assignment: a quorum has confirmed this leader since they were opened."""
         for key in keys:
             session = self._sessions.get(key.node_id)
             if session is not None and session.key == key:
@@ -128,8 +129,9 @@ class Dispatcher:
                 self._stirred[key.node_id] = None
 
     def notice(self, change: Change) -> None:
-        """A task changed: its node may have to be told. A node was removed: its session is over. A manager came, went or
-        moved: everybody is told."""
+        """Queue a changed task for its node, or changed manager addresses for all nodes. End a removed node's
+        session.
+        """
         if isinstance(change.before, Node) and change.after is None:
             self._dismiss(change.before.id, "the node was removed from the cluster")
             return
@@ -148,7 +150,7 @@ class Dispatcher:
                 return
 
     def look_at_everything(self) -> None:
-        """Changes were lost: every session gets its complete set again."""
+        """Resend every session its complete set of tasks, because store changes were missed."""
         for node_id, session in self._sessions.items():
             session.complete_due = True
             self._stirred[node_id] = None
@@ -156,7 +158,7 @@ class Dispatcher:
     # ---- drain
 
     def drain(self, moment: Moment) -> list[Effect]:
-        """What is to be done: messages, confirmations, dials."""
+        """Return the messages, leadership confirmations and probes that are due."""
         for node_id in self._health.dismissed:
             self._dismiss(node_id, "the node's heartbeat timed out")
         self._health.dismissed.clear()
@@ -173,13 +175,13 @@ class Dispatcher:
 
     @property
     def deadline(self) -> float | None:
-        """When orders that had to wait can be drained."""
+        """When the rate limit allows delayed assignments to be sent."""
         return self._orders_paid_at - ORDERS_AHEAD_S + ORDERS_WAIT_S if self._are_orders_held else None
 
-    # ---- inside
+    # ---- internals
 
     def _send_orders(self, now: float) -> None:
-        """Node by node, the one that has waited longest first."""
+        """Send pending assignments within the rate limit, starting with the node that has waited longest."""
         self._orders_paid_at = max(self._orders_paid_at, now)
         while self._stirred and self._orders_paid_at < now + ORDERS_AHEAD_S:
             node_id = next(iter(self._stirred))
@@ -227,8 +229,11 @@ class Dispatcher:
             self._send(session.key, SessionEnded(session.key.session, reason))
 
     def _note_stopping(self, session: Session, report: StatusReport) -> None:
-        """A task that was shut down though nobody wanted it to stop: its node is being stopped. Not so if that was before
-        this session: then the node was stopped while nobody could write it down, and is back."""
+        """Detect that a node is being stopped: it reports SHUTDOWN for a task that should be running.
+
+        Only tasks that were alive during this session count. An earlier SHUTDOWN comes from a node that has since
+        restarted.
+        """
         node_id = session.key.node_id
         for task_id, status in report.statuses:
             if not status.state.is_terminal:
@@ -246,5 +251,5 @@ class Dispatcher:
 
 
 def _session_address(node: Record | None) -> str:
-    """Where sessions can be opened through this node; "" if they cannot."""
+    """Return the address at which this node accepts sessions, or "" if it accepts none."""
     return manager_address(node) if isinstance(node, Node) else ""

@@ -1,13 +1,13 @@
-"""Decides whether each node is ready, disconnected or down, and records why.
+"""Decides whether each node is Ready, Unknown, Disconnected or Down, and records why.
 
-Two kinds of evidence that a node is gone, never mixed up:
+A node is marked Down on one of two kinds of evidence:
 
-    death     its session ended, and a dial to its address is refused       Down at once (unless the profile says no)
-    silence   nothing was heard of it for `node_timeout`                    Down then; Unknown is all that can be said before
+    death     its session ended and its address refuses connections   at once, if the cluster has `death_is_down`
+    silence   no message has arrived from it for `node_timeout`       after that timeout
 
-A new leader knows no session yet: it dials every node that is Ready in the store and has not registered, and counts silence
-from the change of leader, twice as long. A node without a session for `UNKNOWN_AFTER_S` is Unknown meanwhile, so that nothing
-new is placed there. Nothing is judged while the cluster is being shut down.
+A new leader has no sessions yet. It probes every node that was Ready and has not registered, and allows twice the
+timeout, counted from its election. A node that has had no session for `UNKNOWN_AFTER_S` is marked Unknown, so that no
+new tasks are placed on it. No node is marked Down or Unknown while the cluster is shutting down.
 """
 
 from __future__ import annotations
@@ -33,18 +33,21 @@ PROBE_MAX_S = 0.5
 
 @attrs.define(eq=False)
 class _Missing:
-    """A node without a session since `since`."""
+    """A node that has no session, and the schedule for probing it."""
 
     since: float
-    reason: str  # how its session ended, "" where this leader knew none
-    trusted_from: float  # a refused dial before is no evidence
-    probe_at: float | None  # None: not dialled
+    reason: str  # why its session ended; "" if it had none with this leader
+    trusted_from: float  # a connection refused before this time is not evidence of death
+    probe_at: float | None  # None if it is not to be probed
     pause_s: float = PROBE_FIRST_S
     probing: bool = False
 
 
 class Health(Reconciler):
-    """One key a node. What is believed: READY with a session, else the verdict, else what the store says."""
+    """Writes each node's status to the store. Keys are node IDs.
+
+    A verdict (Down or Disconnected) takes precedence. Without one, a node that has a session is Ready.
+    """
 
     name: ClassVar[str] = "health"
     tables: ClassVar[frozenset[str]] = frozenset({Node.TABLE, Cluster.TABLE})
@@ -53,16 +56,16 @@ class Health(Reconciler):
         super().__init__(store, lambda: "")
         self.silence = SilenceClock()
         self.dismissed: list[str] = []
-        """Nodes that were silent for too long: the dispatcher takes these and ends them."""
+        """Nodes whose heartbeat timed out. The dispatcher ends their sessions and clears the list."""
         self._registered: dict[str, Register] = {}
         self._missing: dict[str, _Missing] = {}
         self._verdicts: dict[str, tuple[NodeState, str]] = {}
         self._trust_refusals_from = max(trust_refusals_from, moment.now)
 
-    # ---- what is heard
+    # ---- inputs
 
     def registered(self, register: Register, moment: Moment) -> None:
-        """The node opened a session."""
+        """Record that a node opened a session."""
         node_id = register.node_id
         self._registered[node_id] = register
         self._missing.pop(node_id, None)
@@ -71,21 +74,23 @@ class Health(Reconciler):
         self.mark([node_id])
 
     def broken(self, node_id: str, reason: str, moment: Moment) -> None:
-        """The node's session ended. Silence goes on counting from when it was last heard; a dial tells more."""
+        """Start probing a node whose session ended. Its heartbeat timeout keeps running."""
         if self._registered.pop(node_id, None) is None:
             return
         self._missing[node_id] = _Missing(moment.now, reason, trusted_from=moment.now, probe_at=moment.now)
         self.look_again_at(node_id, moment.now + UNKNOWN_AFTER_S)
 
     def stopping(self, node_id: str) -> None:
-        """The node shuts its tasks down without having been told to: it is being stopped, place nothing there."""
+        """Mark a node that is being stopped as Disconnected, so that no new tasks are placed on it."""
         node = self.store.get(Node, node_id)
         if node is not None and node.status.state is NodeState.READY and not is_shutting_down(self.store):
             self._verdicts[node_id] = (NodeState.DISCONNECTED, "it is being stopped")
             self.mark([node_id])
 
     def probed(self, node_id: str, refused: bool, moment: Moment) -> None:
-        """The outcome of a dial that `probes` asked for."""
+        """Handle a probe's result: mark the node Down if it refused the connection, or else probe again with
+        backoff.
+        """
         missing = self._missing.get(node_id)
         if missing is None:
             return
@@ -110,15 +115,15 @@ class Health(Reconciler):
         self.mark([node_id])
 
     def gap(self, now: float) -> None:
-        """This node slept: everybody's silence begins anew."""
+        """Restart all timeouts, because this process was suspended."""
         self.silence.gap(now)
         for missing in self._missing.values():
             missing.since = now
 
-    # ---- what is to be done
+    # ---- decisions
 
     def probes(self, now: float) -> list[tuple[str, str]]:
-        """The nodes to dial now, with their addresses. Each is answered by `probed`."""
+        """Return the ID and address of each node to probe now. The caller passes each result to `probed`."""
         due: list[tuple[str, str]] = []
         if not self._may_judge():
             return due
@@ -184,7 +189,7 @@ class Health(Reconciler):
         return node_id in self._registered or node_id in self._missing or node_id in self._verdicts
 
     def _await(self, nodes: Iterable[Node], moment: Moment) -> None:
-        """Nodes this leader has not heard of yet: listened for twice as long, and dialled if they were Ready."""
+        """Start the longer initial timeout for nodes that have not registered, and probe those that were connected."""
         allowance_s = NEW_LEADER_PATIENCE * cluster_of(self.store).node_timeout_s
         for node in nodes:
             if node.status.state is NodeState.DOWN:
@@ -233,5 +238,5 @@ class Health(Reconciler):
         return self._write(attrs.evolve(node, status=status), node)
 
     def _write(self, record: Node, node: Node) -> Decision:
-        """The node's status says why; the event is made of the change itself, by the node's `store_events`."""
+        """Return the decision to update a node. It needs no narration: `store_events` logs the change of status."""
         return Decision((node.id,), (Update(record, version=node.version),))

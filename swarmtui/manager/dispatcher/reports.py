@@ -1,8 +1,8 @@
-"""Writes the task status reports of agents to the store.
+"""Writes the task statuses that agents report to the store.
 
-Reports of all nodes are gathered and written by one transaction every few milliseconds; while one is on its way the next
-fills. A report is acknowledged when everything in it is in the store, or needs not be: only a task's own node may report
-on it, only from ACCEPTED to REJECTED, and what the store knows better is skipped (the store's `advance` would skip it too).
+Statuses from all nodes are batched into one transaction every few milliseconds. A report is acknowledged once each of
+its statuses is stored or skipped. A status is skipped unless it comes from the task's own node, lies between ACCEPTED
+and REJECTED, and is newer than the stored one.
 """
 
 from __future__ import annotations
@@ -21,16 +21,16 @@ from swarmtui.objects.states import TaskState
 from swarmtui.store import Change, Store
 
 GATHER_S = 0.004
-"""Between two transactions of reports; the first one after a pause goes at once."""
+"""The minimum interval between batches. The first batch after an idle period is not delayed."""
 
 BATCHES_IN_FLIGHT_MAX = 2
-RETRY_S = 0.1  # after a refusal: there is no quorum, or the disk is full
-TEXT_LENGTH_MAX = 1000  # characters of a status' message and of its error
+RETRY_S = 0.1  # after a refused proposal (no quorum, or a full disk)
+TEXT_LENGTH_MAX = 1000  # in characters, for a status's message and for its error
 
 
 @attrs.define(eq=False)
 class _Receipt:
-    """One report: how many of its statuses are still undecided."""
+    """An unacknowledged report. `open` counts its statuses that are not stored yet."""
 
     key: SessionKey
     serial: int
@@ -39,14 +39,14 @@ class _Receipt:
 
 @attrs.define(eq=False)
 class _Waiting:
-    """The best news of one task, and all the reports that wait for it to be written."""
+    """A task's latest unstored status, and the reports that are waiting for it to be stored."""
 
     status: TaskStatus
     receipts: list[_Receipt]
 
 
 class Reports(Loop):
-    """One key a batch, `batch|n`; what it holds is in `_flying`. Unlike its siblings it watches nothing."""
+    """Batches reported statuses into transactions. Each batch in flight has a key `batch|n`."""
 
     name: ClassVar[str] = "reports"
     tables: ClassVar[frozenset[str]] = frozenset()
@@ -57,18 +57,18 @@ class Reports(Loop):
         self._flying: dict[str, dict[str, _Waiting]] = {}
         self._batches = 0
         self._not_before = 0.0
-        self._alone = False  # the last batch was malformed: one task at a time finds out which
+        self._alone = False  # after an invalid batch, statuses are written singly to find the bad one
         self.received: list[tuple[SessionKey, int]] = []
-        """Reports to acknowledge; the dispatcher takes them."""
+        """The session and serial number of each report to acknowledge. The dispatcher clears the list."""
 
     def notice(self, change: Change, moment: Moment) -> None:
-        """Watches nothing: reports come from agents."""
+        """Do nothing: this loop watches no tables."""
 
     def look_at_everything(self, moment: Moment) -> None:
-        """Nothing in the store asks for a report."""
+        """Do nothing: all its work comes from agents."""
 
     def take_in(self, key: SessionKey, report: StatusReport) -> None:
-        """A report of a session's node."""
+        """Queue a report's new statuses for the next batch."""
         receipt = _Receipt(key, report.serial, 1)
         ordered = is_shutting_down(self.store)
         for task_id, reported in report.statuses:
@@ -92,7 +92,7 @@ class Reports(Loop):
         if not TaskState.ACCEPTED <= status.state <= TaskState.REJECTED:
             return False
         if task.status.state.is_terminal:
-            return False  # an agent that comes back repeats how it ended, and nothing of what was ordered then
+            return False  # a restarted agent reports how the task ended again, possibly as another state
         return _is_later(status, task.status)
 
     def _close(self, receipt: _Receipt) -> None:
@@ -122,14 +122,14 @@ class Reports(Loop):
         return decisions
 
     def _take(self, count: int) -> dict[str, _Waiting]:
-        """The next batch: what is still news. What is not any more counts as written."""
+        """Take up to `count` statuses off the queue. Those that are no longer newer than the store count as written."""
         batch: dict[str, _Waiting] = {}
         while self._waiting and len(batch) < count:
             task_id = next(iter(self._waiting))
             waiting = self._waiting.pop(task_id)
             task = self.store.get(Task, task_id)
             if task is not None and _is_later(waiting.status, task.status):
-                if task.status.passed_monitor:  # an agent that was restarted has forgotten that
+                if task.status.passed_monitor:  # a restarted agent forgets this flag
                     waiting.status = attrs.evolve(waiting.status, passed_monitor=True)
                 batch[task_id] = waiting
             else:
@@ -141,12 +141,12 @@ class Reports(Loop):
             self._close(receipt)
 
     def settled(self, decision: Decision, verdict: Verdict | None, moment: Moment) -> None:
-        """A batch that was not done goes back in the queue, where `_take` compares it with the store again."""
+        """Acknowledge a stored batch, or requeue a failed one."""
         batch = self._flying.pop(decision.keys[0])
         if verdict is Verdict.DONE or (verdict is Verdict.INVALID and len(batch) == 1):
             self._alone = self._alone and bool(self._waiting) and verdict is Verdict.INVALID
             for waiting in batch.values():
-                self._written(waiting)  # or never to be: one that is malformed must not come back for ever
+                self._written(waiting)  # this drops an invalid status, which would otherwise be retried forever
             return
         self._alone = verdict is Verdict.INVALID
         self._not_before = moment.now + (GATHER_S if verdict is not None else RETRY_S)
@@ -161,7 +161,7 @@ class Reports(Loop):
 
 
 def _is_later(status: TaskStatus, than: TaskStatus) -> bool:
-    """As the store's `advance` judges it."""
+    """Whether `status` is newer, by the same rule that the store applies to an Advance."""
     return status.state > than.state or (status.state == than.state and status.timestamp > than.timestamp)
 
 

@@ -1,8 +1,9 @@
 """One agent's session and the assignments still to be sent to it.
 
-The first orders of a session are the *complete* set of the node's tasks, and that is not sent before the quorum confirmed
-this leadership after the session was opened: a deposed leader that does not know it yet must not stop a task. From then on
-only changes are sent. A node is told of its ended tasks too, so that it keeps their output for as long as they are kept.
+A session's first assignment is the complete set of the node's tasks; later ones contain only changes. The agent stops
+any task that is missing from the complete set, so it is sent only after a quorum has confirmed this leader: a deposed
+leader must not stop tasks. Ended tasks are included, so that the node keeps their output as long as the store keeps
+them.
 """
 
 from __future__ import annotations
@@ -22,22 +23,22 @@ from swarmtui.store import Store
 
 REGISTRATIONS_MAX = 16
 REGISTRATIONS_WITHIN_S = 8.0
-"""More attempts of one node in this time are refused (swarmkit: 3; here agents come back four times a second)."""
+"""The limit on one node's registrations. swarmkit allows 3, but our agents reconnect four times a second."""
 
 
 @attrs.define(eq=False)
 class Session:
     key: SessionKey
     register: Register
-    going_on: set[str] = attrs.field(factory=set)  # tasks that it reported to; an end that it began with is history
-    confirmed: bool = False  # the complete set may be sent
+    going_on: set[str] = attrs.field(factory=set)  # IDs of the tasks reported as alive in this session
+    confirmed: bool = False  # a quorum has confirmed this leader since the session was opened
     complete_due: bool = True
-    managers_due: bool = False  # the managers, or where they listen, are others than it was told
+    managers_due: bool = False  # the managers' addresses have changed since they were sent
     _changed: dict[str, Task] = attrs.field(factory=dict)
     _removed: dict[str, None] = attrs.field(factory=dict)
 
     def note(self, before: Task | None, after: Task | None) -> None:
-        """A task that is or was of this node changed."""
+        """Queue a change to one of this node's tasks, if the agent needs to know of it."""
         if self.complete_due:
             return
         if after is None:
@@ -50,7 +51,7 @@ class Session:
             self._changed[after.id] = after
 
     def orders(self, store: Store, term: int) -> Assignment | None:
-        """What is to be sent now, if anything."""
+        """Return the next assignment to send, if any, and clear the queued changes."""
         if self.complete_due:
             if not self.confirmed:
                 return None
@@ -80,24 +81,24 @@ class Session:
 
 
 def addresses(store: Store) -> Mapping[str, str]:
-    """Where each published service is reached: `web` -> `127.0.0.1:8080`."""
+    """Return the address of each published service, such as `web` -> `127.0.0.1:8080`."""
     return addresses_of(service.spec for service in store.all(Service))
 
 
 def manager_addresses(store: Store) -> Mapping[str, str]:
-    """Where sessions can be opened: of the nodes that are managers and are to stay so, by id."""
+    """Return the addresses of the managers that accept sessions, keyed by node ID."""
     return {node.id: address for node in store.all(Node) if (address := manager_address(node))}
 
 
 def manager_address(node: Node) -> str:
-    """Where this node takes sessions, if it is a manager and is to stay one; else ""."""
+    """Return the node's address if it is a manager that is not being demoted, or else ""."""
     stays = node.role is NodeRole.MANAGER and node.spec.role is NodeRole.MANAGER
     return node.status.address if stays else ""
 
 
 @attrs.define(eq=False)
 class RegistrationLimit:
-    """Refuses a node that opens sessions in a loop."""
+    """Limits how often each node may open a session."""
 
     _times: dict[str, deque[float]] = attrs.field(factory=dict)
 

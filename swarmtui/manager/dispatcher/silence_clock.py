@@ -1,10 +1,9 @@
 """Tracks heartbeat deadlines. The caller supplies the time.
 
-Silence is weak evidence, for the listener may have been deaf: asleep, stopped, or busy. Two rules guard against it:
+A heartbeat can also seem to be missing because this process was suspended or busy. Two rules guard against that:
 
-- a node is judged only at a *second look* a moment after its time ran out, so that what waits unread is read first;
-- a look that comes much later than it was asked for is a gap of our own, and so is a gap announced by the node
-  (`gap`): every node then gets its whole period again.
+- A node expires only at a second check, shortly after its timeout, so that unread messages are processed first.
+- All timeouts restart if a check runs much later than scheduled, or if the caller reports a suspension (`gap`).
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ import attrs
 
 SECOND_LOOK_S = 0.1
 OVERSLEPT_S = 0.5
-"""So much later than asked for means: it was we who slept."""
+"""A check that is this late means that this process was suspended."""
 
 
 @attrs.define
@@ -26,10 +25,10 @@ class _Listening:
 class SilenceClock:
     def __init__(self) -> None:
         self._nodes: dict[str, _Listening] = {}
-        self._look_at: float | None = None  # not later than any node's time; put right at each look
+        self._look_at: float | None = None  # the next check; may be too early, but never too late
 
     def listen(self, node_id: str, now: float, allowance_s: float) -> None:
-        """From now on this node may be silent for `allowance_s` at a time."""
+        """Start or restart a node's timeout."""
         self._nodes[node_id] = _Listening(now, allowance_s)
         due = now + allowance_s
         self._look_at = due if self._look_at is None else min(self._look_at, due)
@@ -44,7 +43,7 @@ class SilenceClock:
         self._nodes.pop(node_id, None)
 
     def gap(self, now: float) -> None:
-        """We were away: every silence begins anew."""
+        """Restart every timeout, because this process was suspended."""
         for listening in self._nodes.values():
             listening.since = now
             listening.suspected_at = None
@@ -55,7 +54,7 @@ class SilenceClock:
         return self._look_at
 
     def expired(self, now: float) -> list[tuple[str, float]]:
-        """The nodes that have been silent for too long, and for how many seconds. They are forgotten here."""
+        """Remove and return the nodes that have timed out, each with its seconds of silence."""
         if self._look_at is None or now < self._look_at:
             return []
         if now > self._look_at + OVERSLEPT_S:

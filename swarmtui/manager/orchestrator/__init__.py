@@ -1,1 +1,16 @@
-"""Orchestrators: create, restart and replace tasks until each service matches its spec."""
+"""Orchestrators create, restart and replace tasks until each service matches its spec.
+
+A *slot* is the place of one replica: the sequence of tasks that succeed each other under one number, or on one node for
+a global service. A task is *runnable* while its desired state is at most RUNNING, even if it has exited. It is *clean*
+if it matches its service's current spec, and *outdated* otherwise.
+
+    replicated, global_, jobs   decide which slots a service has, one module per service mode
+    slots, restart              replace a slot's task when it exits or loses its node
+    update_and_rollback         replaces outdated tasks, using update_slots, update_outcomes and update_status
+    moves                       replaces healthy tasks for a drain or a rebalance
+    released_tasks              starts the tasks that wait for a delay, a predecessor or a dependency
+    enforcer                    evicts tasks that no longer fit their node
+    reaper                      deletes old tasks
+    image_pinner                records which image a service runs
+    timetable                   decides when a scheduled job is due
+"""

@@ -1,8 +1,8 @@
 """Evicts tasks that no longer fit their node after it changed (swarmkit manager/orchestrator/constraintenforcer).
 
-Only on nodes that are active. A task whose service's constraints the node no longer meets, or whose reservation no longer
-fits into what the node has (the youngest go first; swarmkit takes any), is marked REJECTED with the reason; its
-orchestrator then replaces it elsewhere under the restart policy, and its agent is told to stop it.
+A task on an active node is marked REJECTED if the node no longer meets its constraints or has no room for its
+reservations. The newest tasks are evicted first; swarmkit picks arbitrarily. The orchestrator then shuts the task down
+and replaces it according to the restart policy.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ NO_ROOM = "its node no longer has the CPU or memory it reserves"
 
 
 class Enforcer(Reconciler):
-    """One key a node."""
+    """Rejects the tasks that no longer fit a node. Keys are node IDs."""
 
     name: ClassVar[str] = "enforcer"
     tables: ClassVar[frozenset[str]] = frozenset({Node.TABLE})
@@ -79,7 +79,7 @@ class Enforcer(Reconciler):
 
 
 def _is_held(task: Task) -> bool:
-    """Placed on its node, and meant to stay."""
+    """Whether the task is assigned, has not ended and is meant to keep running."""
     return (
         TaskState.ASSIGNED <= task.desired_state <= TaskState.COMPLETE
         and TaskState.ASSIGNED <= task.status.state < TaskState.COMPLETE
@@ -87,7 +87,7 @@ def _is_held(task: Task) -> bool:
 
 
 def _placement_facts(node: Node) -> tuple[object, ...]:
-    """Everything about a node that constraints and reservations look at."""
+    """Return the node's fields that constraints and reservations depend on."""
     return (
         node.spec.availability,
         node.spec.labels,

@@ -1,12 +1,12 @@
 """Keeps one task of every global service on every eligible node (swarmkit manager/orchestrator/global).
 
-    the node is                              so its tasks of the service
-    Down, drained, or does not fit           are shut down
-    gone                                     are removed
-    paused                                   are left alone; one that ends is not replaced
-    active and fits                          are exactly one, restarted by the policy, updated node by node
+    node                           the service's tasks on it
+    Down, drained or unsuitable    are shut down
+    removed                        are removed
+    paused                         keep running, but are not replaced if they exit
+    active and suitable            exactly one, restarted by the policy and updated node by node
 
-A node that is unknown counts as there: its task waits in the scheduler until the node is ready.
+An Unknown node still gets a task, which waits in the scheduler until the node is Ready.
 """
 
 from __future__ import annotations
@@ -60,12 +60,12 @@ class GlobalOrchestrator(Orchestrator):
         steps += [slots.remove(slot) for slot in grouped.values() if slot.node_id not in nodes]
         placement = service.spec.task_template.placement
         if not present and not restarting and any(satisfies(node, placement) for node in nodes.values()):
-            return self.decision(service, steps, UpdatePlan())  # an update waits for one of its nodes to return
+            return self.decision(service, steps, UpdatePlan())  # an update waits until a suitable node is available
         return self.decision(service, steps, self._updater.plan(slots, present, restarting))
 
 
 def on_node(slots: Slots, slot: Slot, node: Node) -> Step | None:
-    """None: the node has its task, and may keep it."""
+    """Return the step that the node's state requires, or None if the node has its task and may keep it."""
     if is_invalid(node) or not satisfies(node, slots.service.spec.task_template.placement):
         return slots.leave(slot)
     if is_paused(node):
@@ -76,7 +76,7 @@ def on_node(slots: Slots, slot: Slot, node: Node) -> Step | None:
 
 
 def has_other_suitability(before: object, after: object) -> bool:
-    """Whether a change of a node may change which global tasks it is to have."""
+    """Whether a change to a node may affect which global tasks it should run."""
     return not isinstance(before, Node) or not isinstance(after, Node) or _suitability(before) != _suitability(after)
 
 

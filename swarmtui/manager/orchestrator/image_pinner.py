@@ -1,4 +1,4 @@
-"""Stores the image that a service's containers run as its pin (`objects.image_pins`)."""
+"""Pins each service to the image ID that its containers run (`objects.image_pins`)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarmtui.store import Change
 
 
 class ImagePinner(Reconciler):
-    """One key a service."""
+    """Copies the image ID that a service's newest task reports into the service. Keys are service IDs."""
 
     name: ClassVar[str] = "pins"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE})
@@ -41,7 +41,7 @@ class ImagePinner(Reconciler):
 
 
 def _runs_other_image(task: Task, service: Service | None) -> bool:
-    """The task was given the service's pin, and there is none yet or the engine no longer has that image."""
+    """Whether an up-to-date task runs an image other than the pinned one: there is no pin yet, or its image is gone."""
     if service is None or task.status.image_id in ("", service.image_id):
         return False
     return task.image_id == service.image_id and task.spec == service.spec.task_template

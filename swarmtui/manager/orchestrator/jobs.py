@@ -1,11 +1,12 @@
-"""Runs jobs to completion (swarmkit manager/orchestrator/jobs). See `objects.jobs` for triggers, `timetable` for schedules.
+"""Runs jobs to completion (swarmkit manager/orchestrator/jobs). See `objects.jobs` for triggers and `timetable` for
+schedules.
 
-A run begins and ends by a write of the service's `JobStatus`. In between its tasks alone say how far it is, so the next leader
-goes on with it. A slot is done when its task has ended well, or the restart policy wants no other. Tasks of an earlier run are
-stopped before the first new one is made; a time of the schedule that comes in the midst of a run is skipped.
+A run begins and ends with a write of the service's `JobStatus`. Its progress is derived from its tasks, so a new leader
+can continue it. A slot is done when its task has succeeded or the restart policy allows no more attempts. Tasks of an
+earlier run are stopped before any new one is created, and a scheduled time that falls during a run is skipped.
 
-Differences from swarmkit, on purpose: slots count from 1 and their history is pruned, as any service's; and a global job without a
-schedule also runs on nodes that come later, as Docker's manual promises.
+Unlike in swarmkit, slots count from 1 and their history is pruned, as for any service. A global job without a schedule
+also runs on nodes that join later, as Docker's manual promises.
 """
 
 from __future__ import annotations
@@ -102,7 +103,9 @@ class JobOrchestrator(Orchestrator):
     def _write(
         self, service: Service, status: JobStatus, text: str = "", *, is_update: bool = False
     ) -> Decision | None:
-        """None if it is so already. `is_update`: services that restart with this one do so."""
+        """Return the decision to store a job's status, or None if it is unchanged. `is_update` also restarts dependent
+        services.
+        """
         if status == status_of(service):
             return None
         said = Narration("service", f"job {service.name}: {text}", service.id, {"name": service.name})
@@ -112,7 +115,7 @@ class JobOrchestrator(Orchestrator):
     # ---- tasks
 
     def _steps(self, service: Service, moment: Moment) -> Generator[None, None, tuple[list[Step], bool]]:
-        """What its slots need, and whether the run has work left. With pauses."""
+        """Return the steps that the job's slots need, and whether the run has work left."""
         mode, status, slots = service.mode, status_of(service), self.slots(service, moment)
         tasks = list(self.store.tasks(service_id=service.id))
         takes_new_nodes = isinstance(mode, GlobalJobMode) and not mode.schedule
@@ -139,7 +142,7 @@ class JobOrchestrator(Orchestrator):
 
 
 def _in_turn(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -> list[Step]:
-    """A slot keeps its turn while it is tried again; the lowest numbers are next."""
+    """Restart the active slots and fill the lowest unused ones, up to the concurrency limit."""
     steps = [slots.restart(slot) for slot in grouped.values() if slot.runnable]
     begun = {slot.number for slot in grouped.values() if slot.tasks}
     waiting = (number for number in range(1, mode.replicas + 1) if number not in begun)
@@ -150,7 +153,7 @@ def _in_turn(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -> list[St
 
 
 def _has_no_slot(task: Task, slots: Slots) -> bool:
-    """The job was scaled down, or the node of a global one is gone."""
+    """Whether the task must be removed because the job was scaled down or, for a global job, its node was removed."""
     mode = slots.service.mode
     if task.desired_state >= TaskState.REMOVE:
         return False
@@ -162,7 +165,7 @@ def _may_run(task: Task, slots: Slots) -> bool:
 
 
 def _up_to_date(service: Service, mode: JobMode, moment: Moment) -> JobStatus:
-    """Its status once the leader has seen this spec and this time."""
+    """Return the job's status, updated for the current spec and time."""
     status = timetable.planned(status_of(service), mode, moment.wall)
     if status.spec_version == service.spec_version:
         return status

@@ -1,10 +1,10 @@
-"""Replaces healthy tasks on other nodes, for a start-first drain or `service rebalance`.
-swarmkit has neither. Like an update, a move replaces a task whatever its restart condition is.
+"""Replaces healthy tasks with tasks on other nodes, for a start-first drain or `service rebalance`. swarmkit has
+neither.
 
-Start-first, the old task is shut down only when its successor is healthy. In a drain it runs on for as long as the successor finds
-no node, or fails and is tried again. A rebalance goes by the service's update config (order, parallelism, delay), and is given up
-at the first successor that fails or finds no node, and when the service is updated. All of it is read from the store at every look,
-so a new leader carries on.
+Like an update, a move ignores the restart condition. With start-first, the old task is shut down only once its
+successor is healthy; in a drain, it keeps running while the successor has no node or is being retried. A rebalance
+follows the service's update config (order, parallelism, delay). It is aborted if a successor fails or fits no node, or
+if the service is updated. All progress is derived from the store, so a new leader can continue.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ REBALANCED = "rebalanced"
 
 
 def drain_step(slots: Slots, slot: Slot) -> Step | None:
-    """What the slot needs while its task runs on a node that is drained start-first; None if it is no such slot."""
+    """Return the slot's next step in a start-first drain, or None if its task is not running on such a node."""
     if not slot.runnable:
         return None
     old, successors = slot.runnable[0], slot.runnable[1:]
@@ -52,7 +52,7 @@ def drain_step(slots: Slots, slot: Slot) -> Step | None:
 
 
 def _is_exhausted(slots: Slots, slot: Slot, drained_at: int) -> bool:
-    """A successor has failed in this drain, and the restart policy allows no other."""
+    """Whether a successor has failed during this drain and the restart policy allows no other."""
     last = slot.tasks[-1]
     return (
         last.spec_version > drained_at
@@ -67,12 +67,12 @@ def _hand_over(slots: Slots, old: Task, new: Task) -> Step:
 
 
 def _wait_for(slots: Slots, task: Task, delay_s: float = 0.0) -> Step | None:
-    """None once the task is healthy and has run for `delay_s`."""
+    """Return a step that only waits, or None once the task is healthy and has run for `delay_s`."""
     if task.status.state is not TaskState.RUNNING or is_unhealthy(task):
         return NOTHING
     needed_s = delay_s if check_of(task.spec.container_spec) is not None else max(delay_s, HEALTHY_AFTER_S)
     age_s = slots.moment.wall - task.status.timestamp
-    if abs(age_s) >= needed_s:  # far below zero, the clock was put back: it ran before that
+    if abs(age_s) >= needed_s:  # a large negative age means that the clock was set back since the task started
         return None
     return Step(deadline=slots.moment.now + needed_s - age_s)
 
@@ -91,13 +91,17 @@ def _begin(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: st
 
 @attrs.frozen
 class Rebalance:
-    """`steps` by the number of their slot, which nothing else is to touch now. `ends`: why it is over, "" while it is not."""
+    """The next steps of a rebalance, keyed by slot number. `ends` is the reason it is over, or "" while it
+    continues.
+    """
 
     steps: Mapping[int, Step] = {}
     ends: str = ""
 
     def added_to(self, plan: UpdatePlan, slots: Slots) -> UpdatePlan:
-        """The service is written once in a transaction, so the end of a rebalance goes with what the updater writes."""
+        """Merge the end of the rebalance into the updater's plan, because a transaction may write the service only
+        once.
+        """
         if not self.ends:
             return plan
         service = attrs.evolve(plan.service or slots.service, moves=())
@@ -107,7 +111,7 @@ class Rebalance:
 
 
 def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
-    """What the moves that the service's record names need now."""
+    """Plan the next steps of the moves listed in `Service.moves`."""
     if not slots.service.moves:
         return Rebalance()
     config = slots.service.spec.update_config

@@ -1,14 +1,12 @@
 """Deletes tasks that are no longer needed (swarmkit manager/orchestrator/taskreaper).
 
-    key                     deletes
-    a task being removed    it, once it has stopped or never reached a node
-    an orphan               it, if its service is gone
-    a slot                  its oldest ended tasks beyond the history limit
+- A task whose desired state is REMOVE is deleted once it has stopped, or if it was never assigned.
+- An orphaned task is deleted if its service is gone.
+- A slot's oldest ended tasks are deleted when the slot exceeds the history limit, which includes its current task.
 
-The limit counts all tasks of the slot, the living one included, and is retroactive: lowering it prunes at once (in
-swarmkit it does not). A slot keeps as many tasks as its restart policy needs to count attempts, and while an update is under way
-those that decide its outcome; one in which nothing is to run any more also keeps its newest, which says that it is finished.
-Each removal names the version it saw, so that a task that is assigned meanwhile is not deleted under its agent.
+Unlike in swarmkit, lowering the limit prunes at once. Regardless of the limit, a slot keeps the tasks needed to count
+restart attempts or to decide an update's outcome, and a finished slot keeps its newest task. Each deletion is
+conditional on the task's version, so a task that has just been assigned is not deleted.
 """
 
 from __future__ import annotations
@@ -31,7 +29,7 @@ TASK = "task"
 
 
 class Reaper(Reconciler):
-    """Two kinds of keys: `task|id` and `slot|service|number|node`."""
+    """Deletes removed tasks and prunes slot histories. Keys are `task|id` and `slot|service|number|node`."""
 
     name: ClassVar[str] = "reaper"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE, Service.TABLE, Cluster.TABLE})
@@ -92,7 +90,7 @@ class Reaper(Reconciler):
             history = [task for task in history if task is not decides and not task.by_update]
         staying = next(filter(is_runnable, by_age), None)
         if service is not None and staying is not None and is_drained(self.store.get(Node, staying.node_id)):
-            # A start-first drain counts its failed attempts by these; without them it would try for ever.
+            # A start-first drain counts its failed attempts by these tasks. Without them it would retry forever.
             tried = [task for task in history if task.spec_version > staying.spec_version][-_attempts(service) - 1 :]
             history = [task for task in history if task not in tried]
         return history[: len(tasks) - limit]
@@ -111,19 +109,19 @@ class Reaper(Reconciler):
 
 
 def is_removable(task: Task) -> bool:
-    """Being removed, and nothing of it can be running."""
+    """Whether the task is marked for removal and cannot have a running process."""
     return task.desired_state >= TaskState.REMOVE and (
         task.status.state < TaskState.ASSIGNED or task.status.state >= TaskState.COMPLETE
     )
 
 
 def _is_history(task: Task) -> bool:
-    """It can never run (again), and no orchestrator is still to react to its end."""
+    """Whether the task will never run again and its orchestrator has already handled its end."""
     return not is_runnable(task) and (has_ended(task) or task.status.state < TaskState.ASSIGNED)
 
 
 def _adds_history(before: object, task: Task) -> bool:
-    """A slot is looked at when a task is added to it, and when one becomes history."""
+    """Whether the change may require pruning the slot: the task is new, or has just become history."""
     return not isinstance(before, Task) or (_is_history(task) and not _is_history(before))
 
 

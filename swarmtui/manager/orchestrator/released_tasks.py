@@ -1,9 +1,12 @@
-"""Starts delayed tasks (swarmkit manager/orchestrator/restart): desired READY -> RUNNING.
+"""Starts delayed tasks by raising their desired state from READY to RUNNING (swarmkit manager/orchestrator/restart).
 
-A replacement, and any task of a service that depends on others, is created READY: scheduled and prepared at once, but not
-started. It is released when its restart delay is over *and* every other task of its slot that is to stop has stopped, or lost
-its node, or had a minute to do so, *and* what it depends on is there (`objects.dependencies`). The delay runs from the end of the
-task before, by the clock of its node, and from when this leader first saw the replacement if that clock says otherwise.
+A task that has to wait is created with desired state READY: it is scheduled and prepared, but not started. It is
+*released* once all of these hold:
+
+- Its restart delay is over. The delay counts from the end of the previous task, by that node's clock, but never from
+  later than when this leader first saw the new task.
+- Every other task of its slot that should stop has stopped, has lost its node, or has exceeded `STOP_WAIT_S`.
+- Its service's dependencies are met (`objects.dependencies`).
 """
 
 from __future__ import annotations
@@ -25,20 +28,20 @@ from swarmtui.objects.states import TaskState
 from swarmtui.store import Change, Store
 
 STOP_WAIT_S = 60.0
-"""How long a replacement waits for its predecessor beyond the predecessor's own grace period."""
+"""How long a task waits for its predecessor to stop, on top of the predecessor's grace period."""
 
 
 class Releaser(Reconciler):
-    """One key a waiting task."""
+    """Releases waiting tasks. Keys are task IDs."""
 
     name: ClassVar[str] = "release"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE, Service.TABLE, Node.TABLE, Cluster.TABLE})
 
     def __init__(self, store: Store, new_id: Callable[[], str]) -> None:
         super().__init__(store, new_id)
-        self._seen: dict[str, tuple[float, float]] = {}  # task id: (first seen, released not before)
-        self._waiting: dict[SlotKey, set[str]] = {}  # slot: ids of its waiting tasks
-        self._held: dict[str, dict[str, None]] = {}  # name of a service: ids of the tasks that it holds back
+        self._seen: dict[str, tuple[float, float]] = {}  # task ID -> (first seen, earliest release)
+        self._waiting: dict[SlotKey, set[str]] = {}  # IDs of each slot's waiting tasks
+        self._held: dict[str, dict[str, None]] = {}  # service name -> IDs of the tasks that wait for that service
 
     def notice(self, change: Change, moment: Moment) -> None:
         match change.after or change.before:
@@ -74,7 +77,7 @@ class Releaser(Reconciler):
             self.mark(waiting)
 
     def _look_at_held(self, name: str) -> None:
-        """What held these tasks back may be there now; else they are noted again."""
+        """Recheck the tasks that depend on this service. Those that are still blocked are added to `_held` again."""
         self.mark(self._held.pop(name, ()))
 
     def _forget(self, task_id: str, slot: SlotKey) -> None:
@@ -114,7 +117,7 @@ class Releaser(Reconciler):
         return Decision((key,), (Advance(task_id=key, desired_state=TaskState.RUNNING),))
 
     def _is_held(self, task: Task, moment: Moment) -> bool:
-        """By something that it depends on, whose changes are followed from now on."""
+        """Whether an unmet dependency blocks the task. If so, arrange to recheck it when a dependency changes."""
         service = self.store.get(Service, task.service_id)
         held_s, known = 0.0, self._known(moment)
         missing = unmet(service.spec.depends_on, known) if service is not None else ()
@@ -136,18 +139,19 @@ class Releaser(Reconciler):
         )
 
     def _others(self, task: Task) -> list[Task]:
-        """The tasks of the slot that are not to run any more, by age."""
+        """Return the slot's other tasks that are no longer meant to run, oldest first."""
         tasks = slot_tasks(self.store, slot_key(task))
         return sorted((other for other in tasks if other.id != task.id and not is_runnable(other)), key=creation_order)
 
     def _timing(self, task: Task, others: list[Task], moment: Moment) -> tuple[float, float]:
+        """Return when this leader first saw the task, and when its restart delay ends."""
         known = self._seen.get(task.id)
         if known is not None:
             return known
         delay = 0.0
         service = self.store.get(Service, task.service_id)
         older = [other for other in others if creation_order(other) < creation_order(task)]
-        if service is not None and older and is_clean(older[-1], service):  # else the service was mended since
+        if service is not None and older and is_clean(older[-1], service):  # an outdated task causes no delay
             node = self.store.get(Node, older[-1].node_id) if older[-1].node_id else None
             cause = cause_of(older[-1], node)
             if cause is not None:
@@ -163,7 +167,7 @@ class Releaser(Reconciler):
 
 
 def _came_further(before: object, after: object) -> bool:
-    """Whether somebody may have waited for this."""
+    """Whether a change to a task may satisfy a dependency on its service."""
     if not isinstance(before, Task) or not isinstance(after, Task):
         return True
     return before.status.state < after.status.state >= TaskState.STARTING

@@ -1,8 +1,8 @@
 """Keeps every replicated service at its desired number of slots (swarmkit manager/orchestrator/replicated).
 
-Too few: new tasks in stopped slots, then in the lowest free numbers. Too many: slots go that share their node with most others, of those
-the ones that do not run, of those the highest numbers. Slots in which nothing can run and nothing will be restarted by
-the policy stay occupied (a job that is done, a program that used up its attempts) until an update replaces them.
+Scaling up fills stopped slots first, then the lowest unused numbers. Scaling down removes slots from the nodes that
+have the most, preferring those that are not running and then the highest numbers. A slot whose task has ended and may
+not be restarted stays occupied until an update replaces the task.
 """
 
 from __future__ import annotations
@@ -32,7 +32,9 @@ OPERATIONS_PER_TASK = 2
 
 
 class Orchestrator(Reconciler):
-    """What the replicated and the global orchestrator share: one key a service, and which changes concern them."""
+    """The base of all orchestrators: tracks which services need reconciling, and builds decisions. Keys are service
+    IDs.
+    """
 
     tables: ClassVar[frozenset[str]] = frozenset({Service.TABLE, Task.TABLE, Node.TABLE, Cluster.TABLE})
 
@@ -64,7 +66,9 @@ class Orchestrator(Reconciler):
                     self.look_at_everything(moment)
 
     def _is_updated(self, service_id: str) -> bool:
-        """Or restarted, or its update has paused: a new task may still have to take the place of the old one beside it."""
+        """Whether the service may be replacing outdated tasks: in an update (even a paused one), a restart or on a
+        returning node.
+        """
         service = self.store.get(Service, service_id)
         if service is None:
             return False
@@ -72,7 +76,7 @@ class Orchestrator(Reconciler):
         return has_open_update(service) or service.restarted or may_have_late_nodes
 
     def _may_end_a_move(self, task: Task) -> bool:
-        """It is up, or finds no node, and a rebalance or an old task beside it waits for that."""
+        """Whether the task is a move's successor that is now running or has an error, such as fitting no node."""
         if task.status.state is not TaskState.RUNNING and not task.status.error:
             return False
         return bool(task.node_hint) or sum(map(is_runnable, slot_tasks(self.store, slot_key(task)))) > 1
@@ -91,16 +95,18 @@ class Orchestrator(Reconciler):
         return Slots(self.store, service, cluster_of(self.store), moment, self.new_id, self._ended_since)
 
     def stop_all(self, service: Service) -> Decision | None:
-        """It was stopped by an order: its tasks end and stay, as what it was."""
+        """Shut down all tasks of a stopped service. They are not removed, so its slots keep their history."""
         runnable = [task for task in self.store.tasks(service_id=service.id) if is_runnable(task)]
         return self.decision(service, [Step(want(task, TaskState.SHUTDOWN)) for task in runnable], idle_plan(service))
 
     def decision(self, service: Service, steps: Iterable[Step], plan: UpdatePlan) -> Decision | None:
-        """One transaction of as many whole steps as fit, valid only while the service's spec is what it was."""
+        """Combine as many whole steps as fit into one transaction, which applies only if the service's spec is
+        unchanged.
+        """
         if plan.fails and plan.service is not None:
             return Decision((service.id,), (Update(plan.service, version=service.version),))
         steps = (*steps, *plan.steps)
-        only_adds = all(len(step.operations) == 1 for step in steps)  # each round costs a look at the whole service
+        only_adds = all(len(step.operations) == 1 for step in steps)  # pack tightly: each round rereads all slots
         each = tasks_per_transaction(service.spec.task_template, 1 if only_adds else OPERATIONS_PER_TASK)
         operations: list[Operation] = []
         says: list[Narration] = []
@@ -114,7 +120,7 @@ class Orchestrator(Reconciler):
             if operations and (len(step.operations) > room or created > each):
                 more = True
                 break
-            more = more or len(step.operations) > room  # only removals of a long history are so many
+            more = more or len(step.operations) > room  # only removing a long history takes this many
             operations += step.operations[:room]
             says += step.says
         if plan.deadline is not None:
@@ -131,8 +137,10 @@ class Orchestrator(Reconciler):
         return Decision((service.id,), tuple(operations), tuple(says), more=more)
 
     def _restart_dependents(self, service: Service) -> list[Operation]:
-        """Those that say so are replaced with it, and wait for what comes. One whose tasks are all to be replaced anyway, or
-        wait already, is left alone."""
+        """Return the updates that restart the services that depend on this one with `restart` set.
+
+        A dependent is skipped if all its tasks are already outdated or waiting.
+        """
         return [
             Update(restarted(other), version=other.version)
             for other in self.store.all(Service)
@@ -150,6 +158,7 @@ class ReplicatedOrchestrator(Orchestrator):
     name: ClassVar[str] = "replicated"
 
     def deciding(self, key: str, moment: Moment) -> Deciding:
+        """Decide what one service needs: first scaling, then restarts and moves, then its rolling update."""
         if cluster_of(self.store).shutting_down:
             return None
         service = self.store.get(Service, key)
@@ -179,7 +188,7 @@ class ReplicatedOrchestrator(Orchestrator):
             if load >= OPERATIONS_MAX:
                 return self.decision(
                     service, steps, UpdatePlan()
-                )  # they fill it; the rest is looked at when it is done
+                )  # the transaction is full; the remaining slots follow once it is applied
             move = drain_step(slots, slot) or moves.steps.get(slot.number)
             step = move or slots.restart(slot)
             load += len(step.operations)
@@ -199,7 +208,7 @@ class ReplicatedOrchestrator(Orchestrator):
 
 
 def _free_slots(grouped: dict[tuple[int, str], Slot], missing: int) -> dict[int, Slot]:
-    """Unoccupied slots, as many as one decision may fill. Stopped ones come first, because they have the service's volumes."""
+    """Return up to `missing` unoccupied slots. Stopped slots come first, because they have the service's volumes."""
     free: dict[int, Slot] = {}
     stopped = sorted(slot.number for slot in grouped.values() if slot.number and slot.tasks and not slot.occupied)
     numbers = chain(stopped, count(1))
@@ -212,9 +221,11 @@ def _free_slots(grouped: dict[tuple[int, str], Slot], missing: int) -> dict[int,
 
 
 def keep(occupied: list[Slot], wanted: int, slots: Slots) -> Generator[None, None, tuple[list[Slot], list[Slot]]]:
-    """Which slots stay and which go when there are too many. Keepers first: sorted by running, then by number; then each
-    slot is the n-th copy on its node and lower n stay, so the fullest nodes give up theirs first. A slot with more than
-    one task, or without a node, comes last. With pauses."""
+    """Split the occupied slots into those to keep and those to remove.
+
+    The slots are ordered running first, then by number. Each is then ranked as the n-th on its node, and the lowest
+    ranks are kept, so the fullest nodes lose slots first. A slot with several live tasks or no node ranks last.
+    """
     by_number = sorted(occupied, key=lambda slot: slot.number)
     if len(occupied) <= wanted:
         return by_number, []
@@ -237,14 +248,18 @@ def keep(occupied: list[Slot], wanted: int, slots: Slots) -> Generator[None, Non
 
 
 def _matters(before: object, after: object) -> bool:
-    """Whether a change of a task can change what its service needs. Its way up to RUNNING cannot, outside of updates."""
+    """Whether a task was created, deleted, given a new desired state or ended. Other changes only matter to updates and
+    moves.
+    """
     if not isinstance(before, Task) or not isinstance(after, Task):
         return True
     return before.desired_state is not after.desired_state or has_ended(before) is not has_ended(after)
 
 
 def _moves_an_update(before: object, after: object) -> bool:
-    """A task got a node, found none, came up, changed its health, or passed its monitor period."""
+    """Whether a task got a node, failed to get one, started running, changed its health or passed its monitor
+    period.
+    """
     return (
         isinstance(before, Task)
         and isinstance(after, Task)

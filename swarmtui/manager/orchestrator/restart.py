@@ -1,22 +1,22 @@
-"""Decides from a slot's tasks whether and when to restart one that exited (swarmkit manager/orchestrator/restart).
+"""Decides whether and when to replace a task that exited or lost its node (swarmkit manager/orchestrator/restart).
 
-Nothing is counted in memory: the attempts are the retained tasks of the slot themselves (the reaper keeps as many as the
-policy needs), so that a new leader judges exactly as the old one did.
+Attempts are counted from the slot's retained tasks, not in memory, so a new leader decides as the old one did.
 
-How a task came to need a replacement decides what applies to it:
+    cause     the task                        restarted            an attempt   delay
+    ENDED     exited, or was rejected         by the condition     yes          the service's, else the cluster's;
+                                                                                none on a drained node
+    STOPPED   was stopped by a shutdown of    always               no           none
+              its node or of the cluster
+    LOST      was on a node that is Down,     unless the           no           none, except with the docker profile
+              removed or restarted            condition is none
+    DRAINED   is on a drained node            as for LOST          no           none
 
-    it ...                                     condition       attempts   delay
-    ended by itself (complete, failed,         applies         counted    the service's, else the cluster's;
-      rejected)                                                            none on a drained node
-    was stopped under it: its node was shut    always again    no         none
-      down in good order, or everything was
-    lost its node (Down, removed, restarted)   not if none     no         none, or as the profile says (docker: as above)
-    sits on a drained node                     not if none     no         none
+Deliberate differences from swarmkit:
 
-Differences from swarmkit, on purpose: moves count as no attempt; the window does not count time spent in delays (there, a
-window shorter than the delay never trips, swarmkit#2936); a delay of zero still leaves a tenth of a second between a
-failure and its replacement; and where nobody gave a delay it doubles up to half a minute while the tasks of a slot end one after
-another, none of them healthy for long.
+- Moving to another node does not count as an attempt.
+- Delays do not count towards the window. Otherwise a window shorter than the delay never trips (swarmkit#2936).
+- If the service sets no delay, the delay doubles with each consecutive failure, up to `restart_delay_max_s`.
+- The delay after a failure is at least `FAILURE_DELAY_MIN_S`.
 """
 
 from __future__ import annotations
@@ -39,9 +39,9 @@ from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.states import RestartCondition, TaskState
 
 FAILURE_DELAY_MIN_S = 0.1
-"""Between a failure and its replacement even where the service asks for none: no fork bombs."""
+"""Applies even if the service asks for no delay, so that a crash loop cannot become a fork bomb."""
 
-DOUBLINGS_MAX = 10  # of a delay, by when it has long reached its greatest
+DOUBLINGS_MAX = 10  # the delay reaches its maximum well before this many doublings
 
 
 class Cause(enum.Enum):
@@ -54,7 +54,7 @@ class Cause(enum.Enum):
 
 
 def cause_of(task: Task, node: Node | None) -> Cause | None:
-    """None: it does not need one. `node` is the task's node, None also where it has none yet."""
+    """Return why the task needs a replacement, or None if it does not. `node` is None if it has none or was removed."""
     if has_ended(task):
         return Cause.ENDED if ended_by_itself(task) else _cause_of_imposed_end(task, node)
     if not task.node_id:
@@ -71,7 +71,7 @@ def _cause_of_imposed_end(task: Task, node: Node | None) -> Cause:
 
 
 def may_restart(task: Task, cause: Cause, slot_tasks: Iterable[Task], service: Service, cluster: Cluster) -> bool:
-    """Whether the restart policy wants another task after this one."""
+    """Whether the restart policy allows a replacement for this task."""
     policy = service.spec.task_template.restart_policy
     if cause is Cause.STOPPED and is_runnable(task):
         return True
@@ -87,14 +87,15 @@ def may_restart(task: Task, cause: Cause, slot_tasks: Iterable[Task], service: S
 
 
 def attempts_before(task: Task, slot_tasks: Iterable[Task], service: Service, cluster: Cluster) -> int:
-    """How many tasks of the current spec ended by themselves in this slot before `task`, within the policy's window: as
-    many attempts to restart have been made."""
+    """Count the restart attempts so far: the slot's earlier clean tasks that ended by themselves within the policy's
+    window.
+    """
     policy = service.spec.task_template.restart_policy
     since, until = float("-inf"), float("inf")
     if policy.window_ns:
         delayed_s = _delays_s(policy.max_attempts, service, cluster)
         since = task.status.timestamp - policy.window_ns / SECOND_NS - delayed_s
-        until = task.status.timestamp  # an earlier task that ended later did so before the clock was put back
+        until = task.status.timestamp  # an older task with a later end time ended before the clock was set back
     return sum(
         1
         for other in slot_tasks
@@ -108,7 +109,7 @@ def attempts_before(task: Task, slot_tasks: Iterable[Task], service: Service, cl
 
 
 def delay_s(cause: Cause, task: Task, node: Node | None, service: Service, cluster: Cluster) -> float:
-    """How long the replacement of `task` is held back."""
+    """Return the seconds to wait before starting the task's replacement."""
     match cause:
         case Cause.ENDED if not is_drained(node):
             return _delay_after_failure_s(failures_with(task), service, cluster)
@@ -119,7 +120,7 @@ def delay_s(cause: Cause, task: Task, node: Node | None, service: Service, clust
 
 
 def _delay_after_failure_s(failures: int, service: Service, cluster: Cluster) -> float:
-    """After so many in a row."""
+    """Return the restart delay after this many consecutive failures."""
     own_s = _own_delay_s(service)
     if own_s is not None:
         return max(FAILURE_DELAY_MIN_S, own_s)
@@ -128,7 +129,7 @@ def _delay_after_failure_s(failures: int, service: Service, cluster: Cluster) ->
 
 
 def _delays_s(attempts: int, service: Service, cluster: Cluster) -> float:
-    """All delays of so many attempts together."""
+    """Return the sum of the delays of this many attempts."""
     growing = min(attempts, DOUBLINGS_MAX)
     delays = sum(_delay_after_failure_s(number, service, cluster) for number in range(1, growing + 1))
     return delays + (attempts - growing) * _delay_after_failure_s(DOUBLINGS_MAX + 1, service, cluster)

@@ -1,7 +1,7 @@
 """Groups a service's tasks by slot and decides what each slot needs next (swarmkit manager/orchestrator).
 
-The slot of a replicated service is its number, that of a global one its node. Both orchestrators ask here what to do with
-a slot's ended and lost tasks; they differ in which slots there should be.
+A slot is identified by its number in a replicated service, and by its node in a global one. All orchestrators handle a
+slot's ended and lost tasks in the same way; they differ in which slots should exist.
 """
 
 from __future__ import annotations
@@ -36,13 +36,16 @@ from swarmtui.objects.states import DataOwner, TaskState, UpdateOrder
 from swarmtui.objects.updates import awaits_update, config_of, has_open_update, is_only_restarted, tasks_digest
 from swarmtui.store import Store
 
-MONITOR_MIN_S = 0.1  # with a health check; `monitor = 0` still asks for a task that has become healthy
+MONITOR_MIN_S = 0.1  # with a health check; even with `monitor = 0` a task must become healthy
 
 
 @attrs.frozen(eq=False)
 class Slot:
-    """`tasks` by age without those being removed; `leaving` are those. `finished` is the newest task of a slot that has
-    nothing runnable and is not to be restarted: it goes on occupying the slot until an update replaces it."""
+    """One slot's tasks, oldest first. Those marked for removal are in `leaving` instead of `tasks`.
+
+    `finished` is the newest task if none is runnable and the policy allows no restart. It occupies the slot until an
+    update replaces it.
+    """
 
     number: int
     node_id: str
@@ -62,7 +65,7 @@ class Slot:
 
 @attrs.frozen
 class Step:
-    """What one slot needs: operations that belong together, what to tell, and when to look again if nothing changes."""
+    """What one slot needs: operations to apply atomically, narrations to log, and when to check the slot again."""
 
     operations: tuple[Operation, ...] = ()
     says: tuple[Narration, ...] = ()
@@ -73,7 +76,7 @@ NOTHING = Step()
 
 
 class Slots:
-    """The slots of one service at one moment, as the store has them, with the tools to change them."""
+    """A view of one service's slots for a single reconciliation, with methods that plan changes to them."""
 
     def __init__(
         self,
@@ -99,7 +102,7 @@ class Slots:
         return self._nodes[node_id]
 
     def group(self, tasks: Iterable[Task]) -> Generator[None, None, dict[tuple[int, str], Slot]]:
-        """By (number, node id), of which one is empty. With pauses."""
+        """Group tasks into slots, keyed by (number, "") or (0, node ID). Yields wherever the caller may pause."""
         by_slot: dict[tuple[int, str], list[Task]] = {}
         for task in tasks:
             by_slot.setdefault((task.slot, "" if task.slot else task.node_id), []).append(task)
@@ -114,7 +117,7 @@ class Slots:
     def _slot(self, key: tuple[int, str], found: list[Task]) -> Slot:
         if len(found) > 1:
             found.sort(key=creation_order)
-        elif is_runnable(found[0]):  # as nearly all
+        elif is_runnable(found[0]):  # fast path for the usual case
             only = (found[0],)
             return Slot(key[0], key[1], only, (), only, None)
         staying = tuple(task for task in found if task.desired_state < TaskState.REMOVE)
@@ -132,12 +135,14 @@ class Slots:
         return cause_of(task, self.node(task.node_id)) is not None
 
     def restart(self, slot: Slot) -> Step:
-        """Replaces the runnable tasks of the slot that ended or lost their node, as the policy says."""
+        """Shut down the slot's runnable tasks that ended or lost their node, and create a replacement if the policy
+        allows.
+        """
         needing = [(task, cause) for task in slot.runnable if (cause := cause_of(task, self.node(task.node_id)))]
         if not needing:
             return NOTHING
         alive = any(not self.is_lost(task) for task in slot.runnable)
-        keeps_one = sum(map(is_runnable, slot.tasks)) > len(needing)  # also the old task of a start-first drain
+        keeps_one = sum(map(is_runnable, slot.tasks)) > len(needing)  # counts a start-first drain's old task
         operations: list[Operation] = []
         says: list[Narration] = []
         deadline: float | None = None
@@ -149,7 +154,7 @@ class Slots:
                 continue
             operations += want(task, TaskState.SHUTDOWN)
             if replaced or (alive and not self._is_new_attempt(task, slot)):
-                continue  # another task already has the slot
+                continue  # another task already fills the slot
             if not may_restart(task, cause, slot.tasks, self.service, self.cluster):
                 if not (self.service.is_job and task.status.state is TaskState.COMPLETE):
                     says.append(self._say_finished(task, cause, slot))
@@ -165,7 +170,9 @@ class Slots:
         return Step(tuple(operations), tuple(says), deadline)
 
     def _is_new_attempt(self, task: Task, slot: Slot) -> bool:
-        """During a start-first update the new task may fail while the old one runs on: then the new one is tried again."""
+        """Whether this is the slot's only clean runnable task. In a start-first update it is retried although the old
+        task runs.
+        """
         return self.is_clean(task) and not any(self.is_clean(other) for other in slot.runnable if other.id != task.id)
 
     def is_clean(self, task: Task) -> bool:
@@ -175,17 +182,23 @@ class Slots:
         return task.id in self._ended_since
 
     def _held_back_until(self, task: Task, cause: Cause) -> float:
-        """A task that ended by itself while it was still waiting to be started (rejected, say) would be replaced in a
-        tight loop; its replacement is made only after the delay."""
+        """Return when the task may be replaced.
+
+        If it ended while still READY (rejected, for example), so might its replacement. To avoid a tight loop, the
+        restart delay then comes before the replacement is created.
+        """
         if cause is not Cause.ENDED or task.desired_state is not TaskState.READY:
             return self.moment.now
         since = self._ended_since.setdefault(task.id, self.moment.now)
         return since + delay_s(cause, task, self.node(task.node_id), self.service, self.cluster)
 
     def next_task(self, slot: Slot, *, delay_s: float = 0.0, at_once: bool = False, beside: bool = False) -> Task:
-        """The slot's next task. It is made to run at once only if nothing of the slot can still be running and there is
-        no delay, and nothing else that it may have to wait for; else it is prepared (READY) and released later. `at_once` is
-        start-first, and `beside` another attempt at it."""
+        """Build the slot's next task.
+
+        Its desired state is RUNNING if it has no delay, predecessor or dependency to wait for. Otherwise it is READY,
+        and `released_tasks` starts it later. `at_once` skips the wait for the predecessor (start-first). `beside` marks
+        a retry while the old task still runs.
+        """
         others_stopped = all(is_stopped(task, is_down(self.node(task.node_id))) for task in slot.everything)
         free = not self.service.spec.depends_on and (at_once or (others_stopped and not delay_s))
         desired = TaskState.RUNNING if free else TaskState.READY
@@ -207,7 +220,7 @@ class Slots:
     @cached_property
     def _data_owner(self) -> DataOwner:
         spec = self.service.spec
-        if spec.update_config.order is UpdateOrder.START_FIRST:  # the user says that two tasks may share a slot
+        if spec.update_config.order is UpdateOrder.START_FIRST:  # the user allows two tasks to share a slot's data
             return DataOwner.ANYONE
         return DataOwner.SERVICE if runs_alone(spec) else DataOwner.SLOT
 
@@ -217,7 +230,9 @@ class Slots:
 
     @cached_property
     def needs_no_verdict(self) -> bool:
-        """Outdated tasks are replaced for a restart, or on a node that was away while this version's update completed."""
+        """Whether outdated tasks are replaced without monitoring: for a restart, or on a node that missed a completed
+        update.
+        """
         service, status = self.service, self.service.update_status
         if is_only_restarted(service):
             return True
@@ -227,7 +242,7 @@ class Slots:
 
     @cached_property
     def _is_updating(self) -> bool:
-        """An update is open, or begins with the tasks that are created now."""
+        """Whether an update is open, or begins with the tasks being created now."""
         return (
             has_open_update(self.service)
             or awaits_update(self.service)
@@ -240,7 +255,7 @@ class Slots:
         return max(least_s, config_of(self.service).monitor_ns / SECOND_NS)
 
     def leave(self, slot: Slot) -> Step:
-        """Shuts the slot's tasks down where none may be: its node is down, drained, or does not fit any more."""
+        """Shut down the slot's tasks without replacement, because its node is Down, drained or no longer suitable."""
         causes = [(task, cause_of(task, self.node(task.node_id))) for task in slot.runnable]
         says = [self._say_leaves(task, cause) for task, cause in causes if cause in (Cause.LOST, Cause.DRAINED)]
         return Step(want_all(slot.runnable, TaskState.SHUTDOWN), tuple(says))

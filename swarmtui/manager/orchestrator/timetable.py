@@ -1,12 +1,12 @@
 """Decides when a scheduled job is due, allowing for jumps of the wall clock.
 
-The next time is in the store (`JobStatus.next_at`), and is moved on by the very write that begins the run: whoever leads, a
-time gives one run at most.
+The transaction that begins a run also advances `JobStatus.next_at`, so each scheduled time causes at most one run, even
+if the leader changes.
 
-    the clock                                    so
-    has passed the time, or many of them         one run, now: after a sleep, `down`, a lost majority or a jump
-    was put back a little                        the planned time stays, and nothing runs twice
-    was put back by more than CORRECTION_S       it was wrong before: the next time is planned anew
+    the clock                                  result
+    has passed one or more scheduled times     one run, now (after a sleep, `down`, a lost quorum or a jump)
+    was set back a little                      the planned time stays, so nothing runs twice
+    was set back by more than CORRECTION_S     the old time was wrong, so the next run is planned again
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from swarmtui.objects.records import JobStatus
 from swarmtui.objects.schedules import names_time_of_day, next_time
 from swarmtui.objects.specs import JobMode
 
-CORRECTION_S = 3 * 3600.0  # as cron has it
-FREQUENT_CORRECTION_S = 60.0  # what runs every few minutes must not be silent for hours
-LOOK_S = 10.0  # at the clock, at the latest: nobody tells when it jumps
+CORRECTION_S = 3 * 3600.0  # the same threshold as in cron
+FREQUENT_CORRECTION_S = 60.0  # a job that runs every few minutes must not pause for hours
+LOOK_S = 10.0  # the wall clock is polled, because nothing announces a jump
 
 
 def is_due(status: JobStatus, mode: JobMode, wall: float) -> bool:
@@ -27,7 +27,7 @@ def is_due(status: JobStatus, mode: JobMode, wall: float) -> bool:
 
 
 def planned(status: JobStatus, mode: JobMode, wall: float) -> JobStatus:
-    """With a next time that lies ahead; without any if there is no schedule, or none that this machine can read."""
+    """Return the status with `next_at` in the future, or cleared if there is no usable schedule."""
     if not mode.schedule:
         return unplanned(status)
     if status.planned_for == _key(mode):
@@ -36,7 +36,7 @@ def planned(status: JobStatus, mode: JobMode, wall: float) -> JobStatus:
             return status
     try:
         next_at = next_time(mode.schedule, mode.timezone, wall)
-    except ValueError:  # restored on a machine that lacks its time zone
+    except ValueError:  # the cluster was restored on a machine that lacks the time zone
         return unplanned(status)
     return attrs.evolve(status, next_at=next_at, planned_at=wall, planned_for=_key(mode))
 

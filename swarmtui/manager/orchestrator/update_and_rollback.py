@@ -1,16 +1,17 @@
 """Rolling updates, rollbacks and restarts: replaces outdated tasks slot by slot (swarmkit manager/orchestrator/update).
 
-The plan is made anew from the store at every look, so a new leader continues where the old one stopped. `update_slots` says where
-each slot stands, `update_outcomes` whether it has passed, and `update_status` what is written.
+Each plan is derived from the store, so a new leader continues where the old one stopped. `update_slots` finds each
+slot's stage, `update_outcomes` whether it has passed, and `update_status` the status to write.
 
-    the service                  so
-    is stopped or scaled to 0    its update stays open, because no task can show whether the version works
-    has too many failed slots    its update pauses, or the previous spec comes back and replaces the new tasks in the same way
-    has a paused update          no further slot is taken; the update completes if every slot recovers
-    needs no verdict             as in a restart: slots are taken in turn, with no status; a slot whose new task fails holds up the rest
-    has outdated slots           slots are taken in turn; the update completes when each has an outcome and no old task runs
+    the service                  plan
+    is stopped or scaled to 0    keep the update open, because no task can show whether the new version works
+    is only being restarted      replace slots in turn and write no status; a failing slot blocks the rest
+    has a paused update          replace no more slots; complete the update if every slot recovers
+    has too many failed slots    pause, or restore the previous spec, which is then rolled out in the same way
+    has outdated slots           replace slots in turn; complete when each has an outcome and no old task runs
 
-As many slots as had no node before the update may stay without one and hold up nobody: more replicas may be wanted than fit.
+A service may have more replicas than fit. As many slots as had no node before the update may therefore stay without
+one, and they do not block it.
 """
 
 from __future__ import annotations
@@ -49,8 +50,11 @@ from swarmtui.objects.updates import config_of, current_update, has_open_update,
 
 @attrs.frozen
 class UpdatePlan:
-    """What the update does now. `service` is the service as it is to be written, None: as it was. `begins`: with these steps an
-    update or a restart begins. `fails`: it has failed, and nothing else is to be done before that is written."""
+    """The next actions of an update.
+
+    `service` is the record to write, or None if unchanged. `begins` means that these steps begin an update or a
+    restart. `fails` means that the update has failed, which must be written before anything else is done.
+    """
 
     steps: tuple[Step, ...] = ()
     service: Service | None = None
@@ -60,24 +64,32 @@ class UpdatePlan:
 
 
 def idle_plan(service: Service) -> UpdatePlan:
-    """For a service that is stopped or scaled to 0."""
+    """Return the plan for a service that is stopped or scaled to 0."""
     kept = recorded(service)
     return UpdatePlan(service=None if kept is service else kept)
 
 
 class Updater:
-    """Of one orchestrator. Remembers only by its own clock what the tasks themselves say: when each was up, or had ended."""
+    """Plans the rolling updates of one orchestrator's services.
+
+    Its only state is the monotonic time at which each new task started running or ended.
+    """
 
     def __init__(self) -> None:
-        self._finished_at: dict[str, dict[str, float]] = {}  # by service and task
+        self._finished_at: dict[str, dict[str, float]] = {}  # keyed by service ID, then task ID
 
     def forget(self, service_id: str) -> None:
-        """Its update is over, as the store has it: one that a plan would end may go on, for the plan may come too late."""
+        """Drop a service's timings. Wait until the store shows that its update is over: a plan that ends it may be
+        rejected.
+        """
         self._finished_at.pop(service_id, None)
 
     def plan(self, slots: Slots, present: Iterable[Slot], restarting: Sequence[Slot]) -> UpdatePlan:
-        """`present`: the occupied slots that stay, in the order in which they are to be updated. `restarting`: the other slots
-        that stay, in which a task is being created, restarted or moved."""
+        """Plan the next steps of a service's update.
+
+        `present` are the occupied slots, in update order. `restarting` are the slots in which a task is being created,
+        restarted or moved. Neither includes slots that are being removed.
+        """
         service = slots.service
         if service.wants_none:
             return idle_plan(service)
@@ -95,7 +107,7 @@ class Updater:
 
 
 class _Rollout:
-    """One look at the slots of a service. `finished_at` is the updater's memory of this service."""
+    """One planning pass over a service's slots. `finished_at` holds the updater's timings for this service."""
 
     def __init__(
         self, slots: Slots, present: Sequence[Slot], restarting: Sequence[Slot], finished_at: dict[str, float]
@@ -104,7 +116,7 @@ class _Rollout:
         self._slots, self._present, self._restarting, self._finished_at = slots, present, restarting, finished_at
         self._wanted = (*present, *restarting)
         stages = [(slot, stage_of(slots, slot)) for slot in present]
-        # Slots without a node come first; else an outdated task would take the room that the next one leaves.
+        # Slots without a node come first. Otherwise their outdated tasks would take the room that other slots free up.
         self._next = sorted((slot for slot, stage in stages if stage is Stage.NEXT), key=has_node)
         self._replaced = [slot for slot in restarting if is_outdated(slots, slot)]
         taken = [(slot, stage) for slot, stage in stages if stage in (Stage.STARTING, Stage.HANDING_OVER)]
@@ -121,7 +133,7 @@ class _Rollout:
             if (stage is Stage.STARTING or step.deadline) and slot.runnable and is_first_attempt(slots, slot):
                 self._busy.append(slot)
 
-    # ---- one plan for each row of the table
+    # ---- plans
 
     def plan_pause(self) -> UpdatePlan:
         if not self.is_all_new or self._restarting or self._steps:
@@ -148,7 +160,7 @@ class _Rollout:
         busy = len(self._busy) - min(sum(map(fits_nowhere, self._busy)), spare)
         busy += sum(_is_interrupted(slots, slot) for slot in self._restarting)
         outdated = len(self._next) + len(self._replaced)
-        # An update that supersedes another may have nothing to replace, and still tasks to judge.
+        # An update that supersedes another may have nothing to replace but still have tasks to monitor.
         concerned = outdated or len(outcomes.pending) + len(outcomes.failed)
         beginning = begun(slots, self.status, concerned, placed) if concerned else None
         is_at_work = bool(not self.is_all_new or busy or self._steps or beginning)
@@ -165,6 +177,9 @@ class _Rollout:
     # ---- steps
 
     def _hand_over(self, slot: Slot) -> Step:
+        """Shut down the tasks that the slot's new task supersedes. With start-first, wait until the version is
+        healthy.
+        """
         slots, new = self._slots, new_task_of(self._slots, slot)
         assert new is not None
         is_on_trial = self.config.order is UpdateOrder.START_FIRST and not self._is_proven
@@ -174,10 +189,13 @@ class _Rollout:
         return Step(want_all(surplus, TaskState.SHUTDOWN)) if surplus else NOTHING
 
     def _take_slots(self, busy: int) -> tuple[tuple[Step, ...], float | None]:
-        """Returns all steps, with replacements in as many slots as may be taken now, and when more may be."""
+        """Start as many replacements as `parallelism` allows. Return all steps, and when more replacements may
+        start.
+        """
         resting = self._resting_until()
         free = max(0, self.config.parallelism - busy - len(resting)) if self.config.parallelism else len(self._next)
-        # A task that is held back serves nobody, and waiting for its turn would let the old version start.
+        # Tasks that wait for a dependency are replaced out of turn: they serve nothing yet, and would otherwise start
+        # with the old version.
         taken = (slot for place, slot in enumerate(self._next) if place < free or is_held_back(self._slots, slot))
         steps = (*self._steps, *(replacement(self._slots, slot, self.config) for slot in taken))
         return steps, min(resting, default=None) if len(self._next) > free else None
@@ -186,20 +204,23 @@ class _Rollout:
 
     @property
     def _is_careful(self) -> bool:
-        """Failures matter, and the next slots still have tasks that a bad version would take."""
+        """Whether a bad version could still do harm: failures are not ignored, and live tasks remain to be replaced."""
         is_risky = any(not has_ended(task) for slot in self._next for task in slot.runnable)
         return is_risky and self.config.failure_action is not FailureAction.CONTINUE
 
     def _resting_until(self) -> list[float]:
-        """A worker rests for `delay` after its slot, and until the first new task has shown that it is healthy: a version that ends at
-        once would have taken every slot before that is known."""
+        """Return when the delay ends for each recently replaced slot. Until then the slot counts against `parallelism`.
+
+        Until one new task has proved healthy, the delay is at least `HEALTHY_AFTER_S`. Otherwise a version that crashes
+        at once would replace every slot before its failure is noticed.
+        """
         rest_s = self.config.delay_ns / SECOND_NS
         if self._is_careful and not self._is_proven:
             rest_s = max(rest_s, HEALTHY_AFTER_S)
         return [when + rest_s for _, when in self._finished if when + rest_s > self._slots.moment.now]
 
     def _made(self) -> list[Task]:
-        """The tasks that this update or restart has put in the place of outdated ones."""
+        """Return the tasks that this update or restart has created to replace outdated ones."""
         service, since = self._slots.service, since_of(self._slots.service)
         tasks = (task for slot in self._wanted for task in slot.tasks)
         if is_under_way(service):
@@ -214,14 +235,17 @@ class _Rollout:
         return is_healthy and is_up(task) and not slots.is_lost(task) and slots.is_clean(task)
 
     def _healthy_at(self, task: Task) -> float:
-        """When a running task without a health check counts as healthy; 0 for any other task."""
+        """Return when a running task without a health check counts as healthy, or 0 for any other task."""
         if task.status.state is not TaskState.RUNNING or check_of(task.spec.container_spec):
             return 0.0
         return self._finish_time(task) + HEALTHY_AFTER_S
 
     def _finish_time(self, task: Task) -> float:
-        """When it was up or had ended, by this leader's clock. How long ago that is says the clock of its node, at the first look:
-        whatever clocks do later, a delay goes on."""
+        """Return the monotonic time at which the task started running or ended.
+
+        It is converted from the status's timestamp only once, so that later jumps of the wall clock do not affect
+        delays.
+        """
         moment = self._slots.moment
         return self._finished_at.setdefault(task.id, moment.now - max(0.0, moment.wall - task.status.timestamp))
 
@@ -231,25 +255,27 @@ def _has_finished(task: Task) -> bool:
 
 
 def _failure(status: UpdateStatus, config: UpdateConfig, failed: Sequence[Task]) -> Task | None:
-    """The task by which the update fails, if it does: the last one that is one too many."""
+    """Return the most recently failed task if the failures exceed `max_failure_ratio`, or else None."""
     if len(failed) / max(status.slots, 1) <= config.max_failure_ratio:
         return None
     return max(failed, key=lambda task: task.status.timestamp)
 
 
 def _is_undecided(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
-    """Up to `spare` slots may stay without a node, but not all: the version would never have run."""
+    """Whether the update must wait for pending slots. Up to `spare` may fit no node, but at least one slot must run."""
     return bool(pending) and (len(pending) > min(spare, wanted - 1) or not all(map(fits_nowhere, pending)))
 
 
 def _has_recovered(slots: Slots, slot: Slot) -> bool:
-    """A paused update with nothing left to replace completes when this holds for every slot."""
+    """Whether the slot runs a healthy clean task that has passed its monitor period, if it has one."""
     up = [task for task in slot.runnable if is_up(task) and slots.is_clean(task)]
     return any(task.status.passed_monitor or not task.monitor_s for task in up)
 
 
 def _is_interrupted(slots: Slots, slot: Slot) -> bool:
-    """Its new task is being replaced before it has an outcome, so the slot still counts against `parallelism`."""
+    """Whether the slot's new task is being replaced before it has an outcome. The slot still counts against
+    `parallelism`.
+    """
     return is_under_way(slots.service) and any(
         task.by_update and task.monitor_s and slots.is_clean(task) and outcome_of(task) is Outcome.PENDING
         for task in slot.runnable
@@ -257,7 +283,7 @@ def _is_interrupted(slots: Slots, slot: Slot) -> bool:
 
 
 def _placed_before(service: Service, occupied: Iterable[Slot]) -> int:
-    """How many slots had a node before this update, or before the unfinished one that it follows."""
+    """Count the slots that had a node before this update, or before the unfinished update that it supersedes."""
     status = service.update_status
     if status is not None and status.state.is_under_way and status.placed is not None:
         return status.placed

@@ -1,14 +1,15 @@
-"""Whether the new version has passed or failed in a slot. Pure functions of the slot's tasks, so every leader agrees.
+"""Decides whether the new version has passed or failed in a slot. It uses only the slot's tasks, so every leader
+agrees.
 
-A task created during an update is monitored (`Task.monitor_s`). Its agent measures that period and reports when the task has
-passed it. swarmkit uses the leader's clock instead, which keeps running while the task's node, or the whole cluster, is dead.
+A task created during an update is monitored for `Task.monitor_s`. Its agent measures that period and reports when the
+task has passed it. swarmkit uses the leader's clock instead, which keeps running while the task's node is dead.
 
-    the task                                                     its slot
-    was healthy for the monitor period                           has passed
-    exited with 0, and its restart condition is not `any`        has passed
-    ended by itself in any other way, or is unhealthy            has failed
-    was lost or stopped with its node                            is decided by its replacement,
-                                                                 and has failed if the restart policy allows none
+    the task                                                 its slot
+    was healthy for the monitor period                       has passed
+    exited with 0, and its restart condition is not `any`    has passed
+    ended by itself in any other way, or is unhealthy        has failed
+    was lost or stopped with its node                        is decided by its replacement,
+                                                             and has failed if the restart policy allows none
 
 The first task with an outcome decides, so a slot counts once however often it restarts.
 """
@@ -37,7 +38,7 @@ class Outcome(enum.Enum):
 
 @attrs.frozen
 class Outcomes:
-    """The slots of an update by their outcome. `failed` has the deciding task of each failed slot."""
+    """The slots of an update that have no outcome yet, and the deciding task of each slot that has failed."""
 
     pending: Sequence[Slot] = ()
     failed: Sequence[Task] = ()
@@ -52,8 +53,11 @@ def outcome_of(task: Task) -> Outcome:
 
 
 def monitored_tasks(by_age: Sequence[Task], since: int, is_clean: Callable[[Task], bool]) -> list[Task]:
-    """The tasks of a slot that count for the update that began at version `since`: those created since, and the one that the
-    slot was running then. What had failed before is forgiven."""
+    """Return the slot's tasks that count for the update that began at version `since`.
+
+    These are the clean, monitored tasks that were created since then or were still running then. Earlier failures do
+    not count.
+    """
 
     def counts(task: Task) -> bool:
         is_alive = is_runnable(task) and not has_ended(task)

@@ -1,13 +1,12 @@
-"""Decides where one slot stands in an update or a restart, and how its task is replaced. Pure functions of the slot's tasks.
+"""Decides which stage of an update or restart one slot is in, and how its task is replaced. All functions are pure.
 
-the slot holds                                  its stage      so
-one clean task that is up, nothing else         DONE
-a clean task that is up, and others             HANDING_OVER   the others are shut down; start-first, once the version is healthy
-a clean task that is not up yet                 STARTING       it counts against `parallelism`, unless one has failed before it
-only outdated tasks                             NEXT           a new task starts beside them (start-first), or in their place
-                                                               once they have stopped (stop-first)
-only outdated tasks, and a clean one that       LEFT_ALONE     nothing, until the spec changes or the update is resumed
-  used up its restarts
+the slot holds                      stage          action
+only one clean, running task        DONE           none
+a clean, running task and others    HANDING_OVER   shut the others down (start-first: once the version is healthy)
+a clean task that is not running    STARTING       count it against `parallelism`, if it is the first attempt
+only outdated tasks                 NEXT           start a new task beside them, or after they stop (stop-first)
+outdated tasks, and a clean one     LEFT_ALONE     none, until the spec changes or the update is resumed
+  that has used up its restarts
 """
 
 from __future__ import annotations
@@ -48,13 +47,13 @@ def stage_of(slots: Slots, slot: Slot) -> Stage:
 
 
 def new_task_of(slots: Slots, slot: Slot) -> Task | None:
-    """The clean task that is to keep the slot."""
+    """Return the clean task that should take over the slot, if there is one."""
     clean = [task for task in _updatable(slot) if slots.is_clean(task)]
     return _best(clean) if clean else None
 
 
 def is_held_back(slots: Slots, slot: Slot) -> bool:
-    """Its task has not started and may be waiting for a dependency, such as a migration for the new version."""
+    """Whether the slot's task has not started and may be waiting for a dependency, such as a migration."""
     is_waiting = bool(slot.runnable) and all(task.desired_state is TaskState.READY for task in slot.runnable)
     return is_waiting and bool(slots.service.spec.depends_on)
 
@@ -64,13 +63,13 @@ def has_old_task(slots: Slots, slot: Slot) -> bool:
 
 
 def surplus_of(slots: Slots, slot: Slot, new: Task, config: UpdateConfig) -> list[Task]:
-    """The tasks beside `new` that are to be shut down now."""
+    """Return the tasks other than `new` that should be shut down now."""
     keeps_old = config.order is UpdateOrder.START_FIRST and not is_up(new)
     return [task for task in slot.runnable if task is not new and (slots.is_clean(task) or not keeps_old)]
 
 
 def is_failing(slots: Slots, slot: Slot) -> bool:
-    """A new task has failed here, and none is up."""
+    """Whether a clean task has failed in this slot and none is up."""
     tried = _tried(slots, slot)
     if not tried or any(map(is_up, tried)) or outcome_of(tried[-1]) is Outcome.PASSED:
         return False
@@ -78,7 +77,7 @@ def is_failing(slots: Slots, slot: Slot) -> bool:
 
 
 def had_node(slots: Slots, slot: Slot) -> bool:
-    """It has a node, or had one before its task was replaced."""
+    """Whether the slot has a node, or had one before its task was replaced."""
     last_old = next((task for task in reversed(slot.tasks) if not slots.is_clean(task)), None)
     return has_node(slot) or (last_old is not None and bool(last_old.node_id))
 
@@ -88,7 +87,7 @@ def is_up(task: Task) -> bool:
 
 
 def is_outdated(slots: Slots, slot: Slot) -> bool:
-    """An empty slot is outdated if the service was changed while its node was away."""
+    """Whether the slot has an outdated task. An empty slot counts if the service changed while its node was away."""
     tasks = _updatable(slot) or (slot.tasks[-1:] if slot.tasks and awaits_update(slots.service) else ())
     return not all(map(slots.is_clean, tasks))
 
@@ -106,10 +105,11 @@ def is_first_attempt(slots: Slots, slot: Slot) -> bool:
 
 
 def replacement(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
+    """Return the step that replaces the slot's outdated tasks with a new one."""
     start_first = config.order is UpdateOrder.START_FIRST and not is_held_back(slots, slot)
     task = slots.next_task(slot, at_once=start_first)
     old = _updatable(slot)
-    # Beside the serving task may be a version that never came up.
+    # The slot may also hold a task of a version that never came up. Only the serving task stays.
     serving = _best(old) if start_first else None
     operations: tuple[Operation, ...] = (
         *want_all([one for one in old if one is not serving], TaskState.SHUTDOWN),
@@ -128,7 +128,7 @@ def _updatable(slot: Slot) -> tuple[Task, ...]:
 
 
 def _is_settled(slots: Slots, slot: Slot) -> bool:
-    """At a glance, as of nearly all: one task that is up and clean."""
+    """Whether the slot's only runnable task is clean and running, as in most slots."""
     if len(slot.runnable) != 1:
         return False
     (task,) = slot.runnable
@@ -140,7 +140,9 @@ def _best(tasks: Sequence[Task]) -> Task:
 
 
 def _tried(slots: Slots, slot: Slot) -> list[Task]:
-    """The clean tasks of the slot since it held another version; those of long ago, to whose spec a rollback goes back, are not meant."""
+    """Return the slot's clean tasks since its last outdated one. This excludes old tasks that a rollback makes clean
+    again.
+    """
     tried: list[Task] = []
     for task in reversed(slot.tasks):
         if not slots.is_clean(task):
@@ -150,7 +152,7 @@ def _tried(slots: Slots, slot: Slot) -> list[Task]:
 
 
 def _is_exhausted(slots: Slots, slot: Slot) -> bool:
-    """A clean task was tried in this slot and may not be tried again; the outdated one is kept."""
+    """Whether a clean task has ended in this slot and may not be restarted."""
     tried = _tried(slots, slot)
     if not tried:
         return False
@@ -159,7 +161,9 @@ def _is_exhausted(slots: Slots, slot: Slot) -> bool:
 
 
 def _is_retried(slots: Slots, slot: Slot) -> bool:
-    """The update was resumed, and the new task that had failed here is not restarted: the slot has yet to run the version."""
+    """Whether a resumed update must retry this slot, because its new task failed before the pause and was not
+    restarted.
+    """
     last = slot.tasks[-1]
     if not is_under_way(slots.service) or last.version > since_of(slots.service):
         return False

@@ -1,5 +1,7 @@
-"""The leader's transitions of an update: it begins, and then completes, pauses or is rolled back. See `objects.updates` for
-those that an order makes. Each function returns the service as it is to be written."""
+"""The leader's transitions of an update's status: it begins, and then completes, pauses or is rolled back.
+
+Each transition returns the service record to write. See `objects.updates` for the transitions that users cause.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +27,7 @@ COMPLETED = {
     UpdateState.UPDATING: (UpdateState.COMPLETED, "update completed"),
     UpdateState.ROLLBACK_STARTED: (UpdateState.ROLLBACK_COMPLETED, ROLLBACK_COMPLETED),
 }
-"""What ends each of those that are under way, in Docker's words."""
+"""The final state and Docker's message for each state that is under way."""
 
 PAUSED = {
     UpdateState.UPDATING: (UpdateState.PAUSED, "update paused"),
@@ -34,19 +36,24 @@ PAUSED = {
 
 
 def is_under_way(service: Service) -> bool:
-    """True from the first replacement of an update until its last slot holds what it should."""
+    """Whether the service is being updated or rolled back, and is not paused."""
     return service.update_status is not None and service.update_status.state.is_under_way
 
 
 def since_of(service: Service) -> int:
-    """The version at which the update began, or begins. One that supersedes an update under way continues it."""
+    """Return the version at which the update began, or will begin. An update that supersedes a running one keeps its
+    start.
+    """
     status = service.update_status
     has_begun = status is not None and status.state.is_under_way and (status.slots > 0 or status.placed is not None)
     return status.since if status is not None and has_begun else service.version
 
 
 def begun(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int) -> Service | None:
-    """None: it has begun already. An order opens an update before anybody knows how many slots it concerns."""
+    """Return the service with its update begun and its slots counted, or None if that has already happened.
+
+    A user's command may open the update earlier, before the number of outdated slots is known.
+    """
     service = slots.service
     if status is not None and status.slots:
         return None
@@ -61,7 +68,9 @@ def begun(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int)
 
 
 def completed(slots: Slots) -> Service | None:
-    """None: it was over before. One that other tasks were wanted after is over with them."""
+    """Return the service with its update completed, or None if none is open. A superseded rollback completes as an
+    update.
+    """
     service = slots.service
     status = service.update_status
     if status is None or not has_open_update(service):
@@ -77,7 +86,7 @@ def completed(slots: Slots) -> Service | None:
 
 
 def after_failure(failed: Task, slots: Slots, status: UpdateStatus, config: UpdateConfig) -> Service:
-    """The service after its update has failed: paused, or on its way back."""
+    """Return the service with its failed update paused or rolling back."""
     service = slots.service
     name = task_name(failed, slots.node(failed.node_id))
     why = f"due to failure or early termination of task {name}: {why_failed(slots, failed)}"
