@@ -1,7 +1,7 @@
 """Applies a project's changed services to a running cluster and reports differences that cannot be applied.
 
-Every service that comes from a file remembers what the file said of it (`Service.file_spec`). Only what the *file* has changed since
-is written; what was changed by hand stays, and is said, and `up --reset` brings it back to the file.
+Each service stores the spec that the file last gave it (`Service.file_spec`), which allows a three-way merge: only what
+changed in the file is written. Manual changes are kept and reported, and `up --reset` reverts them.
 """
 
 from __future__ import annotations
@@ -37,18 +37,19 @@ from swarmtui.objects.states import Availability, NodeRole, TaskState
 from swarmtui.objects.updates import respecified, resumed
 from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
 
-COUNT_LABEL = (
-    "swarmtui.file.replicas"  # how many tasks the file wanted, as clusters have it that remember nothing else of it
-)
+COUNT_LABEL = "swarmtui.file.replicas"  # the file's replica count, on older services that have no `file_spec`
 DIGEST_LENGTH = 12
-ATTEMPTS_MAX = 5  # to write what others write as well
+ATTEMPTS_MAX = 5  # attempts to apply the file while other clients write the same services
 
 
 @attrs.frozen
 class Change:
-    """One service to be written as `wanted`. `file` is what the file says of it, `before` what there is of it, and `taken_back`
-    names the keys that were changed by hand and are as in the file again. `reviving` are all its tasks, if only those that have
-    ended are to be started again."""
+    """A planned write of one service.
+
+    `wanted` is the spec to write, `file` the spec in the file, and `before` the stored service, if any. `taken_back`
+    names the manually changed keys that the write resets to the file's values. `reviving` holds all tasks of the
+    service if only its exited ones are to be started again.
+    """
 
     wanted: ServiceSpec
     file: ServiceSpec
@@ -58,13 +59,13 @@ class Change:
 
     @property
     def ports(self) -> set[tuple[int, str]]:
-        """Those it takes and those it gives up."""
+        """The published ports before and after the change."""
         specs = (self.wanted, self.before.spec) if self.before is not None else (self.wanted,)
         return {(port.published_port, port.protocol) for spec in specs for port in spec.endpoint_spec.ports}
 
     @property
     def operation(self) -> Create | Update:
-        """A paused update goes on by any change but that of a count."""
+        """The store operation for this change. Any change other than the replica count resumes a paused update."""
         before = self.before
         if before is None:
             return Create(Service(id=new_id(), spec=self.wanted, file_spec=self.file))
@@ -83,7 +84,7 @@ class Change:
 
     @property
     def keeps_spec(self) -> bool:
-        """Its spec stays as it is."""
+        """Whether the change leaves the spec as it is, apart from the labels that `up` adds."""
         return self.before is not None and _unlabelled(self.wanted) == _unlabelled(self.before.spec)
 
     def __str__(self) -> str:
@@ -94,7 +95,7 @@ class Change:
 
 @attrs.frozen
 class Changes:
-    """What of a file differs from the cluster. `orphans` came from the file and are in it no more."""
+    """The differences between a file and the cluster. `orphans` are the services that were deleted from the file."""
 
     write: tuple[Change, ...] = ()
     refused: tuple[str, ...] = ()
@@ -102,7 +103,7 @@ class Changes:
 
 
 def labelled(spec: ServiceSpec) -> ServiceSpec:
-    """The spec as it is written, with the label of what the file says."""
+    """Return the file's spec with a label that holds its digest."""
     return _with_label_of(spec, spec)
 
 
@@ -118,14 +119,14 @@ def _with_label_of(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
 
 
 def _unlabelled(spec: ServiceSpec) -> ServiceSpec:
-    """As a file has it."""
+    """Return the spec without the labels that `up` adds."""
     return attrs.evolve(
         spec, labels={key: value for key, value in spec.labels.items() if key not in (FILE_LABEL, COUNT_LABEL)}
     )
 
 
 def _file_before(service: Service, file: ServiceSpec) -> ServiceSpec:
-    """What the file said when it was last applied; of a cluster that does not remember it, as much as can be told."""
+    """Return the spec that the file had when it was last applied. For a service without `file_spec`, reconstruct it."""
     if service.file_spec is not None:
         return service.file_spec
     if service.spec.labels.get(FILE_LABEL) == labelled(file).labels[FILE_LABEL]:
@@ -139,8 +140,11 @@ def _file_before(service: Service, file: ServiceSpec) -> ServiceSpec:
 def change_of(
     service: Service, file: ServiceSpec, *, reset: bool = False, ended: Sequence[Task] | None = None
 ) -> Change | None:
-    """What the file changes of a service that is there; None: nothing. `reset`: nothing that was done by hand stays, but how often
-    its tasks were made anew, of which no file knows. `ended` are its tasks, if some or all are to be started again."""
+    """Return the change that the file requires of an existing service, or None.
+
+    `reset` discards all manual changes except the `force_update` counter, which no file sets. `ended` holds the
+    service's tasks if some or all of them are to be started again.
+    """
     by_hand = _unlabelled(service.spec)
     if reset:
         count = by_hand.task_template.force_update
@@ -158,7 +162,10 @@ def change_of(
 
 
 def _needs_no_update(service: Service, own: Sequence[Task]) -> bool:
-    """To be started again: its other replicas are to run on, or it was only left out and all of it has ended."""
+    """Whether the service can start again without a forced update.
+
+    That holds if some replicas must keep running, or if the service was only left out and all its tasks have ended.
+    """
     if service.is_job:
         return False
     some_wanted = any(task.desired_state <= TaskState.RUNNING for task in own)
@@ -168,7 +175,7 @@ def _needs_no_update(service: Service, own: Sequence[Task]) -> bool:
 
 
 def differing_services(wanted: Mapping[str, ServiceSpec], services: Iterable[Service]) -> list[str]:
-    """One sentence for each service that is not as the file says, with the command that brings it back."""
+    """Return a note for each service that differs from the file, with the command that reverts it."""
     lines = []
     for service in services:
         file, now = wanted.get(service.name), _unlabelled(service.spec)
@@ -191,17 +198,19 @@ def changes_of(
     reset: Collection[str] = (),
     stack: str = "",
 ) -> Changes:
-    """What to write so that the cluster has what the file says. Pure. `others` are services that the file has and that are not
-    meant; the tasks of those in `ended` have ended for good, and are started again, as by Compose's `up`; those in `reset`
-    lose what was changed by hand."""
+    """Compute the writes that make the cluster match the file.
+
+    `others` are services in the file that were not selected. Services in `ended` have exited for good and are started
+    again, as Compose's `up` does. Services in `reset` lose their manual changes.
+    """
     existing = {service.name: service for service in services}
     create: list[Change] = []
     update: list[Change] = []
     refused = []
-    groups = in_order(wanted, names_of(wanted.values()))  # else some would find nothing to wait for
+    groups = in_order(wanted, names_of(wanted.values()))  # a dependency must exist before its dependents
     for name in (name for group in groups for name in group):
         file, service = wanted[name], existing.get(name)
-        # New ones come first, unless the old tasks of a changed dependency would count for them.
+        # New services come first, unless the old tasks of a changed dependency would satisfy their `depends_on`.
         new = update if {one.service for one in file.depends_on} & {one.file.name for one in update} else create
         if service is None:
             new.append(Change(labelled(file), file))
@@ -220,13 +229,15 @@ def changes_of(
 
 
 def orphans_of(services: Iterable[Service], known: Collection[str], stack: str) -> list[Service]:
-    """Those of this stack, or ("") of the project's own file, that the file has no more."""
+    """Return the services of `stack` that are not in `known`. An empty `stack` means the project's own file."""
     own = (one for one in services if stack_of(one.spec.labels) == stack and (stack or FILE_LABEL in one.spec.labels))
     return [service for service in own if service.name not in known]
 
 
 def together(changes: Iterable[Change]) -> list[list[Change]]:
-    """The changes in groups to be written at once: those that pass a published port on to one another."""
+    """Group the changes that share a published port, because a port can move between services only in one
+    transaction.
+    """
     groups: list[list[Change]] = []
     for change in changes:
         joined = [group for group in groups if any(change.ports & other.ports for other in group)]
@@ -236,8 +247,10 @@ def together(changes: Iterable[Change]) -> list[list[Change]]:
 
 
 def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
-    """By name, the tasks of those that stay short: each has ended, or some have failed, and the restart policy wants no other;
-    or an earlier `up` left it out."""
+    """Return the tasks, by service name, of the services that `up` must start again.
+
+    Either an earlier `up` left such a service out, or its tasks have exited or failed and will not be restarted.
+    """
     by_service = tables.tasks_by_service()
     standings = (
         (service, convergence_of(service, by_service[service.id], tables.nodes))
@@ -254,7 +267,7 @@ def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
 
 
 def _completed(tables: Tables) -> set[str]:
-    """The names of the services whose tasks have all finished successfully."""
+    """Return the names of the services whose tasks have all finished successfully."""
     by_service = tables.tasks_by_service()
     standings = (convergence_of(one, by_service[one.id], tables.nodes) for one in tables.services if not one.schedule)
     return {one.service for one in standings if one.ended >= one.wanted > 0 and not one.failures}
@@ -263,7 +276,10 @@ def _completed(tables: Tables) -> set[str]:
 async def apply_file(
     context: Context, file: ClusterFile, reset: Collection[str], stack: str = "", *, rerun: bool = True
 ) -> int:
-    """Returns how many parts were refused. `rerun`: services that have completed run again, as with Compose's `up`."""
+    """Apply the file's secrets, configs and services, and return how many were rejected.
+
+    With `rerun`, completed services run again, as with Compose's `up`.
+    """
     async with stored_values(context, file.services, file.sources) as stored:
         for text in stored.refused:
             context.out.show(Failure(text))
@@ -280,8 +296,10 @@ async def apply_services(
     *,
     rerun: bool = True,
 ) -> int:
-    """Writes the changed services, one line each, and returns how many parts were refused. What was refused because another
-    client wrote meanwhile, as another `up` of the same file, is worked out anew."""
+    """Write the changed services, report each one, and return how many were rejected.
+
+    After a conflict with another client, such as a second `up`, the changes are computed again and retried.
+    """
     wanted = await with_chosen_ports(context, wanted)
     if not stack:
         await release_ports(context, wanted)
@@ -293,7 +311,7 @@ async def apply_services(
         ended = {name: tasks for name, tasks in ended_services(tables).items() if name not in kept}
         changes = changes_of(wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack)
         if changes == refused_for:
-            break  # nothing was written since: so it stays
+            break  # the cluster has not changed, so a retry would be rejected too
         refused = await _write_all(context, changes.write)
         if not refused:
             break
@@ -315,8 +333,11 @@ async def apply_services(
 
 
 async def _write_all(context: Context, changes: Sequence[Change]) -> list[str]:
-    """Writes in one transaction if a service is published, so that no task starts before the addresses of the others are
-    known. If that is refused, writes group by group, so that one bad service does not hold up the rest."""
+    """Write the changes and return the errors.
+
+    If a port is published, first try a single transaction, so that no task starts before the other services' addresses
+    are known. Otherwise, or if that is rejected, write group by group, so that one bad service does not block the rest.
+    """
     groups = together(changes)
     if len(groups) > 1 and any(change.ports for change in changes):
         refused = await _write(context, [change for group in groups for change in group])
@@ -326,7 +347,7 @@ async def _write_all(context: Context, changes: Sequence[Change]) -> list[str]:
 
 
 async def _write(context: Context, group: Sequence[Change]) -> list[str]:
-    """All of the group or nothing. Returns why not, one sentence for each service."""
+    """Write the changes in one transaction. If it is rejected, return an error message for each service."""
     try:
         await context.cluster.transact(Transaction(tuple(change.operation for change in group)))
     except Exception as error:
@@ -344,7 +365,7 @@ async def _write(context: Context, group: Sequence[Change]) -> list[str]:
 
 
 def differing_settings(file: ClusterFile, manifest: Manifest) -> list[str]:
-    """The settings of the file that are not the cluster's, and cannot become so: one sentence."""
+    """Return an error message if the file changes settings that are fixed when a cluster is created."""
     fixed = (
         ("name", file.name, manifest.name),
         ("profile", file.profile, manifest.profile),
@@ -363,8 +384,10 @@ def differing_settings(file: ClusterFile, manifest: Manifest) -> list[str]:
 
 
 def differing_nodes(file: ClusterFile, manifest: Manifest, nodes: Sequence[Node]) -> list[str]:
-    """What the file says of nodes that is not so, one sentence each with the command that does it. Nodes come and go by
-    commands: a file that was not changed with them is no fault."""
+    """Return a note for each difference between the file's nodes and the cluster's, with the command that resolves it.
+
+    These are not errors, because nodes are added and removed by commands, which do not update the file.
+    """
     if not file.nodes_named:
         return []
     return _differences(file.nodes, manifest.nodes, {node.id: node for node in nodes})

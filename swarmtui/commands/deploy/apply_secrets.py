@@ -1,7 +1,7 @@
 """Stores a project's secrets and configs before its services are written.
 
-A service whose spec and secret both changed has one rolling update, not two: new values are stored first, then the file's services
-are written with them, and only then do other services that use them follow.
+New values are stored first, then the file's services are written with them, and finally other services that use them
+are updated. A service whose spec and secret both changed therefore gets one rolling update, not two.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 @attrs.define
 class Stored:
-    """`services` can be written; those that lack a value are not among them, and `refused` says why."""
+    """The services whose secrets and configs are all available, and the errors for the rest."""
 
     services: dict[str, ServiceSpec]
     refused: list[str]
@@ -41,7 +41,10 @@ def values_of(context: Context, kind: str) -> Values[Secret] | Values[Config]:
 
 @contextmanager
 def value_from(source: ValueSource) -> Iterator[bytearray]:
-    """Overwritten afterwards: this process may go on as the console. Raises CommandFailed."""
+    """Yield a source's value and zero it afterwards, because this process may live on as the console.
+
+    Raises CommandFailed if the value cannot be read.
+    """
     what = f"{source.kind} {source.key}"
     if source.file:
         try:
@@ -59,7 +62,7 @@ def value_from(source: ValueSource) -> Iterator[bytearray]:
 
 
 def _read(path: Path, limit: int) -> bytearray:
-    """A regular file is read without a copy that could not be overwritten."""
+    """Read up to `limit` bytes. For a regular file, leave no copy in memory that cannot be zeroed."""
     if not path.is_file():
         return bytearray(read_user_file(path))
     buffer = bytearray(limit)
@@ -76,7 +79,9 @@ def _read(path: Path, limit: int) -> bytearray:
 async def stored_values(
     context: Context, services: Mapping[str, ServiceSpec], sources: Sequence[ValueSource]
 ) -> AsyncIterator[Stored]:
-    """Stores those that these services use; the body writes the services."""
+    """Store the values that the services use, let the caller write the services, then update other users of the
+    values.
+    """
     if not sources:
         yield Stored(dict(services), [])
         return
@@ -107,7 +112,7 @@ async def stored_values(
 
 
 def local_files(context: Context, service: ServiceSpec, sources: Sequence[ValueSource]) -> list[tuple[TaskFile, bytes]]:
-    """For `run`, which is no task and gets nothing from the cluster. Raises CommandFailed."""
+    """Read the secrets and configs for `run` from their local sources, because only tasks get them from the cluster."""
     known = {(source.kind, source.name): source for source in sources if not source.external}
     files = []
     for file in task_files(service.task_template.container_spec):
@@ -121,7 +126,7 @@ def local_files(context: Context, service: ServiceSpec, sources: Sequence[ValueS
 
 
 def withhold_variables(directory: Path, sources: Sequence[ValueSource]) -> None:
-    """Else every process of the cluster would inherit them. Raises CommandFailed."""
+    """Keep the environment variables that hold secrets from being inherited by the cluster's processes."""
     try:
         withhold(directory, secret_variables(sources))
     except OSError as error:
@@ -130,6 +135,7 @@ def withhold_variables(directory: Path, sources: Sequence[ValueSource]) -> None:
 
 @contextmanager
 def noting(refused: list[str], prefix: str = "") -> Iterator[None]:
+    """Catch a rejection (exit code 1) and append its message to `refused`."""
     try:
         yield
     except Exception as error:

@@ -26,7 +26,7 @@ from swarmtui.project.selection import chosen
 
 @attrs.frozen
 class Choice:
-    """What was written of the project: env files, profiles, and services; `alone`: without what these depend on."""
+    """The command-line options that select parts of a project. `alone` leaves out the dependencies of `services`."""
 
     env_files: tuple[str, ...] = ()
     profiles: tuple[str, ...] = ()
@@ -34,15 +34,17 @@ class Choice:
     alone: bool = False
     is_stack: bool = False
     project_name: str = ""
-    awaited: str = ""  # the service of --exit-code-from, which enables its profiles as a named one does
-    piped: Mapping[Path, str] = {}  # what came by standard input, under the path that stands for it
+    awaited: str = ""  # the service of --exit-code-from; its profiles are enabled too
+    piped: Mapping[Path, str] = {}  # the text from stdin, keyed by its placeholder path
 
 
 @attrs.frozen
 class ProjectTexts:
-    """All that a project is read from. `notes` tell what is wrong with its `.env`.
+    """The texts and variables that a project is parsed from.
 
-    `read` gathers the other files as they are read: env files, and those of `include` and `extends`."""
+    `notes` are warnings about `.env`. `read` collects the other files as they are read: env files, and the targets of
+    `include` and `extends`.
+    """
 
     files: Sequence[FileText]
     surroundings: Surroundings
@@ -55,7 +57,7 @@ class ProjectTexts:
 
 
 def project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Mapping[str, str]) -> ProjectTexts:
-    """These files, with the variables of the shell and of `.env` beside the first (the shell's win, as in Compose)."""
+    """Read the files and the `.env` beside the first one. The shell's variables override `.env`, as in Compose."""
     directory = paths[0].parent
     env_files, is_compose = EnvFiles(choice.env_files, start, shell), is_yaml(paths[0].name)
     named = env_files.named(is_compose=is_compose)
@@ -86,7 +88,7 @@ def read_project_files(
     workers: int | None = None,
     existing: Manifest | None = None,
 ) -> ClusterFile:
-    """`name` is the cluster's where these files give none. `existing` is the cluster that they belong to."""
+    """Parse the project's files. `name` is the default cluster name, and `existing` the project's cluster, if any."""
     directory, texts = paths[0].parent, project_texts(paths, choice, start, shell)
     environment = texts.surroundings.environment
     try:
@@ -126,7 +128,7 @@ def _unknown_profiles(choice: Choice, file: ClusterFile) -> list[str]:
 
 
 def _chosen(file: ClusterFile, choice: Choice) -> ClusterFile:
-    """With the named services alone, and what they depend on."""
+    """Reduce the file to the services named in `choice` and their dependencies."""
     if not choice.services:
         return file
     for name in choice.services:
@@ -145,5 +147,5 @@ def _text_of(path: Path, directory: Path) -> FileText:
 
 
 def refusal(error: InvalidClusterFile, source: str) -> CommandFailed:
-    """What is wrong with a file, or with an option that stands above it."""
+    """Convert a parse error to a command error: a usage error if an option caused it, otherwise a failure."""
     return WrongUsage(str(error)) if error.key.startswith("--") else CommandFailed(f"{source}{error}")

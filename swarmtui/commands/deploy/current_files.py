@@ -20,7 +20,9 @@ from swarmtui.project.compose.secrets import ValueSource
 
 
 async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec:
-    """Stores the files that have changed, and returns the spec with their new values. Raises CommandFailed if one cannot be read."""
+    """Store the files that have changed, and return the spec with their new values. Raises CommandFailed on a read
+    error.
+    """
     used = {(kind, reference.name) for kind, reference in references_of(spec)}
     sources = {
         (one.kind, one.name): one for one in _sources(context, spec) if one.file and (one.kind, one.name) in used
@@ -37,7 +39,7 @@ async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec
 
 
 def _sources(context: Context, spec: ServiceSpec) -> tuple[ValueSource, ...]:
-    """Those of the files that the cluster was made from. A restart needs no valid project, so it goes on without one."""
+    """Return the project's secret and config sources, or none if it is unreadable: a restart must work without it."""
     place = attrs.evolve(context.place, selector=str(context.cluster.directory))
     try:
         file = plan_up(attrs.evolve(context, place=place), UpOptions()).file

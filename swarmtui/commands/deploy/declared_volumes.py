@@ -19,7 +19,9 @@ CHECK_LIMIT_S = 10.0
 
 
 async def compare_volumes(mounts: Iterable[Mount], around: Surroundings) -> tuple[list[str], list[str]]:
-    """Returns errors and warnings. There are none if the engine does not answer: each task checks again when it starts."""
+    """Return errors and warnings. Both are empty if the engine is unreachable; each task checks again when it
+    starts.
+    """
     errors, warnings = [], []
     with trio.move_on_after(CHECK_LIMIT_S), contextlib.suppress(NoEngine, NotReached):
         async with engine_at(find_engine(around.environment)) as engine:

@@ -27,7 +27,9 @@ def _project(context: Context, arguments: Arguments, directory: Path) -> Cluster
 
 
 async def before_shutdown(context: Context, arguments: Arguments, directory: Path) -> None:
-    """A failure is only reported: `down` must work without a quorum or a valid file."""
+    """Apply --timeout and --remove-orphans. Errors are only shown: `down` must work without a quorum or a valid
+    file.
+    """
     try:
         async with context.machine.connect(directory) as cluster:
             connected = attrs.evolve(context, found=cluster)
@@ -44,7 +46,7 @@ async def before_shutdown(context: Context, arguments: Arguments, directory: Pat
 
 
 async def _stop_services(context: Context, timeout_s: float) -> None:
-    """Except jobs, which would run again when the cluster starts."""
+    """Stop all services except jobs, which would run again when the cluster starts."""
     services = {one.id: one for one in (await fetch(context, "service", consistent=True)).services if not one.is_job}
 
     async def stop(id: str) -> None:

@@ -1,7 +1,7 @@
-"""Keeps a cluster to its files, and lets it return to the directory's default files.
+"""Records which project files a cluster uses, and offers to switch back to the directory's default files.
 
-A cluster keeps the files of its first `up`. When a later `up` without -f starts it, and the directory's defaults are
-other files, the user is asked or warned. An `up` that names exactly the defaults makes the cluster keep those.
+A cluster keeps the files of its first `up`. If a later `up` without -f starts it and the directory's default files
+differ, the user is asked or warned. An `up` that names exactly the default files switches the cluster to them.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from swarmtui.datadir.kept_files import KeptFiles, read_kept_files, write_kept_f
 
 
 def plan_with_chosen_files(context: Context, options: UpOptions) -> UpPlan:
-    """Like `plan_up`, but offers the default files if the cluster would start with others."""
+    """Like `plan_up`, but offer the default files if the cluster would start with others."""
     plan = plan_up(context, options)
     selection, start = plan.selection, context.place.start
     if selection is None or selection.is_named or selection.defaults in ((), selection.files):
@@ -47,12 +47,12 @@ def _are_defaults_another_project(context: Context, options: UpOptions, plan: Up
     assert plan.selection is not None
     try:
         return is_second_project(context, options, attrs.evolve(plan.selection, files=plan.selection.defaults))
-    except (CommandFailed, ValueError):  # an `up` that reads them says what is wrong
+    except (CommandFailed, ValueError):  # the error is reported when `up` uses these files
         return False
 
 
 def keep_files(context: Context, options: UpOptions, plan: UpPlan, *, is_new: bool) -> None:
-    """Records the plan's files if the cluster, which exists by now, is to keep them."""
+    """Record the plan's files as the cluster's own, if they should replace the current ones. The cluster must exist."""
     if (selection := plan.selection) is None:
         return
     kept = read_kept_files(plan.directory, context.machine.manifest(plan.directory))

@@ -14,7 +14,9 @@ from swarmtui.objects.specs import ServiceSpec
 async def check_declared_networks(
     context: Context, services: Iterable[ServiceSpec], running: Manifest | None, stack: str = ""
 ) -> None:
-    """Raises CommandFailed if an external network is missing, or if a network of the `running` cluster has other settings."""
+    """Raise CommandFailed if an external network is missing, or a network of the `running` cluster has other
+    settings.
+    """
     networks = {
         one.network.key: one.network
         for service in services
@@ -23,7 +25,7 @@ async def check_declared_networks(
     }
     if not networks:
         return
-    # These load an HTTP client.
+    # Imported late, because they load an HTTP client.
     from swarmtui.engine.address import NoEngine, find_engine
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
     from swarmtui.engine.networks import find_network

@@ -16,10 +16,11 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 async def stop_left_out(context: Context, tables: Tables) -> None:
-    """Stops what a cluster that has just started must not run, so that its ports can go to other services.
+    """Stop the services that must not run in a cluster that has just started, so that others can take their ports.
 
-    After `down` the host does the same, but perhaps a moment later. After a crash it does not, and everything that is
-    still in the file resumes."""
+    After `down` the host stops them too, but possibly later. After a crash it does not, and every service that is still
+    in the file resumes.
+    """
     was_down = any(one.shutting_down for one in tables.clusters)
     for service in (unwanted_services if was_down else removed_services)(context.cluster.directory, tables.services):
         if not service.stopped:
@@ -29,7 +30,7 @@ async def stop_left_out(context: Context, tables: Tables) -> None:
 
 
 async def remove_orphans(context: Context, file: ClusterFile, options: UpOptions) -> None:
-    """Implements --remove-orphans. Returns once they have stopped, because a renamed service needs their ports and volumes."""
+    """Remove the orphans and wait until they have stopped, because a renamed service needs their ports and volumes."""
     services = (await fetch(context, "service", consistent=True)).services
     orphans = orphans_of(services, (*file.services, *file.others), stack="")
     if orphans and is_other_project(context, options, context.cluster.directory):

@@ -1,6 +1,7 @@
 """Protects a directory's cluster from commands that are meant for another project.
 
-In Compose, `-f test.yaml down -v` or `rm` leaves the directory's other services and volumes alone. Here they share one cluster.
+In Compose, `-f test.yaml down -v` leaves the directory's other services and volumes alone. Here all projects of a
+directory would share one cluster.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ OTHER_PROJECT = "was created with another file or project name"
 
 
 def is_other_project(context: Context, options: UpOptions, directory: Path) -> bool:
-    """Whether the options or Compose's variables describe another project than the one that this cluster keeps."""
+    """Whether the options or Compose's variables select a project other than this cluster's."""
     place, manifest, wanted = context.place, context.machine.manifest(directory), project_options(context, options)
     if not wanted.paths and (place.selector or wanted.name or not manifest.compose_project):
         return False
@@ -34,7 +35,7 @@ def is_other_project(context: Context, options: UpOptions, directory: Path) -> b
         has_other_name = bool(named.files) and _has_other_name(context, options, named, manifest)
     except ValueError:
         return True
-    except CommandFailed:  # a cluster can be deleted after its file
+    except CommandFailed:  # the file may be gone, and the cluster must still be deletable
         return is_named or bool(wanted.env_files)
     return is_named and (own not in named.files or has_other_name)
 
@@ -57,7 +58,9 @@ def refuse_second_project(context: Context, options: UpOptions, plan: UpPlan) ->
 
 
 def is_second_project(context: Context, options: UpOptions, selection: Selection) -> bool:
-    """Another file with its own `name` expects its own volumes, but would get this cluster's."""
+    """Whether the selected files have their own project name. They would expect their own volumes but get this
+    cluster's.
+    """
     manifest = context.machine.manifest(selection.directory)
     if not manifest.compose_project or read_kept_files(selection.directory, manifest).is_from_run:
         return False
@@ -72,7 +75,10 @@ def _own_file(directory: Path, manifest: Manifest) -> Path:
 
 
 def _has_other_name(context: Context, options: UpOptions, selection: Selection, manifest: Manifest) -> bool:
-    """Raises ValueError if -p or COMPOSE_PROJECT_NAME gives that name, and CommandFailed if a file cannot be read."""
+    """Whether the files' project name differs from the cluster's.
+
+    Raises ValueError if -p or COMPOSE_PROJECT_NAME sets the other name, and CommandFailed if a file cannot be read.
+    """
     place, wanted = context.place, project_options(context, options)
     choice = Choice(env_files=wanted.env_files, piped=selection.piped)
     texts = project_texts(selection.files, choice, place.start, place.environment)

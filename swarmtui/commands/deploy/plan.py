@@ -1,7 +1,7 @@
-"""Reads and validates the project that `up` is to start, before anything is created. `selection` says which one it is.
+"""Reads and validates the project that `up` is to start, before anything is created.
 
---managers, --workers  the nearest project with other counts, else a bare cluster in this directory
---restore FILE         a new cluster with the state of a backup; without a project, in this directory, as it was
+`commands.selection` finds the project. Without one, --managers and --workers create a bare cluster in the current
+directory, and --restore creates one there with the backup's nodes and settings.
 """
 
 from __future__ import annotations
@@ -35,14 +35,14 @@ if TYPE_CHECKING:
 
 @attrs.frozen
 class UpPlan:
-    """Which cluster is meant. `file` is None for a cluster that is resumed without one."""
+    """The cluster and project that `up` acts on. `file` is None for a cluster that is resumed without one."""
 
     base: Path  # the directory that holds `.swarmtui/`
     file: ClusterFile | None
-    paths: tuple[Path, ...] = ()  # where it was read from; none: the packaged default, a bare cluster, or no file
+    paths: tuple[Path, ...] = ()  # the project's files; empty for the packaged default or a bare cluster
     introduction: str = ""
-    backup: Backup | None = None  # what a new cluster begins with
-    copied: ClusterFile | None = None  # the directory is a copy of another cluster's: what is made of it
+    backup: Backup | None = None  # the initial state of a new cluster
+    copied: ClusterFile | None = None  # if the directory is a copy of another cluster's: the new cluster's settings
     is_packaged: bool = False
     selection: Selection | None = None  # how the files were found
 
@@ -52,7 +52,9 @@ class UpPlan:
 
     @property
     def file_to_apply(self) -> ClusterFile | None:
-        """Whose services the running cluster is to have; those of a backup are in its state."""
+        """The file whose services `up` applies. None for a backup without a project, whose services are in its
+        state.
+        """
         return None if self.backup is not None and not self.paths else self.file
 
     @property
@@ -70,7 +72,7 @@ class UpPlan:
 
     @property
     def env_file(self) -> Path:
-        """What tasks are given besides the shell's variables, each time that one is started."""
+        """The `.env` file whose variables each task gets when it starts."""
         return (self.path.parent if self.path is not None else self.base) / ".env"
 
     @property
@@ -79,13 +81,13 @@ class UpPlan:
 
 
 def _is_there(directory: Path) -> bool:
-    """There is a `.swarmtui/` that nothing may be created over; an empty one is nobody's."""
+    """Whether the cluster directory exists and is not empty."""
     try:
         return any(directory.iterdir())
     except (FileNotFoundError, NotADirectoryError):
         return False
     except OSError:
-        return True  # who reads it will say what is wrong
+        return True  # the error is reported when the directory is read
 
 
 def plan_up(context: Context, options: UpOptions) -> UpPlan:
@@ -100,7 +102,7 @@ def plan_up(context: Context, options: UpOptions) -> UpPlan:
 
 
 def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Path]:
-    """The selected project and its directory, for the commands that cannot do without a file."""
+    """Return the selected project and its directory. Raises CommandFailed if there is no project file."""
     plan = plan_up(context, options)
     if plan.file is None or plan.path is None:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
@@ -108,7 +110,7 @@ def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Pat
 
 
 def project_options(context: Context, options: UpOptions) -> ProjectOptions:
-    """The command's own project options, or else those that stood before it."""
+    """Return the project options, preferring those after the command name to those before it."""
     before = context.place.project
     return ProjectOptions(
         options.file or before.files,
@@ -119,14 +121,14 @@ def project_options(context: Context, options: UpOptions) -> ProjectOptions:
 
 
 def _refuse_foreign_name(base: Path) -> None:
-    """Files, messages and environments name the directory, and all of them are UTF-8."""
+    """Raise CommandFailed if the path is not valid UTF-8, because it appears in files, messages and environments."""
     readable = os.fsencode(base).decode(errors="replace")
     if readable != str(base):
         raise CommandFailed(f"the directory name {readable} is not valid UTF-8; rename it or use another directory")
 
 
 def _apart_from_original(context: Context, plan: UpPlan) -> UpPlan:
-    """A copy of another cluster's directory becomes a cluster of its own, with the nodes and the state that were copied."""
+    """If the directory is a copy of another cluster's, plan a separate cluster with the copied nodes and state."""
     if not plan.is_there:
         return plan
     original = context.machine.original_of(plan.directory)
@@ -145,7 +147,7 @@ def _apart_from_original(context: Context, plan: UpPlan) -> UpPlan:
 
 
 def _restored(context: Context, options: UpOptions, backup_path: str) -> UpPlan:
-    """A new cluster in a directory that has none."""
+    """Plan a new cluster from a backup. Raises CommandFailed if the directory already has a cluster."""
     start = context.place.start
     if context.place.selector is not None:
         raise WrongUsage("--cluster selects an existing cluster and cannot be combined with --restore")
@@ -213,7 +215,7 @@ def _with_files(context: Context, options: UpOptions, selection: Selection) -> U
 
 
 def described(paths: Sequence[Path], start: Path) -> str:
-    """Such as "compose.yaml with compose.override.yaml"."""
+    """Describe the files for a message, such as "compose.yaml with compose.override.yaml"."""
     return " with ".join(
         "the file from standard input" if path.name == PIPED_NAME else short_path(path, start) for path in paths
     )
@@ -234,13 +236,13 @@ def _packaged(context: Context, base: Path) -> UpPlan:
 
 
 def _name_here(context: Context, base: Path) -> str:
-    """The name of a cluster whose file gives none: the one that it has, or the directory's, which may be renamed later."""
+    """Return the default cluster name: the existing cluster's, which survives a rename, or else the directory's."""
     existing = _cluster_in(context, base)
     return existing.name if existing is not None else name_of(base)
 
 
 def _cluster_in(context: Context, base: Path) -> Manifest | None:
-    """A copy of another cluster does not count."""
+    """Return the manifest of the cluster in `base`, or None if there is none or it is a copy of another cluster."""
     directory = base / CLUSTER_DIRECTORY
     if _is_there(directory) and context.machine.original_of(directory) is None:
         return context.machine.manifest(directory)
@@ -248,7 +250,7 @@ def _cluster_in(context: Context, base: Path) -> Manifest | None:
 
 
 def name_of(base: Path) -> str:
-    """A directory's name as a cluster's: without accents, and what DNS does not allow becomes -."""
+    """Derive a cluster name from the directory's: strip accents and replace characters that DNS forbids with `-`."""
     letters = "".join(
         one for one in unicodedata.normalize("NFKD", base.resolve().name) if not unicodedata.combining(one)
     )

@@ -1,4 +1,4 @@
-"""Decides what a file leaves open about a service's ports: which free port to use, and who listens on a privileged one."""
+"""Chooses a free port where the file gives a range, and lets the container engine bind privileged ports."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ from swarmtui.project.compose.ports import port_conflicts
 from swarmtui.util import loopback
 
 PRIVILEGED_PORT_MAX = 1023
-PROCESS_PORTS_SPREAD = 2_500  # keeps the first choice below the ports of outgoing connections
+PROCESS_PORTS_SPREAD = 2_500  # keeps the first choice below the kernel's ports for outgoing connections
 
 Probe = Callable[[PortConfig], int]
-"""Returns the errno of listening on the published port, or 0."""
+"""Tries to bind the published port and returns the errno, or 0."""
 
 
 def refuse_port_conflicts(services: Mapping[str, ServiceSpec]) -> None:
-    """Raises CommandFailed if these services cannot all be started."""
+    """Raise CommandFailed if the services' ports conflict with each other."""
     if conflicts := port_conflicts(services):
         raise CommandFailed("\n".join(conflicts))
 
@@ -49,9 +49,12 @@ async def with_chosen_ports(context: Context, wanted: Mapping[str, ServiceSpec])
 def choose_ports(
     wanted: Mapping[str, ServiceSpec], existing: Sequence[Service], lost: Collection[int], probe: Probe, skip: int = 0
 ) -> tuple[dict[str, ServiceSpec], list[str]]:
-    """Returns the services and notes for the user. An earlier choice is kept, unless the file now gives that port to another
-    service or it is `lost` to another program. The search for a process's `0:auto` skips the first `skip` ports, so that clusters
-    that start at the same moment do not find the same one free."""
+    """Return the services with their ports chosen, and notes for the user.
+
+    An earlier choice is kept, unless the file now gives that port to another service or it is `lost` to another
+    program. The search for a process's `0:auto` skips the first `skip` ports, so that clusters that start at the same
+    moment choose different ones.
+    """
     taken = {_key(port) for port in _ports(wanted.values()) if not port.published_range}
     taken |= {(taken_by_program(port), port.protocol) for port in _ports(wanted.values())}
     taken |= {(number, "tcp") for number in lost}
@@ -95,7 +98,7 @@ def _candidates(port: PortConfig, skip: int) -> Iterable[PortConfig]:
 
 
 def _at(port: PortConfig, number: int) -> PortConfig:
-    """At its preferred number it is stored as a fixed port, so that services created by 0.5.0 stay unchanged."""
+    """Return the port published at `number`. Its preferred number is stored as a fixed port, as 0.5.0 stored it."""
     if number == port.published_port:
         return attrs.evolve(port, published_range=())
     return attrs.evolve(port, published_port=number)
@@ -115,5 +118,5 @@ def _is_privileged(port: PortConfig) -> bool:
 
 def _probe(port: PortConfig) -> int:
     error = bind_error(port.address or loopback.IPV4, port.published_port, port.protocol)
-    # The engine has privileges, and perhaps addresses, that we lack.
+    # The engine binds host-mode ports, and it has privileges and perhaps addresses that this process lacks.
     return 0 if port.publish_mode is PublishMode.HOST and error != errno.EADDRINUSE else error

@@ -1,7 +1,7 @@
 """Lets the project's stopped services give up the published ports that other services of the project now need.
 
-The store gives each port to one service, whether or not that runs. Without this, a service that was renamed in the file,
-or an alternative to a stopped one, could not be created.
+The store gives each port to one service, whether or not that runs. Without this, a service that was renamed in the
+file, or an alternative to a stopped one, could not be created.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ async def release_ports(context: Context, wanted: Mapping[str, ServiceSpec]) -> 
 
 
 def _without_ports(service: Service, ports: Collection[Port]) -> Service:
-    """`file_spec` loses them too. Otherwise their removal would count as a manual change, which `up` keeps."""
+    """Remove the ports from the spec and from `file_spec`. Otherwise `up` would keep the removal as a manual change."""
 
     def without(spec: ServiceSpec) -> ServiceSpec:
         kept = tuple(one for one in spec.endpoint_spec.ports if (one.published_port, one.protocol) not in ports)

@@ -20,7 +20,7 @@ STANDARD_OUTPUT = 1
 
 
 async def show_config(context: Context, arguments: Arguments) -> None:
-    """A cluster.toml on standard output; everything else that there is to say goes beside it."""
+    """Print the project as a cluster.toml on stdout, and any notes on stderr."""
     plan = plan_up(context, UpOptions.from_arguments(arguments))
     if plan.file is None or not plan.paths:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
@@ -49,7 +49,7 @@ def _listed(file: ClusterFile, arguments: Arguments) -> list[str] | None:
 
 
 def _refuse_own_output(path: Path) -> None:
-    """`config > cluster.toml`: the shell has just made that file, which is empty and stands before every other."""
+    """Raise CommandFailed for `config > cluster.toml`: the empty file that the shell created hides the real project."""
     try:
         is_output = os.path.samestat(os.fstat(STANDARD_OUTPUT), path.stat())
     except OSError:

@@ -1,4 +1,4 @@
-"""Restarts services and waits until they are back. A restart replaces the tasks and keeps their version (`objects.updates`)."""
+"""Restarts services and waits for them. A restart replaces the tasks but keeps their version (`objects.updates`)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from swarmtui.objects.updates import Phase, phase_of, restarted
 
 
 async def restart_service(context: Context, name: str, *, has_new_image: bool) -> Service:
-    """Orders a restart for `watch`, which does not wait. A paused update is tried again, because the files have changed."""
+    """Request a restart for `watch` without waiting. A paused update is retried, because the files have changed."""
     from swarmtui.client.changes import change_service
 
     def change(service: Service) -> Service:
@@ -31,7 +31,9 @@ async def restart_service(context: Context, name: str, *, has_new_image: bool) -
 
 
 async def current_spec(context: Context, service: Service) -> ServiceSpec:
-    """The spec for a restart or a start: a Compose file's containers get the current content of their secrets and configs."""
+    """Return the spec to start or restart with. Compose containers get the current content of their secrets and
+    configs.
+    """
     if not follows_compose(service.spec.task_template) or not any(references_of(service.spec)):
         return service.spec
     from swarmtui.commands.deploy.current_files import with_current_files  # loads the project's parsers
@@ -40,8 +42,11 @@ async def current_spec(context: Context, service: Service) -> ServiceSpec:
 
 
 class Restarts:
-    """The restarts of one command. All are ordered before any is waited for, so that a service that the leader restarts along with
-    its dependency is not restarted a second time."""
+    """The restarts of one command.
+
+    All are requested before any is awaited. Otherwise a service that the leader restarts along with its dependency
+    would be restarted twice.
+    """
 
     def __init__(self, context: Context) -> None:
         self._context = context
@@ -59,14 +64,18 @@ class Restarts:
         self._written.append(await change_service(self._context.cluster, service, change))
 
     async def wait(self) -> None:
-        """Raises CommandFailed if a service does not come back, or one that is restarted along with it."""
+        """Wait for the restarted services and for the dependents that restart with them. Raises CommandFailed if one
+        fails.
+        """
         if self._written:
             await wait_for_orders(self._context, self._written)
             services = (await fetch(self._context, "service")).services
             await wait_for_services(self._context, _followers(self._written, services))
 
     async def _refuse_to_spread_update(self, service: Service) -> None:
-        """Every new task gets the current spec, which here is the one that failed."""
+        """Raise CommandFailed if an update is paused halfway, because a restart would give every task the failed
+        spec.
+        """
         if service.restarted or phase_of(service) not in (Phase.PAUSED, Phase.ROLLBACK_PAUSED):
             return
         tables = await fetch(self._context, "task", "node", service_id=service.id)
@@ -79,7 +88,7 @@ class Restarts:
 
 
 def _followers(written: Sequence[Service], services: Sequence[Service]) -> list[str]:
-    """The IDs of the services that the leader restarts along with these, in dependency order."""
+    """Return the IDs of the services that the leader restarts along with `written`, in dependency order."""
     by_name = {service.name: service for service in services}
     names = {service.name for service in written}
     found = []

@@ -1,4 +1,6 @@
-"""Mounts a container's secrets and configs whose `file` is a directory, as Compose does. The cluster stores only single files."""
+"""Bind-mounts the secrets and configs whose `file` is a directory, as Compose does. The store holds only single
+files.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 def with_mounted_directories(file: ClusterFile, project: Path) -> ClusterFile:
-    """Expects the paths of the file's sources to be absolute."""
+    """Replace directory secrets and configs with read-only bind mounts. The sources' paths must be absolute."""
     directories = {
         (source.kind, source.name): relative_if_inside(source.file, project)
         for source in file.sources

@@ -1,4 +1,4 @@
-"""Makes a Compose container's secrets and configs as readable and executable as their source, which Compose mounts directly."""
+"""Gives a Compose container's secrets and configs the permissions of their source files, which Compose would mount."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarmtui.project.compose.secrets import ValueSource
 
 
 def with_source_modes(file: ClusterFile) -> ClusterFile:
-    """A `mode` in the file wins."""
+    """Set the mode of each secret and config from its source file, unless the project sets `mode`."""
     modes = {(source.kind, source.name): _mode_of(source) for source in file.sources if not source.external}
 
     def with_mode(kind: str, reference: FileReference) -> FileReference:
@@ -31,7 +31,7 @@ def with_source_modes(file: ClusterFile) -> ClusterFile:
 
 
 def _mode_of(source: ValueSource) -> int | None:
-    """None for a private secret: the node then makes it readable by the container's user."""
+    """Return the file mode, or None for a private secret, which the node makes readable by the container's user."""
     try:
         mode = os.stat(source.file).st_mode if source.file else stat.S_IROTH
     except (OSError, ValueError):  # reported when its value is read

@@ -13,12 +13,15 @@ from swarmtui.objects.updates import respecified
 
 
 async def change_spec(context: Context, word: str, change: Callable[[ServiceSpec], ServiceSpec]) -> Service:
-    """Reads a service, changes its spec and writes it. What somebody else changed meanwhile is kept, and where both have set
-    the same thing this is refused, as docker's `update out of sequence`."""
+    """Read a service, change its spec and write it back.
+
+    Concurrent changes to other fields are kept. A concurrent change to the same field is rejected, like Docker's
+    `update out of sequence`.
+    """
     from swarmtui.client.changes import change_spec as write_change
 
     service = find_service(word, (await fetch(context, "service")).services)
     written = await write_change(context.cluster, service, change, respecified)
     if written.spec == service.spec:
-        await fetch(context, "service", consistent=True)  # nothing to write: refused without a quorum all the same
+        await fetch(context, "service", consistent=True)  # a no-op must also fail without a quorum
     return written

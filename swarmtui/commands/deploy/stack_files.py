@@ -40,7 +40,7 @@ from swarmtui.project.export.translation import Shell
 
 
 async def deploy(context: Context, arguments: Arguments) -> None:
-    """In docker's order: what is pruned goes first, and so leaves its ports to what comes."""
+    """Deploy the file. As in Docker, --prune runs first, which frees ports for the new services."""
     stack, began = arguments.text("stack"), context.wall()
     file = await _read(context, arguments, stack)
     await check_declared_networks(context, file.services.values(), context.cluster.manifest, stack)
@@ -63,7 +63,7 @@ async def _wait(context: Context, file: ClusterFile, began: float, *, quiet: boo
     names = [name for group in in_order(file.services, names_of(file.services.values())) for name in group]
     ids = [services[name].id for name in names if name in services and not services[name].schedule]
     await wait_for_services(context, ids, quiet=quiet, until_updated=True)
-    for service in (await fetch(context, "service")).services:  # one may have gone back while another was waited for
+    for service in (await fetch(context, "service")).services:  # it may have rolled back during another's wait
         if service.id in ids and (trouble := rolled_back_since(service, began)):
             raise CommandFailed(str(trouble))
 
@@ -92,7 +92,9 @@ async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFi
 
 
 def _as_deployed(file: ClusterFile) -> ClusterFile:
-    """Marks services that are not in the project's own files, so that `up` does not think that they have left them."""
+    """Label services from outside the project's own files, so that `up` does not treat them as deleted from the
+    project.
+    """
     services = {
         name: attrs.evolve(spec, labels={**spec.labels, DEPLOYED_LABEL: "true"}) for name, spec in file.services.items()
     }
@@ -111,7 +113,9 @@ def _as_stack(file: ClusterFile, stack: str) -> ClusterFile:
 
 @attrs.frozen
 class Translated:
-    """`paths` are all the files that were read, in order. `variables` are those that were available to them."""
+    """A project converted for Docker Swarm, with every file that was read, in order, and the variables that were
+    set.
+    """
 
     file: SwarmFile
     paths: tuple[Path, ...]
@@ -119,7 +123,7 @@ class Translated:
 
 
 def show_for_docker(context: Context, arguments: Arguments) -> None:
-    """The file on standard output, the notes beside it."""
+    """Print the converted file on stdout and the notes on stderr."""
     made = translate_project(context, arguments).file
     context.out.show(Document(made.tables, text=as_yaml(made.tables).rstrip("\n"), escapable=True))
     for note in made.notes:
@@ -154,7 +158,7 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
 
 
 def _dockers_directory(context: Context, arguments: Arguments) -> str:
-    """Returns the directory of the first file as it was typed. Docker keeps its symbolic links in a bind mount."""
+    """Return the directory of the first file as it was typed, because Docker keeps symbolic links in bind mounts."""
     start, linked = context.place.start, context.place.environment.get("PWD", "")
     is_current = os.path.isabs(linked) and os.path.realpath(linked) == os.path.realpath(start)
     first = next(iter(arguments.texts("compose_file")), "")
@@ -162,14 +166,17 @@ def _dockers_directory(context: Context, arguments: Arguments) -> str:
 
 
 def _unasked_overrides(paths: Sequence[Path], asked: Sequence[str]) -> Iterator[str]:
-    """An override file usually holds settings for development, and `docker stack deploy` never reads one by itself."""
+    """Warn about override files that were merged implicitly.
+
+    They usually hold development settings, and `docker stack deploy` reads one only when it is named.
+    """
     for base, path in pairwise(paths):
         if path.name in OVERRIDE_FILES and not any(path.name in name for name in asked):
             yield f"{path.name} is merged although it was not asked for; to leave it out, use: -c {base.name}"
 
 
 def _chosen(context: Context, arguments: Arguments, default: tuple[str, ...] = ()) -> tuple[tuple[Path, ...], Choice]:
-    """The files of -c, or else `default`, or else the nearest project's."""
+    """Return the files of -c, or else `default`, or else the nearest project's."""
     names = arguments.texts("compose_file") or default
     if names and not any(names):
         raise CommandFailed("-c requires a file name")

@@ -31,7 +31,7 @@ async def remove_stacks(context: Context, stacks: Sequence[str], *, detach: bool
 
 
 async def remove_services(context: Context, services: Iterable[Service]) -> None:
-    """One that somebody else has just removed is as good."""
+    """Remove the services. It is not an error if another client has just removed one."""
     for service in sorted(services, key=lambda service: service.name):
         try:
             await context.cluster.transact(Transaction((Remove(Service.TABLE, service.id),)))

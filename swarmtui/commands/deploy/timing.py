@@ -13,7 +13,7 @@ ANEW = "settings are fixed when a cluster is created; to recreate it, which dele
 
 
 def with_timing(file: ClusterFile | None, asked: str, existing: Manifest | None) -> ClusterFile | None:
-    """Raises CommandFailed if the cluster exists with another profile."""
+    """Apply the timing profile to the file. Raises CommandFailed if the cluster exists with another profile."""
     if existing is not None and asked not in ("", existing.profile):
         raise CommandFailed(
             f"{existing.name} uses the timing profile {existing.profile}; {ANEW} --timing {asked}; to slow down the running cluster: swarmtui pace 5"

@@ -21,12 +21,12 @@ from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.wire.node_calls import Consistency
 
 READ_LIMIT_S = 5.0
-NAMES_MAX = 5  # shown of each kind
+NAMES_MAX = 5  # names shown for each kind of record
 TABLES = (KeyValue.TABLE, Secret.TABLE, Config.TABLE, Service.TABLE)
 
 
 async def describe_unsaved(context: Context, directory: Path) -> str:
-    """Returns one sentence, or "" if the files bring everything back."""
+    """Describe the data that would be lost, or return "" if the project's files can recreate all of it."""
     records = await _read_records(context, directory)
     if records is None:
         return "cannot read the cluster's state; any keys, secrets and services in it will be deleted"
@@ -35,7 +35,9 @@ async def describe_unsaved(context: Context, directory: Path) -> str:
 
 
 def unsaved(records: Sequence[object], file: ClusterFile | None) -> list[str]:
-    """Returns a phrase such as `2 keys (a, b)` for each kind. Keys with a lease, such as locks, end with their clients anyway."""
+    """Return a phrase such as `2 keys (a, b)` for each kind of unsaved record. Leased keys expire anyway and are
+    skipped.
+    """
     services = {*file.services, *file.others} if file else set()
     values = {(one.kind, one.name) for one in (file.sources if file else ()) if _is_readable(one)}
     found: dict[str, set[str]] = {"key": set(), Secret.TABLE: set(), Config.TABLE: set(), Service.TABLE: set()}
@@ -56,7 +58,9 @@ def _first_names(names: set[str]) -> str:
 
 
 def _is_changed_by_hand(service: Service) -> bool:
-    """Scaling does not count, nor do labels, to which `up` adds its own."""
+    """Whether the spec differs from the file's. The replica count is ignored, and so are labels, since `up` adds
+    some.
+    """
     file = service.file_spec
     return file is None or bool(differences(file, attrs.evolve(service.spec, labels=file.labels, mode=file.mode)))
 
@@ -77,7 +81,7 @@ def _project_file(context: Context, directory: Path) -> ClusterFile | None:
 
 
 async def _read_records(context: Context, directory: Path) -> Sequence[object] | None:
-    """Asks a running cluster, and reads a stopped or copied one from disk. Returns None if that fails."""
+    """Fetch the records of a running cluster, or read those of a stopped or copied one from disk. None on failure."""
     machine = context.machine
     with trio.move_on_after(READ_LIMIT_S):
         try:

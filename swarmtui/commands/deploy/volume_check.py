@@ -15,7 +15,7 @@ from swarmtui.objects.specs import ServiceSpec
 async def check_declared_volumes(
     context: Context, services: Iterable[ServiceSpec], project: Path, manifest: Manifest | None
 ) -> None:
-    """Raises CommandFailed for a missing external volume."""
+    """Raise CommandFailed if an external volume is missing, and warn about changed driver options."""
     mounts = {
         (mount.source, mount.external): mount
         for service in services

@@ -18,13 +18,13 @@ from swarmtui.commands.query.confirmation import is_typed
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
-FILES_MAX = 100_000  # that are looked at for one size; a larger one is told as that at least
+FILES_MAX = 100_000  # files measured per volume; beyond that its size is shown as a lower bound
 _UNITS = ("B", "kB", "MB", "GB", "TB")
 
 
 @attrs.frozen
 class Volume:
-    """`is_more`: it was not looked through to its end."""
+    """A volume and its size. `is_more` means that the size is only a lower bound."""
 
     name: str
     size_bytes: int | None
@@ -37,7 +37,7 @@ class Volume:
 
 
 def size_words(size_bytes: float) -> str:
-    """`3 kB`, `1.2 GB`: as docker shows sizes, in thousands."""
+    """Format a size in powers of 1000, as Docker does: `3 kB`, `1.2 GB`."""
     unit = 0
     while size_bytes >= 1000 and unit < len(_UNITS) - 1:
         size_bytes /= 1000
@@ -46,7 +46,7 @@ def size_words(size_bytes: float) -> str:
 
 
 def volumes_of(directory: Path) -> list[Volume]:
-    """Those of the cluster whose data lies in `directory`, by name."""
+    """Return the volumes in the cluster directory, sorted by name."""
     try:
         paths = sorted(
             path for path in (directory / VOLUMES_DIRECTORY).iterdir() if path.is_dir() and not path.is_symlink()
@@ -66,7 +66,7 @@ def _measured(path: Path) -> Volume:
 
 
 def _sizes(path: Path) -> Iterator[int]:
-    """What each file takes; one that has just gone takes nothing."""
+    """Yield the size of each file below `path`, skipping files that vanish meanwhile."""
     for root, _, names in os.walk(path):
         for name in names:
             try:
@@ -76,8 +76,10 @@ def _sizes(path: Path) -> Iterator[int]:
 
 
 async def agree_to_delete(context: Context, arguments: Arguments, directory: Path, more: Sequence[Volume] = ()) -> None:
-    """Lists the volumes that go with the cluster. A person at a terminal is also told what else no file brings back, and is asked.
-    Raises CommandFailed if they decline."""
+    """List the volumes to be deleted. In a terminal, also list other unsaved data and ask for confirmation.
+
+    Raises CommandFailed if the user declines.
+    """
     volumes = [*volumes_of(directory), *more]
     if volumes:
         context.out.show(Note(f"volumes to be deleted: {', '.join(map(str, volumes))}"))
@@ -90,7 +92,11 @@ async def agree_to_delete(context: Context, arguments: Arguments, directory: Pat
 
 
 async def container_volumes(directory: Path, cluster_id: str) -> list[Volume]:
-    """Raises CommandFailed: without the cluster's directory nobody would know any more whose they are."""
+    """Return the cluster's volumes in the engine.
+
+    Raises CommandFailed if the engine is unreachable: once the cluster directory is deleted, nothing would identify
+    them.
+    """
     try:
         return [Volume(name, size) for name, size in (await volume_sizes(directory, cluster_id)).items()]
     except NotReached as error:
@@ -98,7 +104,7 @@ async def container_volumes(directory: Path, cluster_id: str) -> list[Volume]:
 
 
 async def delete_container_volumes(context: Context, directory: Path, manifest: Manifest) -> None:
-    """Raises CommandFailed."""
+    """Delete the cluster's volumes in the engine, except those of Docker Compose. Raises CommandFailed."""
     try:
         kept = await remove_volumes(directory, manifest)
     except NotReached as error:

@@ -1,1 +1,5 @@
-"""Builds a project's images with `docker build`."""
+"""Builds, pulls and pushes a project's images with the docker command.
+
+`provide` decides what `up` and `run` need, `build` and `transfer` run docker, and `build_context` keeps the cluster's
+data out of images.
+"""

@@ -1,6 +1,7 @@
 """Runs `docker build` for a project's services before they start, and shows its output.
 
-Which image it is stands in each service's labels, so that a service is replaced when it was built anew, by whomever.
+The image ID is stored in each service's labels, so any rebuild, even outside swarmtui, updates the service at the next
+`up`.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ from swarmtui.project.compose.build_flags import BUILDX_EXTRAS
 BUILDKIT_VARIABLE = "DOCKER_BUILDKIT"
 # With the containerd image store, an image's id covers its provenance record, which differs for every build.
 STABLE_IMAGE_ID = {"BUILDX_NO_DEFAULT_ATTESTATIONS": "1"}
-ERROR_OUTPUT = 2  # its progress is no output of ours
+ERROR_OUTPUT = 2  # build progress goes to stderr, because it is not the command's result
 
 
 async def with_images(
@@ -44,8 +45,11 @@ async def with_images(
     flags: Sequence[str] = (),
     always: Sequence[str] = (),
 ) -> ClusterFile:
-    """The file with its images made: those that are missing, those of the services `always`, or (`again`) all.
-    `directory` is the project's. Raises CommandFailed."""
+    """Build the missing images, and return the file with each image's ID in its services' labels.
+
+    `again` rebuilds all images, and `always` names services to rebuild. `directory` is the project's. Raises
+    CommandFailed.
+    """
     services = dict(file.services)
     used = {image_of(spec) for spec in services.values()}
     used |= {
@@ -58,7 +62,7 @@ async def with_images(
     after = {name: list(names) for name, names in names_of(services.values()).items()}
     for name, one in file.builds.items():
         after.setdefault(name, []).extend(one.bases)
-    order = in_order({**services, **file.builds}, after)  # one may be the base of another
+    order = in_order({**services, **file.builds}, after)  # an image may be the base of another
     builds = {
         name: build
         for name in chain.from_iterable(order)
@@ -90,7 +94,7 @@ def tagged(image: str) -> str:
 
 
 def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> None:
-    """All of them at once, and before minutes go into the others."""
+    """Raise CommandFailed naming every missing Dockerfile, before any time is spent on building."""
     missing = []
     for name, build in builds.items():
         if build.dockerfile_inline or build.is_remote:
@@ -121,7 +125,7 @@ async def make_image(context: Context, name: str, build: Build, directory: Path,
                 source = ("--file", str(files.copy_dockerfile(scratch)), build.context)
             else:
                 source = ("--file", files.pack(scratch / "context.tar"), "-")
-                directory = scratch  # podman would prefer a Dockerfile of that name beside it
+                directory = scratch  # podman would prefer a Dockerfile of that name in its working directory
                 stdin = stack.enter_context((scratch / "context.tar").open("rb"))
         except (OSError, ValueError) as error:
             raise CommandFailed(f"cannot build {name}: {error}; fix this or edit .dockerignore") from None
@@ -134,7 +138,7 @@ async def make_image(context: Context, name: str, build: Build, directory: Path,
 async def _flag_words(
     context: Context, name: str, build: Build, directory: Path, shell: Mapping[str, str]
 ) -> list[str]:
-    """Leaves out optional features that the installed builder would reject."""
+    """Return the build's flags, without the optional ones that the installed builder would reject."""
     dropped = {flag.name for flag in build.flags} & BUILDX_EXTRAS
     if dropped and await _has_buildkit(shell):
         dropped = set()
@@ -155,7 +159,7 @@ def _holds_a_cluster(top: Path, project: Path) -> bool:
 
 
 async def _has_buildkit(shell: Mapping[str, str]) -> bool:
-    """Podman answers to `buildx` too, as buildah."""
+    """Whether BuildKit is installed and enabled. The output is checked, because podman runs buildah for `buildx`."""
     is_allowed = shell.get(BUILDKIT_VARIABLE, "").lower() not in ("0", "f", "false")
     return is_allowed and "buildx" in await ask_docker(shell, "buildx", "version")
 

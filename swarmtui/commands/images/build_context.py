@@ -1,8 +1,7 @@
-"""Keeps `.swarmtui/` out of the build context, so that `COPY .` cannot put keys and secrets into an image. The
-user's files are not changed.
+"""Keeps `.swarmtui/` out of the build context, so that `COPY .` cannot put keys and secrets into an image.
 
-BuildKit reads the ignore file that lies beside a Dockerfile: it gets a copy of both, with one more pattern. Other builders read only the
-context's own, so they get the context as an archive, which they would have made themselves.
+The user's files are not changed. BuildKit reads the ignore file beside the Dockerfile, so it gets a copy of both with
+one more pattern. Other builders read only the context's own ignore file, so they get the context as a filtered archive.
 """
 
 from __future__ import annotations
@@ -21,37 +20,41 @@ from swarmtui.project.compose.build import Build
 
 DOCKERFILES = ("Dockerfile", "dockerfile", "Containerfile")
 IGNORE_FILE = ".dockerignore"
-OUTSIDE_NAME = ".dockerfile.outside"  # in an archive, of a Dockerfile that is not in the context
+OUTSIDE_NAME = ".dockerfile.outside"  # archive name of a Dockerfile from outside the context
 
 
 @attrs.frozen
 class BuildContext:
-    """A directory of this machine to build from. Its methods raise OSError and ValueError."""
+    """A local build context and its Dockerfile. The methods raise OSError and ValueError."""
 
     top: Path
     dockerfile: Path
 
     @classmethod
     def of(cls, build: Build, directory: Path) -> BuildContext:
-        """`directory` is the project's. The Dockerfile may be missing."""
+        """Locate the build's context and Dockerfile in the project `directory`. The Dockerfile may not exist."""
         top = (directory / build.context).resolve()
         files = [top / name for name in ((build.dockerfile,) if build.dockerfile else DOCKERFILES)]
         return cls(top, next(filter(os.path.exists, files), files[0]))
 
     def ignore_lines(self) -> list[str]:
-        """As BuildKit finds them."""
+        """Return the lines of the ignore file that BuildKit would use."""
         own = Path(f"{self.dockerfile}{IGNORE_FILE}")
         return _lines(own if own.exists() else self.top / IGNORE_FILE)
 
     def copy_dockerfile(self, scratch: Path) -> Path:
-        """For BuildKit."""
+        """Copy the Dockerfile to `scratch` for BuildKit, with an ignore file that also excludes `.swarmtui/`."""
         copy = scratch / self.dockerfile.name
         shutil.copyfile(self.dockerfile, copy)
         _write(Path(f"{copy}{IGNORE_FILE}"), [*self.ignore_lines(), f"**/{DIRECTORY_NAME}"])
         return copy
 
     def pack(self, archive: Path) -> str:
-        """Returns the Dockerfile's name in it. The builder needs that and the ignore file, and drops them if they are ignored."""
+        """Write the context to a tar archive and return the Dockerfile's name in it.
+
+        The Dockerfile and the ignore file are always included: the builder needs them, and drops them itself if they
+        are ignored.
+        """
         lines, dockerfile = _lines(self.top / IGNORE_FILE), self.dockerfile.resolve()
         files = {name: self.top / name for name in self._walk("", DockerIgnore(lines))}
         if lines:

@@ -1,5 +1,7 @@
-"""Matches `.dockerignore` patterns. Unlike Git's, they are anchored at the root, and `!` can include a file from an
-ignored directory."""
+"""Matches `.dockerignore` patterns.
+
+Unlike Git's patterns, they are anchored at the root, and `!` can re-include a file of an ignored directory.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +14,9 @@ _WILD = {"*": "[^/]*", "?": "[^/]", "**": "(.*/)?", "**/": "(.*/)?"}
 
 
 class DockerIgnore:
-    """Raises ValueError for a faulty pattern. Paths are relative to the context."""
+    """The patterns of one `.dockerignore`, for paths relative to the context. Raises ValueError for an invalid
+    pattern.
+    """
 
     def __init__(self, lines: Iterable[str]) -> None:
         self._patterns: list[tuple[bool, re.Pattern[str]]] = []
@@ -30,7 +34,9 @@ class DockerIgnore:
         return next((ignores for ignores, pattern in reversed(self._patterns) if pattern.fullmatch(path)), False)
 
     def enters(self, directory: str) -> bool:
-        """The classic builder looks into an ignored directory only for an exception that names it letter by letter."""
+        """Whether the classic builder enters the directory. It enters an ignored one only if a `!` pattern names it
+        literally.
+        """
         return not self.ignores(directory) or any(f"{one}/".startswith(f"{directory}/") for one in self._exceptions)
 
 
@@ -40,5 +46,5 @@ def _translated(pattern: str) -> str:
     if tokens[-1:] == ["**"]:
         parts[-1] = ".*"
     if tokens[:1] == ["**"] and all(len(token) == 1 and token not in _WILD for token in tokens[1:]):
-        parts[0] = ".*"  # `**.log` is a suffix
+        parts[0] = ".*"  # Docker matches `**.log` as a plain suffix
     return "".join(parts)

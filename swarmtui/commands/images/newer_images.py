@@ -1,4 +1,4 @@
-"""Finds the services whose image name has moved away from the image that they are pinned to (`objects.image_pins`)."""
+"""Finds the services whose image tag now points to an image other than the pinned one (`objects.image_pins`)."""
 
 from __future__ import annotations
 
@@ -10,8 +10,10 @@ from swarmtui.objects.records import Service
 
 
 async def newer_images(context: Context, services: Iterable[Service]) -> dict[str, str]:
-    """By service ID, the image that the name stands for now. A pin that the engine no longer has needs no update: the next task
-    looks the name up anyway."""
+    """Return the tag's current image ID for each outdated service, by service ID.
+
+    A service whose pinned image is gone from the engine needs no update, because its next task resolves the tag anyway.
+    """
     pinned = [service for service in services if service.image_id]
     if not pinned:
         return {}
@@ -21,7 +23,7 @@ async def newer_images(context: Context, services: Iterable[Service]) -> dict[st
     from swarmtui.engine.leftovers import node_engines
 
     newer, addresses = {}, node_engines(context.cluster.directory)
-    with suppress(NoEngine):  # right after a start, no node has noted its engine yet
+    with suppress(NoEngine):  # right after a start, no node has recorded its engine yet
         addresses = addresses or [str(find_engine(context.place.environment))]
     for address in addresses:
         with suppress(NotReached):  # the tasks report an unreachable engine

@@ -1,4 +1,4 @@
-"""Decides which images a service's `pull_policy` asks to pull again. The nodes pull those that are missing."""
+"""Decides which images to pull again because of a service's `pull_policy`. The nodes pull missing images themselves."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _INTERVALS = {"always": "0s", "refresh": "0s", "daily": "1d", "weekly": "1w"}
 
 
 def interval_s(policy: str) -> int | None:
-    """The age at which an image is pulled again, or None if it never is."""
+    """Return the age at which the policy pulls an image again, or None if it never does."""
     parts = re.findall(r"(\d+)([wdhms])", _INTERVALS.get(policy, policy))
     return sum(int(count) * _UNITS_S[unit] for count, unit in parts) if parts else None
 
@@ -38,7 +38,9 @@ def _policies(file: ClusterFile) -> set[tuple[str, str]]:
 
 
 async def _is_older(context: Context, image: str, limit_s: int) -> bool:
-    """As in Compose, the age counts from when the engine last tagged it. An unknown age counts as old."""
+    """Whether the engine last tagged the image at least `limit_s` ago, as Compose checks. An unknown age counts as
+    old.
+    """
     words = ("image", "inspect", "--format", "{{json .Metadata.LastTagTime}}", "--", image)
     try:
         tagged = datetime.fromisoformat((await ask_docker(context.place.environment, *words)).strip('"\n'))

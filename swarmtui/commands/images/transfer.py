@@ -24,7 +24,7 @@ def built_images(file: ClusterFile) -> set[str]:
 
 
 def local_images(file: ClusterFile) -> set[str]:
-    """The built images that the file gives no name, and that are therefore in no registry."""
+    """Return the built images that have no explicit name in the file and are therefore in no registry."""
     projects = (file.name, file.compose_project or file.name)
     return {tagged(default_image(project, name)) for project in projects for name in file.builds} & built_images(file)
 
@@ -42,7 +42,7 @@ async def for_images(
     may_fail: bool = False,
     platforms: Mapping[str, str] = {},
 ) -> None:
-    """Runs `docker VERB` for each image, and continues after a failure."""
+    """Run `docker VERB` for each image, continuing after a failure."""
     shell = context.place.environment
 
     async def run(image: str) -> None:

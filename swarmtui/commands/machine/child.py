@@ -1,10 +1,11 @@
 """Runs a child program with this process's standard streams and returns its exit code.
 
-Between us and the program stands its supervisor (`agent.launcher.program_parent`): it ends all that the program has started when we say
-so, when the time is over that we have given it, and when we are gone, even by SIGKILL. Whatever is stopped, it is not.
+The program runs under a supervisor process (`agent.launcher.program_parent`). The supervisor kills the program and its
+descendants on request, when its time runs out, or when this process dies, even by SIGKILL. It keeps working while this
+process or the program is suspended.
 
-In a terminal they all stay in our process group, so that Ctrl-C and Ctrl-Z mean the program; elsewhere it has a group of its
-own. Signals that we are sent are handed on.
+In a terminal the program stays in our process group, so that Ctrl-C and Ctrl-Z reach it; elsewhere it gets its own
+group. Signals sent to this process are forwarded to it.
 """
 
 from __future__ import annotations
@@ -27,11 +28,11 @@ from swarmtui.paths import PACKAGE_PARENT
 from swarmtui.platforms.processes import LIBRARY_PATH
 
 STANDARD_INPUT = 0
-NOT_FOUND, NOT_EXECUTABLE = 127, 126  # as shells say it
-SIGNALED = 128  # and the number of the signal
+NOT_FOUND, NOT_EXECUTABLE = 127, 126  # the exit codes that shells use
+SIGNALED = 128  # plus the signal number
 HANDED_ON = (signal.SIGTERM, signal.SIGHUP, signal.SIGINT)
 PROGRAM_PARENT = PACKAGE_PARENT / "swarmtui" / "agent" / "launcher" / "program_parent.py"
-TELL_S = 0.25  # between two words to the supervisor about the time that is left
+TELL_S = 0.25  # interval at which the supervisor is sent the remaining time
 LOOK_S = 0.2
 ANSWER_BYTES = 256
 
@@ -43,10 +44,13 @@ async def run_program(
     left_s: Callable[[], float] | None = None,
     directory: str = "",
 ) -> int:
-    """Its exit code, 128 + n after signal n. When this is cancelled the program is sent SIGTERM and, once `grace_s` have
-    passed, SIGKILL; nothing of it is left when this returns. `left_s` says how long it may go on yet, and is asked again and
-    again: if we are stopped or hang, the program is ended at that moment all the same. `directory` is where it begins, "" for here.
-    Raises FailedWith if it cannot be started."""
+    """Run the program and return its exit code, or 128 + n after signal n. Raises FailedWith if it cannot be started.
+
+    On cancellation the program gets SIGTERM, and SIGKILL after `grace_s`. None of its processes outlives this call.
+
+    `left_s` is polled for the time that the program may still run. The supervisor enforces that deadline even if this
+    process is suspended or hangs. An empty `directory` means the current one.
+    """
     own_group = not os.isatty(STANDARD_INPUT)
     heard = [number for number in HANDED_ON if signal.getsignal(number) is not signal.SIG_IGN]
     with trio.open_signal_receiver(*heard) as signals:
@@ -68,17 +72,17 @@ async def run_program(
 
 
 async def process_ended(pid: int) -> None:
-    """Waits for the end of a process that is not our child."""
+    """Wait until a process that is not our child has exited."""
     with contextlib.suppress(ProcessLookupError):
         while True:
-            with contextlib.suppress(PermissionError):  # it lives, as another user
+            with contextlib.suppress(PermissionError):  # the process exists but belongs to another user
                 os.kill(pid, 0)
             await trio.sleep(LOOK_S)
 
 
 @attrs.define(eq=False)
 class _Program:
-    """One program, as its supervisor tells of it."""
+    """A running program, controlled through a socket to its supervisor."""
 
     _supervisor: subprocess.Popen[bytes]
     _control: trio.socket.SocketType
@@ -90,12 +94,12 @@ class _Program:
         return self._answer.decode() in ("", f"ended {-signal.SIGKILL}", f"ended {-signal.SIGTERM}")
 
     def tell(self, order: str, value: float) -> None:
-        """Short enough to be taken whole, always."""
+        """Send a command to the supervisor. It is too short for a partial write."""
         with contextlib.suppress(OSError):
             os.write(self._control.fileno(), f"{order} {value}\n".encode())
 
     async def ended(self) -> None:
-        """Waits until nothing is left of it."""
+        """Wait until the supervisor closes the socket, which means that all of the program's processes are gone."""
         while not self._is_over:
             try:
                 data = await self._control.recv(ANSWER_BYTES)
@@ -105,10 +109,10 @@ class _Program:
             self._is_over = not data
 
     async def end(self, grace_s: float) -> None:
-        """In order, if there is time for it. It has ended when this returns."""
+        """Send SIGTERM, kill the program after `grace_s`, and wait until it has exited."""
         if not self._is_over:
             self.tell("signal", signal.SIGTERM)
-            self.tell("signal", signal.SIGCONT)  # a stopped program could not hear
+            self.tell("signal", signal.SIGCONT)  # a suspended program cannot handle SIGTERM
             with trio.move_on_after(grace_s):
                 await self.ended()
         with contextlib.suppress(OSError):
@@ -118,11 +122,11 @@ class _Program:
         self._supervisor.wait()
 
     def exit_code(self, name: str) -> int:
-        """Of the program, as shells tell it. Raises FailedWith if it could not be started."""
+        """Return the exit code as a shell reports it. Raises FailedWith if the program could not be started."""
         word, _, number = self._answer.decode().partition(" ")
         if word == "refused":
             raise FailedWith(f"{name}: {os.strerror(int(number))}", NOT_EXECUTABLE)
-        code = int(number) if word else -signal.SIGKILL  # its supervisor was killed, and the program with it
+        code = int(number) if word else -signal.SIGKILL  # no result: the supervisor was killed, and the program with it
         return code if code >= 0 else SIGNALED - code
 
 
@@ -150,7 +154,7 @@ def _start(argv: Sequence[str], environment: Mapping[str, str], own_group: bool,
 
 async def _hand_on(signals: AsyncIterator[int], program: _Program, own_group: bool) -> None:
     async for number in signals:
-        if own_group or number != signal.SIGINT:  # a terminal tells its whole foreground group
+        if own_group or number != signal.SIGINT:  # the terminal has already sent SIGINT to the whole group
             program.tell("signal", number)
 
 

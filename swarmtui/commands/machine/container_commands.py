@@ -21,7 +21,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 
-CANNOT_RUN = 125  # as `docker run`
+CANNOT_RUN = 125  # the exit code that `docker run` uses
 ASKED_AT_ONCE = 32
 
 
@@ -48,7 +48,9 @@ async def attach_container(found: TaskSurroundings, *, is_terminal: bool, keys: 
 
 
 async def container_usage(cluster: Cluster, tasks: Sequence[Task], nodes: Mapping[str, str]) -> dict[str, Usage]:
-    """By task id, without those that have ended or whose node or engine is silent. `nodes` are names by id."""
+    """Return the resource usage by task ID, omitting tasks that have ended or are unreachable. `nodes` maps IDs to
+    names.
+    """
     used: dict[str, Usage] = {}
     limiter = trio.CapacityLimiter(ASKED_AT_ONCE)
 

@@ -14,7 +14,7 @@ from swarmtui.engine.address import PODMAN_SOCKET, NoEngine, find_engine
 
 
 def docker_at(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
-    """The command for the engine of this address."""
+    """Return the command prefix that targets the engine at this address."""
     address, path = engine.replace("http://", "tcp://"), shell.get("PATH")
     if shutil.which("docker", path=path) is None and shutil.which("podman", path=path):
         return ("podman", "--url", address)
@@ -22,7 +22,10 @@ def docker_at(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
 
 
 def docker_of(shell: Mapping[str, str]) -> tuple[str, ...]:
-    """The command for this shell's engine. It names none that docker finds by itself, or the context's builder would be lost."""
+    """Return the command prefix for this shell's engine.
+
+    It omits the address if docker finds the engine itself, because --host would bypass the current context's builder.
+    """
     try:
         engine = find_engine(shell)
     except NoEngine as error:
@@ -34,7 +37,7 @@ def docker_of(shell: Mapping[str, str]) -> tuple[str, ...]:
 async def run_docker(
     shell: Mapping[str, str], command: tuple[str, ...], **how: Any
 ) -> subprocess.CompletedProcess[bytes]:
-    """`how` as for `trio.run_process`."""
+    """Run the command without checking its exit code. Keyword arguments go to `trio.run_process`."""
     try:
         return await trio.run_process(command, env=dict(shell), check=False, **how)
     except FileNotFoundError:
@@ -46,11 +49,11 @@ async def run_docker(
 
 
 async def ask_docker(shell: Mapping[str, str], *words: str) -> str:
-    """What it prints; nothing if it fails."""
+    """Run docker with these arguments and return its output, or "" if it fails."""
     done = await run_docker(shell, (*docker_of(shell), *words), capture_stdout=True, stderr=subprocess.DEVNULL)
     return "" if done.returncode else done.stdout.decode(errors="replace").strip()
 
 
 async def image_id(shell: Mapping[str, str], image: str) -> str:
-    """Empty if there is no such image."""
+    """Return the image's ID, or "" if there is no such image."""
     return await ask_docker(shell, "image", "inspect", "--format", "{{.Id}}", image)

@@ -1,9 +1,4 @@
-"""Stops a cluster whose host is still starting, suspended (SIGSTOP), unresponsive or dead.
-
-wake_host        the host that is to be asked to shut down; None if there is none
-signal_shutdown  one that cannot be asked (no descriptors left, a certificate that is lost) is signalled, which means the same
-clear            there is no host (any more): ends what it left, while no other can be started
-"""
+"""Stops a cluster whose host is still starting, suspended (SIGSTOP), unresponsive or dead."""
 
 from __future__ import annotations
 
@@ -25,8 +20,11 @@ from swarmtui.host.leftovers import end_leftovers, read_processes
 
 
 async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo | None:
-    """The host of this directory, awake. One that is only starting is awaited, and so is one whose `host.json` was lost, for
-    it writes that again. Raises HostFailed if the directory is locked by a process that cannot be seen."""
+    """Find the directory's host and resume it with SIGCONT. Return None if there is no host.
+
+    Waits for a host that is still starting, or that has yet to rewrite a lost `host.json`. Raises HostFailed if the
+    directory is locked by a process that cannot be found.
+    """
     with trio.move_on_after(limit_s):
         while True:
             info = running_host(directory)
@@ -40,7 +38,9 @@ async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo
 
 
 def signal_shutdown(info: HostInfo) -> None:
-    """Shut down, without an answer."""
+    """Shut the host down with SIGTERM. This works when a request cannot, as with no free descriptors or a lost
+    certificate.
+    """
     _signal(info, signal.SIGTERM)
 
 
@@ -51,8 +51,10 @@ def _signal(info: HostInfo, number: signal.Signals) -> None:
 
 
 async def clear(directory: Path, cluster_id: str) -> list[str]:
-    """Ends what runs without a host: nodes that have not noticed its end yet, or were stopped when it came, and tasks. What
-    that was. Raises HostFailed if a host has come meanwhile."""
+    """Kill the nodes, tasks and containers that have outlived their host, and return a description of each.
+
+    Holds the host's lock meanwhile, so that no new host can start. Raises HostFailed if one already has.
+    """
     found: list[str] = []
     layout = Layout(directory)
     lock = os.open(directory / LOCK_NAME, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, PRIVATE_FILE)

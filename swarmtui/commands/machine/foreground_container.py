@@ -25,8 +25,8 @@ GRACE_MIN_S = 10.0  # Docker's default
 
 
 async def run_in_foreground(engine: Engine, id: str, *, is_terminal: bool, grace_s: float) -> int:
-    """Return the exit code of the container, which has been created but not started. Raises CommandFailed, EngineAway."""
-    numbers = [number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN]  # as under nohup
+    """Start the created container and return its exit code. Raises CommandFailed or EngineAway."""
+    numbers = [number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN]  # nohup ignores SIGHUP
     with trio.open_signal_receiver(*numbers) as signals, raw_terminal() if is_terminal else contextlib.nullcontext():
         async with contextlib.aclosing(await engine.attach(id, is_terminal=is_terminal)) as attachment:
             try:
@@ -44,7 +44,9 @@ async def run_in_foreground(engine: Engine, id: str, *, is_terminal: bool, grace
 
 
 async def _forward_signals(signals: AsyncIterator[int], engine: Engine, id: str, grace_s: float) -> None:
-    """A container's first process ignores the signals that it has no handler for, so it may have to be killed."""
+    """Forward signals, then kill the container if it keeps running: PID 1 ignores signals that it has no handler
+    for.
+    """
     interrupts = 0
     with trio.CancelScope() as patience:
         async for number in signals:
@@ -75,8 +77,8 @@ async def _forward_input(attachment: Attachment) -> None:
 
 
 async def _forward_output(attachment: Attachment) -> bool:
-    """Return True at the end of the output, or False if nobody reads it any more."""
-    # The engine resets the connection if input is left unread. If it has really gone, `wait` fails next.
+    """Copy the container's output to ours. Return True at its end, or False if our reader has closed the pipe."""
+    # The engine resets the connection if input is left unread. If the engine is really gone, `wait` fails next.
     with contextlib.suppress(EngineAway):
         async for descriptor, data in attachment:
             try:  # in a thread, so that signals are forwarded while a pipe is full

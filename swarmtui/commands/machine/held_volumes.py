@@ -1,4 +1,4 @@
-"""Keeps a cluster that runs 0.5.0 from deleting its anonymous volumes when it shuts down (see `engine.adopted_volumes`)."""
+"""Keeps a cluster that runs 0.5.0 from deleting its anonymous volumes on shutdown (see `engine.adopted_volumes`)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ FIRST_TO_KEEP_VOLUMES = "0.6.0"
 
 
 async def hold_anonymous_volumes(directory: Path) -> list[str]:
-    """Returns what went wrong instead of raising: a cluster must be stoppable on a full disk too."""
+    """Protect the volumes. Errors are returned, not raised, because a cluster must be stoppable even on a full disk."""
     host = running_host(directory)
     if host is not None and rank(host.version) >= rank(FIRST_TO_KEEP_VOLUMES):
         return []
@@ -25,7 +25,7 @@ async def hold_anonymous_volumes(directory: Path) -> list[str]:
 
 
 async def _hold(address: str, directory: Path) -> str:
-    # These load an HTTP client, which a cluster without containers never needs.
+    # Imported late, because they load an HTTP client that a cluster without containers never needs.
     from swarmtui.engine.adopted_volumes import adopt_volumes
     from swarmtui.engine.api import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused
 
@@ -35,7 +35,7 @@ async def _hold(address: str, directory: Path) -> str:
                 await engine.ping()
             await adopt_volumes(engine, directory, {CLUSTER: read_manifest(directory).id}, hold=True)
     except (EngineAway, trio.TooSlowError):
-        pass  # the nodes cannot reach it either, and the next start adopts what they leave
+        pass  # the nodes cannot reach the engine either, and the next start adopts the volumes
     except (EngineRefused, OSError, UnreadableCluster) as error:
         return f"cannot keep anonymous volumes of containers that swarmtui 0.5.0 started: {error}"
     return ""

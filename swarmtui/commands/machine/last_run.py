@@ -1,7 +1,8 @@
-"""Saves and reads the records of a run that `up` has stopped.
+"""Saves and reads the records of a cluster that `up --foreground` has stopped, for `logs` and `ps`.
 
-The file is written before the cluster shuts down, because its presence tells the nodes and the host to keep stopped containers.
-How each task ended is therefore read from the task's own directory. The next start and `down` delete the file.
+The file is written before the cluster shuts down, because its presence makes the nodes and the host keep stopped
+containers. Each task's final status is therefore read from the task's own directory. The next start and `down` delete
+the file.
 """
 
 from __future__ import annotations
@@ -38,14 +39,14 @@ class SavedRun:
 
 
 async def save_run(context: Context, directory: Path) -> None:
-    """A failure is only reported: the cluster must still be stopped."""
+    """Save the cluster's status and records. A failure is only reported, because the cluster must still be stopped."""
     why = "the cluster does not respond"
     try:
         with trio.move_on_after(SAVE_LIMIT_S):
             async with context.machine.connect(directory) as cluster:
                 status, records, host = await cluster.status_with_sources()
             if records is None or host is None:
-                return  # it was stopped while it started, and nothing has run
+                return  # the cluster was stopped while starting, so nothing has run
             _write(directory, SavedRun(host.started_at, status, records))
             return
     except Exception as error:
@@ -94,7 +95,7 @@ class LastRun:
         return read_output(call.task_id, directory, call.tail, False, lambda: False, call.since)
 
     def remove_tasks(self, service_ids: set[str]) -> None:
-        """Raises CommandFailed."""
+        """Delete the services' tasks from the saved records. Raises CommandFailed."""
         records = self._saved.records
         kept = tuple(one for one in records.records if not (isinstance(one, Task) and one.service_id in service_ids))
         self._saved = attrs.evolve(self._saved, records=attrs.evolve(records, records=kept))
@@ -106,7 +107,7 @@ class LastRun:
         node = self._node_names.get(task.node_id)
         stored = TaskDirectory(Layout(self.directory).node(node).tasks, task.id).load_status() if node else None
         if stored is not None and stored.state.is_terminal:
-            # The shutdown stopped it, so its exit is no failure. The managers record it in the same way.
+            # The shutdown stopped the task, so its exit is not a failure. The managers record it in the same way.
             return attrs.evolve(
                 stored,
                 state=TaskState.SHUTDOWN,

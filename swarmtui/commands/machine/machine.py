@@ -1,6 +1,7 @@
 """Gives commands access to this machine's cluster directories, host processes and ports.
 
-No other module of this package calls `host/`. It imports it only when needed, for most commands concern a cluster that runs already.
+The methods import what they need when called, because most commands only talk to a running cluster and must start
+quickly.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ __all__ = ["CLUSTER_DIRECTORY", "CLUSTER_FILE", "ThisMachine"]
 
 
 def permit(directory: Path) -> str:
-    """What to do about a cluster's directory that we may not change."""
+    """Return the advice for a cluster directory that is not writable."""
     return f"restore write permission with: chmod -R u+w {shlex.quote(str(directory))}"
 
 
@@ -78,7 +79,7 @@ class ThisMachine:
             plant = Planter(with_relative_paths(backup))
 
         def may_replace(directory: Path) -> bool:
-            return is_copy and self.original_of(directory) is not None  # what it held is in `backup`
+            return is_copy and self.original_of(directory) is not None  # its data is already in `backup`
 
         try:
             return create_cluster(cluster_file, base, files=files, plant=plant, may_replace=may_replace)
@@ -168,7 +169,7 @@ class ThisMachine:
         except HostFailed as error:
             raise CommandFailed(str(error)) from None
         except PermissionError:
-            return ()  # nothing can have been started here either
+            return ()  # without write permission, nothing can have been started here
 
     async def wait_gone(self, directory: Path, limit_s: float) -> bool:
         from swarmtui.commands.machine.start_host import wait_gone
@@ -216,10 +217,10 @@ class ThisMachine:
         from swarmtui.datadir.host_info import is_held, running_host
         from swarmtui.datadir.layout import Layout
 
-        is_task = not Layout(directory).nodes.is_dir()  # its way to the cluster, which knows nothing of a host
+        is_task = not Layout(directory).nodes.is_dir()  # a task's view of the directory has no nodes and no host
         if not is_task and running_host(directory) is None and not is_held(directory):
-            # Nodes live as long as their host, so whoever answers at their addresses is another cluster's, if only of a copy
-            # of this directory: in a container, say, that shares the network.
+            # Nodes do not outlive their host, so anything that answers at their addresses belongs to another cluster,
+            # such as a copy of this directory in a container that shares the network.
             raise TryLater(f"the cluster {self.manifest(directory).name} is not running; start it with: swarmtui up")
         return connect_to(directory, prefers_socket=True)
 

@@ -14,7 +14,9 @@ AIRPLAY = "AirPlay Receiver; turn it off in System Settings or use another port 
 
 
 def holder_of(port: int) -> str:
-    """`python3, process 123, in /home/ann/shop`; "" where the system does not tell, as of another user's processes."""
+    """Describe the port's listener, as in `python3, process 123, in /home/ann/shop`, or return "" if it is not
+    visible.
+    """
     try:
         process = listener_of(port)
         if process is None:
@@ -29,7 +31,10 @@ def holder_of(port: int) -> str:
 
 
 def cluster_at_port(port: int) -> Path | None:
-    """The `.swarmtui/` of the cluster whose host or task listens there. One that was renamed is ending, and does not count."""
+    """Return the `.swarmtui/` of the cluster whose host or task listens on the port.
+
+    A cluster whose directory was renamed does not count, because it is shutting down.
+    """
     try:
         process = listener_of(port)
         for one in (process, *process.parents()) if process is not None else ():

@@ -11,13 +11,15 @@ from swarmtui.commands.progress.stopping import DownProgress
 from swarmtui.engine.leftovers import forget_last_run
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
-GONE_LIMIT_S = 90.0  # the host itself bounds a shutdown by the longest grace
+GONE_LIMIT_S = 90.0  # the host limits its own shutdown to the longest stop grace period
 
 
 async def shut_down(
     context: Context, directory: Path, name: str, *, with_progress: bool = False, keep_run: bool = False
 ) -> None:
-    """Returns when the host has exited. `keep_run` leaves the stopped containers, and what `logs` and `ps` need."""
+    """Shut the cluster down and wait for its host to exit. `keep_run` keeps the containers and data for `logs` and
+    `ps`.
+    """
     if keep_run:
         from swarmtui.commands.machine.last_run import save_run
 
@@ -37,7 +39,7 @@ async def shut_down(
 
 
 async def _stop_host(context: Context, directory: Path, name: str, progress: DownProgress | None = None) -> None:
-    """A host that does not answer is sent a signal instead."""
+    """Ask the host to shut down, or send it a signal if it does not respond, and wait until it exits."""
     from swarmtui.commands.machine.held_volumes import hold_anonymous_volumes
 
     for warning in await hold_anonymous_volumes(directory):
@@ -50,7 +52,7 @@ async def _stop_host(context: Context, directory: Path, name: str, progress: Dow
             nursery.cancel_scope.cancel()
     except Exception as error:
         if exit_code_of(error) in (None, CommandFailed.exit_code):
-            raise  # it was refused, or nobody expected it
+            raise  # the host refused, or the error is unexpected
         context.machine.force_shutdown(directory)
     if not await context.machine.wait_gone(directory, GONE_LIMIT_S):
         raise CommandFailed(f"{name} did not stop within {GONE_LIMIT_S:g} s; see {directory / 'host.log'}")

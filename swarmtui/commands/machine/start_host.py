@@ -19,13 +19,13 @@ from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.program import command as program_command
 
 START_LIMIT_S = 20.0
-LEAVE_LIMIT_S = 60.0  # longer than most tasks take to end
-LOOK_S = 0.01  # between two looks at host.json
-_TIME = re.compile(r"^[\d-]+ [\d:.]+ ")  # as `log` writes it
+LEAVE_LIMIT_S = 60.0  # longer than most tasks take to stop
+LOOK_S = 0.01
+_TIME = re.compile(r"^[\d-]+ [\d:.]+ ")  # the timestamp of a line in the host's log
 
 
 class HostFailed(Exception):
-    """The host cannot be started; one sentence with what to do."""
+    """The host cannot be started. The message says what to do."""
 
 
 def host_command(directory: Path) -> Sequence[str]:
@@ -35,8 +35,10 @@ def host_command(directory: Path) -> Sequence[str]:
 async def ensure_host(
     directory: Path, *, command: Callable[[Path], Sequence[str]] = host_command, limit_s: float = START_LIMIT_S
 ) -> HostInfo:
-    """The host of this `.swarmtui/`, started if there is none; returns once it listens. The host is detached: it goes on
-    when we end, in a session of its own, with our environment. Raises HostFailed."""
+    """Start the host of this `.swarmtui/` unless it is running, and wait until it listens. Raises HostFailed.
+
+    The host inherits our environment and runs in its own session, so it outlives this process.
+    """
     layout = locate(directory)
     directory = layout.directory
     await _wait_for_leaving(directory)
@@ -52,7 +54,7 @@ async def ensure_host(
             elif (status := started.poll()) is not None:
                 if status != LOCKED_STATUS:
                     raise HostFailed(_last_words(layout) or f"the host exited with code {status}")
-                started = None  # another one is being started, or has not quite ended
+                started = None  # another host is starting or has not quite exited
             await trio.sleep(LOOK_S)
     if is_held(directory):
         raise HostFailed(explain_unseen(directory))
@@ -60,7 +62,7 @@ async def ensure_host(
 
 
 async def _wait_for_leaving(directory: Path) -> None:
-    """A host whose directory was renamed notices it, and ends in order: as long as the tasks' grace lets it."""
+    """If the directory was renamed under a running host, wait until that host has noticed and shut down."""
     with trio.move_on_after(LEAVE_LIMIT_S):
         while (info := running_host(directory)) is not None:
             served = served_directory(info)
@@ -74,7 +76,7 @@ async def _wait_for_leaving(directory: Path) -> None:
 
 
 def explain_unseen(directory: Path) -> str:
-    """The directory is locked, and no host is to be found."""
+    """Return the error message for a directory that is locked although no host can be found."""
     if read_info(Layout(directory)) is None:
         return f"a host has locked {directory} but is not listening yet; see {Layout(directory).host_log}"
     return (
@@ -84,12 +86,12 @@ def explain_unseen(directory: Path) -> str:
 
 
 def _last_words(layout: Layout) -> str:
-    """Why it ended, as it wrote to its log, without the time of day."""
+    """Return the last line of the host's log, without its timestamp."""
     return _TIME.sub("", last_line(layout.host_log), count=1)
 
 
 async def wait_gone(directory: Path, limit_s: float) -> bool:
-    """Returns when no host has this directory any more; False if one still does after the limit."""
+    """Wait until no host holds the directory. Return False on timeout."""
     with trio.move_on_after(limit_s):
         while True:
             if running_host(directory) is None and not is_held(directory):
@@ -106,7 +108,7 @@ def _spawn(layout: Layout, command: Callable[[Path], Sequence[str]]) -> subproce
     except OSError as error:
         raise HostFailed(f"{layout.directory} is not writable: {error.strerror}") from None
     try:
-        # It goes on for long, and must not stand in a directory that may have to be removed.
+        # The host is long-lived, so its working directory must not be one that the user may want to remove.
         return subprocess.Popen(
             command(layout.directory), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/", start_new_session=True
         )

@@ -18,7 +18,7 @@ from swarmtui.wire.task_calls import TaskSurroundings
 
 @asynccontextmanager
 async def stopped_container(directory: Path, cluster_id: str, task: Task) -> AsyncIterator[TaskSurroundings]:
-    """The container of this task's slot, ready for `docker cp`. Raises CommandFailed if it is gone."""
+    """Yield the stopped container of the task's slot, ready for `docker cp`. Raises CommandFailed if it was removed."""
     for address in node_engines(directory):
         async with _engine(address) as engine:
             found = await engine.containers({CLUSTER: cluster_id, SLOT: slot_key(task)})
@@ -32,10 +32,13 @@ async def stopped_container(directory: Path, cluster_id: str, task: Task) -> Asy
 
 @contextmanager
 def _placeholders(directory: Path, sources: Iterable[Path]) -> Iterator[None]:
-    """A task's secrets are deleted when it ends, and the engine refuses to copy while the source of a mount is missing."""
+    """Temporarily create the missing mount sources inside the cluster directory.
+
+    A task's secrets are deleted when it ends, and the engine refuses to copy while the source of a mount is missing.
+    """
     with ExitStack() as created:
         for path in (one.resolve() for one in sources if one.is_relative_to(directory.resolve())):
-            with suppress(OSError):  # the engine will name it
+            with suppress(OSError):  # the engine's error will name the path
                 for missing in (one for one in (*reversed(path.parents), path) if not one.exists()):
                     missing.touch() if missing == path else missing.mkdir()
                     created.callback(_remove, missing)
@@ -48,7 +51,7 @@ def _remove(path: Path) -> None:
 
 
 async def remove_stopped_containers(directory: Path, cluster_id: str, services: Iterable[str]) -> None:
-    """Raises CommandFailed."""
+    """Remove the services' stopped containers. Raises CommandFailed if the engine is unreachable."""
     names = set(services)
     for address in node_engines(directory):
         async with _engine(address) as engine:

@@ -1,5 +1,4 @@
-"""`watch`: restart a service when its files change. For a container, rebuild the image first or copy the files in
-(`container_sync`)."""
+"""`watch`: restart a service when its files change. For a container, first rebuild the image or copy the files in."""
 
 from __future__ import annotations
 
@@ -29,13 +28,13 @@ from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule, watch_rules
 
 NAMES_SHOWN_MAX = 3
-LOOP_MIN = 5  # restarts for one file, each soon after the one before, and the service may write it itself
+LOOP_MIN = 5  # this many quick restarts for one file suggest that the service writes it itself
 LOOP_GAP_S = 5.0
 NO_RULES = 'no service has files to watch; add `develop: {watch: [src]}` (in TOML `develop.watch = ["src"]`)'
 
 
 async def watch_project(context: Context, options: UpOptions) -> None:
-    """Until somebody ends it. Raises CommandFailed if there is nothing to watch."""
+    """Watch the project's files until cancelled. Raises CommandFailed if there is nothing to watch."""
     plan = plan_up(context, options)
     if plan.file is None or plan.path is None:
         raise CommandFailed("no project to watch in this directory or its parents; specify one with -f")
@@ -47,7 +46,7 @@ async def watch_project(context: Context, options: UpOptions) -> None:
 async def watch_files(
     context: Context, base: Path, rules: Mapping[str, Sequence[WatchRule]], file: ClusterFile
 ) -> None:
-    """Restarts services by their rules, whose paths begin at `base`."""
+    """Restart or sync the services according to their rules, whose paths are relative to `base`."""
     containers = {name for name, spec in file.services.items() if spec.task_template.is_container}
     rules = {
         name: tuple(rule for rule in own if rule.restarts or (rule.target and name in containers))
@@ -93,7 +92,7 @@ async def _follow(
     builds: Mapping[str, Build],
     take: Callable[[list[Path]], Awaitable[None]],
 ) -> None:
-    """Follows the paths of the rules, and the ignore files that decide which directories are entered."""
+    """Watch the rules' paths, and the ignore files that decide which directories are scanned."""
 
     def read_rules() -> list[WatchedFiles]:
         return [WatchedFiles(rule, base, builds.get(name)) for name, own in rules.items() for rule in own]
@@ -114,13 +113,15 @@ def _loop(name: str, file: str) -> str:
 
 @attrs.define
 class Loops:
-    """Files that a service seems to write whenever it starts, so that it is restarted for ever. An editor that saves by itself looks
-    the same: nothing more than a word comes of it."""
+    """Detects restart loops, in which a service writes a watched file each time it starts.
 
-    _rows: dict[tuple[str, Path], tuple[int, float]] = attrs.field(factory=dict)  # how many, and when the last was
+    An editor with autosave looks the same, so a loop only causes a warning.
+    """
+
+    _rows: dict[tuple[str, Path], tuple[int, float]] = attrs.field(factory=dict)  # restart count and time of the last
 
     def found(self, name: str, files: Iterable[Path], now: float) -> list[Path]:
-        """Those of these files, for which this service was just restarted, that have made a loop now."""
+        """Record that the service was restarted for `files`, and return the files that have just become a loop."""
         new = []
         for path in files:
             count, last = self._rows.get((name, path), (0, now))
@@ -134,8 +135,11 @@ class Loops:
 async def _restart(
     context: Context, name: str, files: Sequence[Path], base: Path, build: Build | None, copied: bool
 ) -> None:
-    """What depends on it follows by itself, where it says so. Files that were `copied` need no build, unless some are deleted: nothing
-    else takes a file out of a container before it starts."""
+    """Rebuild the image if needed and restart the service. The leader restarts the dependents that ask for it.
+
+    Files that were `copied` need no build unless some were deleted, because only a build can remove a file from a
+    container before it starts.
+    """
     with _going_on(context, name):
         is_built = False
         if build is not None:
@@ -150,7 +154,9 @@ async def _restart(
 
 
 async def _sync(context: Context, name: str, files: Sequence[Path], rule: WatchRule, base: Path) -> None:
-    """Directories are never among the files: those of the container keep their owners, and its links stay links."""
+    """Copy the files into the service's containers. Directories are not copied, so their owners and links are
+    preserved.
+    """
     if rule.target and files:
         with _going_on(context, name):
             count = await sync(context, name, places_of(files, rule, base), rule)
@@ -161,7 +167,7 @@ async def _sync(context: Context, name: str, files: Sequence[Path], rule: WatchR
 
 @contextmanager
 def _going_on(context: Context, name: str) -> Iterator[None]:
-    """A build that fails, or a cluster that cannot take the order now, is told and ends nothing."""
+    """Show an expected error, such as a failed build or an unavailable cluster, and keep watching."""
     try:
         yield
     except Exception as error:

@@ -1,5 +1,7 @@
-"""`sync` of `develop.watch`: changed files are copied into a service's running containers, and deleted ones deleted there.
-Containers that start later get them from their node (`objects.synced_files`)."""
+"""Implements `sync` of `develop.watch`: copies changed files into running containers and deletes removed ones.
+
+Containers that start later get the files from their node (`objects.synced_files`).
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,9 @@ from swarmtui.wire.task_calls import EnterTask
 
 
 def places_of(files: Iterable[Path], rule: WatchRule, base: Path) -> Places:
-    """A single file keeps its name in a target that ends with a slash, as with COPY."""
+    """Map container paths to local paths. As with COPY, a single file keeps its name if the target ends with a
+    slash.
+    """
     root = base / rule.path
 
     def below(path: Path) -> Path:
@@ -36,8 +40,10 @@ def still_there(places: Places) -> Places:
 
 
 async def remember(context: Context, name: str, places: Places, *, alone: bool = False) -> Places:
-    """For the next containers of its present image; `alone`: in place of the earlier ones.
-    Returns the earlier ones. Raises CommandFailed."""
+    """Record the synced files for future containers of the current image, and return the previous list.
+
+    `alone` replaces the list instead of extending it. Raises CommandFailed.
+    """
     service = find_service(name, (await fetch(context, "service")).services)
     image = await image_id(context.place.environment, service.spec.task_template.container_spec.image)
     before = read_synced(context.cluster.directory, name, image)
@@ -49,7 +55,7 @@ async def remember(context: Context, name: str, places: Places, *, alone: bool =
 
 
 async def sync(context: Context, name: str, places: Places, rule: WatchRule) -> int:
-    """Returns how many containers got them, and ran the rule's command if there is one. Raises CommandFailed."""
+    """Copy the files into each running container, run the rule's command there, and return the number of containers."""
     before = await remember(context, name, places)
     view = await fetch_view(context, "node", "service", "task")
     live = (TaskState.STARTING, TaskState.RUNNING)
@@ -57,15 +63,16 @@ async def sync(context: Context, name: str, places: Places, rule: WatchRule) -> 
     for task in tasks:
         found = await context.cluster.ask(node_names(view).get(task.node_id, ""), EnterTask(task.id, False))
         if not found.container:
-            continue  # it has just ended
+            continue  # the task has just ended
         docker = docker_at(found.engine, context.place.environment)
         try:
             gone = await _copy(context, docker, found.container, outside_binds(places, task.spec.container_spec.mounts))
         except CommandFailed:
-            if await _is_running(context, docker, found.container):  # the next would refuse them too, and never start
+            # Forget the files, or the next container would reject them too and never start.
+            if await _is_running(context, docker, found.container):
                 await remember(context, name, before, alone=True)
             raise
-        if gone:  # last, as an image may have no rm
+        if gone:  # after the copy, because the image may have no `rm`
             await _run(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *gone))
         if rule.command:
             await _run(context, (*docker, "exec", *rule.exec_flags, found.container, *rule.command))
@@ -73,7 +80,7 @@ async def sync(context: Context, name: str, places: Places, rule: WatchRule) -> 
 
 
 async def _copy(context: Context, docker: tuple[str, ...], container: str, places: Places) -> list[str]:
-    """Returns the places of deleted files. Raises CommandFailed."""
+    """Copy the existing files into the container, and return the container paths of the deleted ones."""
     try:
         with tempfile.TemporaryFile() as archive:
             gone = pack(places, archive)

@@ -1,7 +1,7 @@
-"""Reports changed files in groups, after a pause in the typing.
+"""Reports changed files in batches, once the changes pause.
 
-A watcher covers a fixed set of directories. When that set changes, a new watcher starts before the old one is read for the last
-time, so no change falls between them.
+A watcher covers a fixed set of directories. When that set changes, a new watcher starts before the old one is read for
+the last time, so no change is missed.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from swarmtui.platforms.file_events import watches_whole_trees
 from swarmtui.util.exception_groups import leading_error
 from swarmtui.util.threads import run_in_thread
 
-PAUSE_MS = 300  # without another change, and the service is restarted
-GROUP_MS_MAX = 5000  # of changes that never pause
-LOOK_AGAIN_MS = 250  # for a watched path that is missing, or a link that points elsewhere
-START_RETRIES_MAX = 100  # while directories vanish between the scan and the start of their watcher
+PAUSE_MS = 300  # a batch ends after this long without a change
+GROUP_MS_MAX = 5000  # a batch ends after this long even if changes continue
+LOOK_AGAIN_MS = 250  # poll interval for a missing path or a retargeted link
+START_RETRIES_MAX = 100  # a directory can vanish between the scan and the start of the watcher
 _IGNORE_FILES = (gitignore.IGNORE_FILE, build_context.IGNORE_FILE)
 
 
@@ -33,8 +33,10 @@ async def follow_changes(
     take: Callable[[list[Path]], Awaitable[None]],
     read_filter: Callable[[], Enters] = lambda: lambda _: True,
 ) -> None:
-    """Runs until cancelled; `take` gets one group at a time. `read_filter` is called before each scan, as ignore files may have
-    changed. Raises CommandFailed."""
+    """Call `take` with each batch of changed paths, until cancelled. Raises CommandFailed.
+
+    `read_filter` is called before each scan, because the ignore files may have changed.
+    """
 
     async def scan() -> WatchedDirectories:
         return await run_in_thread(lambda: WatchedDirectories.scan(paths, read_filter()))
@@ -53,12 +55,12 @@ def _check_readable(paths: Sequence[Path]) -> None:
 
 
 class _Watcher:
-    """Starts to watch with the first `read`."""
+    """Watches a fixed set of directories, starting with the first `read`."""
 
     def __init__(self, watched: WatchedDirectories) -> None:
         self.watched = watched
-        self.needs_scan = True  # at first for directories that were made since the scan
-        self.lost_directory = False  # Linux ends the watch of a deleted directory, even if it is made again
+        self.needs_scan = True  # directories may have been created since the scan
+        self.lost_directory = False  # Linux stops watching a deleted directory, even if it is recreated
         self._directories = directories = watched.directories
         recursive = watches_whole_trees()
         self._events = awatch(
@@ -73,14 +75,14 @@ class _Watcher:
         )
 
     async def read(self) -> set[Path]:
-        """The next group; empty if nothing changed for LOOK_AGAIN_MS."""
+        """Return the next batch, which is empty if nothing changed for LOOK_AGAIN_MS."""
         changed = {name for change, path in await anext(self._events) for name in self._note(change, Path(path))}
         self.needs_scan |= resolve_roots(self.watched.roots) != self.watched.roots
         return changed
 
     def _note(self, change: Change, path: Path) -> set[Path]:
-        """Returns the watched paths that this event changes."""
-        if path.parent not in self._directories:  # a recursive watcher may have come through a link
+        """Return the watched paths that the event affects, and record whether a new scan is needed."""
+        if path.parent not in self._directories:  # a recursive watcher may report a path through a link
             path = Path(os.path.realpath(path.parent), path.name)
         deleted = change is Change.deleted
         self.lost_directory |= deleted and path in self._directories
@@ -88,7 +90,7 @@ class _Watcher:
             return names
         is_directory = os.path.isdir(path)
         self.needs_scan |= is_directory or deleted or path.name.endswith(_IGNORE_FILES)
-        # A directory stands for all its files, and is "modified" even by a new file that is ignored.
+        # Reporting a directory means all its files, but even a new ignored file marks its directory as modified.
         return set() if is_directory and change is Change.modified else names
 
     async def aclose(self) -> None:
@@ -96,7 +98,7 @@ class _Watcher:
 
 
 async def _start(scan: Callable[[], Awaitable[WatchedDirectories]]) -> tuple[_Watcher, set[Path]]:
-    """A running watcher, and its first group."""
+    """Start a watcher and return it with its first batch."""
     retries = 0
     while True:
         watcher = _Watcher(await scan())
@@ -118,7 +120,7 @@ async def _groups(scan: Callable[[], Awaitable[WatchedDirectories]]) -> AsyncGen
                     async with aclosing(watcher) as old:
                         watcher, first = await _start(scan)
                         changed |= first | await old.read() | watcher.watched.changed_since(old.watched)
-                    changed |= await watcher.read()  # both saw the latest changes, which must be reported once
+                    changed |= await watcher.read()  # both watchers saw the latest changes; report them once
                 yield changed
                 changed = await watcher.read()
         finally:

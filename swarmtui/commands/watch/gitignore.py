@@ -1,7 +1,7 @@
 """Matches gitignore(5) patterns. The tests compare the results with `git check-ignore`.
 
-pathspec does not fit: its patterns also match everything below a directory, so `!build` would bring back the ignored files in it, and
-it has no character classes such as `[[:upper:]]`.
+pathspec does not fit: its patterns also match everything below a directory, so `!build` would bring back the ignored
+files in it, and it has no character classes such as `[[:upper:]]`.
 """
 
 from __future__ import annotations
@@ -53,13 +53,13 @@ class Pattern:
     directories_only: bool
 
     def matches(self, name: Path, is_directory: bool) -> bool:
-        """Whether it matches this relative path itself, whatever its parents."""
+        """Whether the pattern matches the relative path itself. Its parents are not considered."""
         return (is_directory or not self.directories_only) and bool(self.regex.fullmatch(name.as_posix()))
 
 
 @lru_cache(CACHED_FILES_MAX)
 def parse_patterns(*lines: str) -> tuple[Pattern, ...]:
-    """Skips comments and invalid patterns, as Git does."""
+    """Parse the lines, skipping comments and invalid patterns as Git does."""
     patterns = []
     for line in lines:
         if line and not line.startswith("#"):
@@ -95,12 +95,12 @@ def _translate_member(member: re.Match[str]) -> str:
 
 
 def kinds_of(path: Path) -> tuple[bool, ...]:
-    """The possible values of `is_directory`: a deleted path may have been a file or a directory."""
+    """Return the possible values of `is_directory`: a deleted path may have been a file or a directory."""
     return (os.path.isdir(path),) if os.path.exists(path) else (False, True)
 
 
 class GitIgnore:
-    """The `.gitignore` files in `base` and below. Reads each once."""
+    """Matches paths against the `.gitignore` files in `base` and below, reading each file once."""
 
     def __init__(self, base: Path) -> None:
         self._base = base
@@ -111,7 +111,7 @@ class GitIgnore:
         return any(self._ignores(path, is_directory) for is_directory in kinds_of(path))
 
     def _ignores(self, path: Path, is_directory: bool) -> bool:
-        """No pattern brings back a file whose directory is ignored."""
+        """Whether the path or a parent is ignored. No pattern can re-include a file in an ignored directory."""
         if path == self._base or path.name in ("", ".."):
             return False
         key = (path, is_directory)
@@ -120,7 +120,7 @@ class GitIgnore:
         return self._verdicts[key]
 
     def _matches(self, path: Path, is_directory: bool) -> bool:
-        """The last matching pattern of the nearest file decides."""
+        """Whether the path itself is ignored. The last matching pattern of the nearest file decides."""
         for file in self.files_for(path):
             name = path.relative_to(file.parent)
             for pattern in reversed(self._read(file)):
@@ -129,7 +129,7 @@ class GitIgnore:
         return False
 
     def files_for(self, path: Path) -> Iterator[Path]:
-        """The files that apply to this path if they exist, nearest first."""
+        """Yield the ignore files that could apply to the path, nearest first. They may not exist."""
         while path != self._base and path.is_relative_to(self._base) and path.name != "..":
             path = path.parent
             yield path / IGNORE_FILE

@@ -1,7 +1,8 @@
-"""Finds the directories that must be watched to see changes to some paths, without entering ignored or unreadable ones.
+"""Finds the directories to watch for a set of paths, without entering ignored or unreadable ones.
 
-The system watches real paths, and rules name paths that may go through symbolic links; this module maps between the two. A single
-file is watched through its directory, because editors and Git replace it and Linux would keep watching the old one.
+The operating system watches real paths, but rules may name paths through symbolic links; this module maps between the
+two. A single file is watched through its directory, because editors and Git replace files and Linux would keep watching
+the old inode.
 """
 
 from __future__ import annotations
@@ -13,12 +14,12 @@ from pathlib import Path
 import attrs
 
 Enters = Callable[[Path], bool]
-"""Whether changes below a directory can matter."""
+"""Returns whether changes below a directory can matter."""
 
 
 @attrs.frozen
 class Root:
-    """Where a watched path leads. `directory` is the one that reports its changes, None while that is missing."""
+    """The real path of a watched path, and the directory that reports its changes (None while that is missing)."""
 
     real: Path
     directory: Path | None
@@ -35,7 +36,7 @@ def resolve_roots(paths: Iterable[Path]) -> dict[Path, Root]:
 @attrs.frozen
 class WatchedDirectories:
     roots: Mapping[Path, Root]
-    names: Mapping[Path, set[Path]]  # for each real directory of the watched trees, the paths that lead to it
+    names: Mapping[Path, set[Path]]  # real directory -> the watched paths that lead to it
 
     @classmethod
     def scan(cls, paths: Sequence[Path], enters: Enters) -> WatchedDirectories:
@@ -51,18 +52,18 @@ class WatchedDirectories:
         return {*self.names, *(root.directory for root in self.roots.values() if root.directory)}
 
     def names_of(self, real: Path) -> set[Path]:
-        """The watched paths that changed if this real one did."""
+        """Return the watched paths that lead to the real path."""
         inside = {directory / real.name for directory in self.names.get(real.parent, ())}
         return inside | {path for path, root in self.roots.items() if root.real == real}
 
     def changed_since(self, before: WatchedDirectories) -> set[Path]:
-        """New directories, which may have been filled before they were watched, and roots that lead elsewhere."""
+        """Return the new directories, which may have been filled before they were watched, and the retargeted roots."""
         new = {name for real, names in self.names.items() for name in names - before.names.get(real, set())}
         return new | {path for path, root in self.roots.items() if root != before.roots[path]}
 
 
 def _walk(top: Path, real_top: Path, enters: Enters) -> Iterator[tuple[Path, Path]]:
-    """Yields each directory with its real path. Follows each link once, and none that points to a parent of its own."""
+    """Yield each directory with its real path. Each link is followed once, and never to one of its own parents."""
     pending = [(top, real_top)]
     followed: set[str] = set()
     while pending:

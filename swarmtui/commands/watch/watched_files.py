@@ -1,7 +1,8 @@
 """Matches files against the rules of `develop.watch`.
 
-Not those that a `.gitignore` or the build's `.dockerignore` names, nor what editors, Python and Node leave beside their work. An ignore
-file that names the rule's own `path`, such as `.env` or `dist`, does not count: the rule would never do anything.
+Files in a `.gitignore` or the build's `.dockerignore` are skipped, and so are the temporary files and caches of
+editors, Python and Node. An ignore file that matches the rule's own `path`, such as `.env` or `dist`, is disregarded,
+or the rule would never apply.
 """
 
 from __future__ import annotations
@@ -25,16 +26,16 @@ _USUAL_FILTER = DefaultFilter()
 
 
 class WatchedFiles:
-    """For one group of changes, as ignore files may be edited. `base` is the project's directory."""
+    """The files that one rule covers. Create one per batch, because ignore files may change. `base` is the project."""
 
     def __init__(self, rule: WatchRule, base: Path, build: Build | None = None) -> None:
         self._root = base / rule.path
         self._ignore, self._include = _patterns(rule.ignore), _patterns(rule.include)
         self._git = GitIgnore(self._root if GitIgnore(base).ignores(self._root) else base)
-        self.paths = [self._root, *self._git.files_for(self._root)]  # to watch; the ignore files may be missing
+        self.paths = [self._root, *self._git.files_for(self._root)]  # the paths to watch; ignore files may be missing
         self._docker, self._in_context = DockerIgnore(()), Path()
         if build is not None:
-            with suppress(OSError, ValueError):  # outside of the context, or a faulty file, which a build reports
+            with suppress(OSError, ValueError):  # the path is outside the context, or the build reports a bad file
                 files = BuildContext.of(build, base)
                 inside, ignore = self._root.resolve().relative_to(files.top), DockerIgnore(files.ignore_lines())
                 if not inside.parts or ignore.enters(inside.as_posix()):
@@ -42,11 +43,13 @@ class WatchedFiles:
                     self.paths.append(files.top / IGNORE_FILE)
 
     def enters(self, directory: Path) -> bool:
-        """Whether the rule may mean a file below this directory."""
+        """Whether the rule may match a file below the directory."""
         return directory.is_relative_to(self._root) and not self._skips(directory)
 
     def among(self, paths: Iterable[Path]) -> Iterator[Path]:
-        """With what is in the directories: of one that was moved here only the name is reported."""
+        """Yield the matching files among `paths`. Directories are expanded, because a move reports only the
+        directory.
+        """
         left = sorted((path for path in paths if path.is_relative_to(self._root)), reverse=True)
         seen: set[Path] = set()
         while left:
@@ -74,8 +77,11 @@ class WatchedFiles:
         )
 
     def _matches(self, patterns: Sequence[Pattern], path: Path) -> bool:
-        """The last pattern that matches the path or a parent decides. Unlike in Git, `!` brings back files of an ignored directory,
-        so a directory does not match if a negation follows."""
+        """Whether the patterns match the path. The last pattern that matches the path or a parent decides.
+
+        Unlike in Git, `!` can re-include files of an ignored directory, so a directory does not match if a negation
+        follows.
+        """
         name = Path(path.name) if path == self._root else path.relative_to(self._root)
         candidates = [(name, kind) for kind in kinds_of(path)] + [(parent, True) for parent in name.parents[:-1]]
         for pattern in reversed(patterns):
