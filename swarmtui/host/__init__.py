@@ -1,24 +1,29 @@
 """The host: the parent process of a cluster's nodes on one machine.
 
-    up --> host process --> power pipe --> node process --> launcher --> tasks
-              |- commands: kill, stop, start, restart, pause, resume, link faults, heal, undo, shut down
-              `- published ports: 127.0.0.1:8080 --> running tasks
+   up --> host process --> power pipe --> node process --> launcher --> tasks
+             |- commands: kill, stop, start, restart, pause, resume, link faults, heal, undo, shut down
+             `- published ports: 127.0.0.1:8080 --> running tasks
 
-A node exits when its power pipe closes, and only the host holds the other end. Killing the host therefore acts like a power
-failure, and the next `up` resumes from disk. Each cluster directory has one host, enforced by `host.lock`. When the system runs
-out of processes, descriptors or disk space, the host reports an event and retries instead of exiting.
+A node exits when its power pipe (its standard input) closes, and only the host holds the other end. Killing the host
+therefore acts like a power failure, and the next `up` resumes from disk. Each cluster directory has one host, enforced
+by `host.lock`. When the system runs out of processes, descriptors or disk space, the host reports an event and retries
+instead of exiting.
 
 The host takes no part in consensus or failure detection. It restarts a node on its own only after a disk failure.
 
-    main, process, host     start-up and the main nursery
-    answers                 the calls that the host serves
-    node_control, faults    control of all nodes, and the injected faults
-    supervisor              one node's process
-    node_registry, roles    adding and removing nodes, and changing their roles
-    ports, port_targets     published ports, and the tasks that they lead to
-    bridge                  connections from containers to processes
-    network/                network faults between tasks
-    shutdown, ending_order  `down`
-    forking/                starting node processes and the warm process
-    provision/              creating, restoring and recovering cluster directories
+   main, process, host     start-up and the main nursery
+   answers, node_client    the calls that the host serves, and those that it makes to nodes
+   feed                    the host's copy of the services, tasks and nodes, read from the managers
+   node_control, faults    control of all nodes, and the injected faults (`pacing`: slow motion)
+   supervisor, node_run    one node's process (`processes`: signals to its whole process tree)
+   node_registry, roles    adding and removing nodes, and changing their roles
+   ports, port_targets     published ports, and the tasks that they lead to
+   bridge                  connections from containers to processes
+   events, journal, log    the host's events, in memory and on disk
+   retries, leftovers      recovery from failed background work, and from a crash of the previous host
+   presence_files          recovery from deleted files in the cluster directory
+   shutdown, ending_order  `down`
+   network/                network faults between tasks
+   forking/                starting node processes and the warm process
+   provision/              creating, restoring and recovering cluster directories
 """

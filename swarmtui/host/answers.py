@@ -44,7 +44,7 @@ from swarmtui.wire.rpc import CallRejected
 
 
 class Host(Protocol):
-    """What the calls are about."""
+    """The parts of the host that the call handlers use."""
 
     power: NodeControl
     node_registry: NodeRegistry
@@ -62,7 +62,7 @@ class Host(Protocol):
 
 
 class Answers:
-    """One host's side of the client protocol."""
+    """Dispatches each incoming call to the part of the host that handles it."""
 
     def __init__(self, host: Host) -> None:
         self._host = host

@@ -1,11 +1,12 @@
-"""Lets containers reach processes: the host listens on the bridges of the cluster's networks, its only addresses besides
-loopback.
+"""Lets containers reach services that run as processes, by forwarding from the container networks' bridge addresses.
 
-    container --web:8000--> the bridge's address, port 8000 --> the program at 127.0.0.1:8000, or the tasks of that published port
+   container --web:8000--> bridge address:8000 --> the program at 127.0.0.1:8000, or that published port's tasks
 
-Only the `ports` of services that are processes, and only for callers on that network; a stack has its own. A port is opened after somebody listens on
-its loopback twin, never before: a program that listens on 0.0.0.0 needs no forwarder, and could not start beside one.
-`engine/hosts_file` tells where the bridge is, and gives containers the names.
+The bridges are the host's only addresses besides loopback. It forwards only the `ports` of process services, and only
+for callers on the bridge's own network; each stack has its own networks. It opens a port only once a program listens on
+that port on loopback: a program that binds 0.0.0.0 needs no forwarder, and could not bind beside one.
+
+`engine/hosts_file` records the bridge addresses and adds the service names to the containers' hosts files.
 """
 
 from __future__ import annotations
@@ -29,14 +30,16 @@ from swarmtui.platforms.listeners import linux_listeners
 from swarmtui.storage.files import replace_file
 from swarmtui.util import descriptors, loopback
 
-CONNECTIONS_MAX = 1024  # and fewer where the system allows few open files; one more is closed at once
-SOON_S = 0.1  # between two looks while a bridge or a program is awaited
+CONNECTIONS_MAX = 1024  # lower if the descriptor limit is low; further connections are closed at once
+SOON_S = 0.1  # the poll interval while waiting for a bridge or a program to appear
 LOOK_S = 1.0
 
 
 def listeners() -> dict[int, str]:
-    """The ports that are listened on, each with its loopback address or else "". Read from the kernel: a trial connection would show
-    in the program's log."""
+    """Return all listening ports, each with its loopback address, or "" if it listens only on other addresses.
+
+    This reads the kernel's socket table, because a probe connection would show in the program's log.
+    """
     found: dict[int, str] = {}
     for one in linux_listeners():
         found[one.port] = found.get(one.port) or (one.address if one.address in loopback.ADDRESSES else "")
@@ -52,7 +55,10 @@ def _processes(view: View, stack: str) -> list[Service]:
 
 
 def process_ports(view: View, stack: str = "") -> set[int]:
-    """A program's own port is given up while its task ends: the next one may want it on all addresses."""
+    """Return the ports of a stack's process services.
+
+    A target port is left out while one of its tasks is stopping, because the replacement may bind it on all addresses.
+    """
     ending = {
         task.service_id
         for task in view.tasks.values()
@@ -66,7 +72,7 @@ def process_ports(view: View, stack: str = "") -> set[int]:
 
 
 def _listening_tasks(view: View, port: int) -> list[Task]:
-    """The processes that may be listening on this fixed port, first those that have started."""
+    """Return the process tasks that may be listening on this fixed port, those that have started first."""
     tasks = [
         task
         for task in view.tasks.values()
@@ -77,7 +83,10 @@ def _listening_tasks(view: View, port: int) -> list[Task]:
 
 
 class BridgePorts:
-    """Of the cluster in `directory`. `changed` gives the event that is set when `view` is another; `save` does a write that may fail."""
+    """The forwarders on the bridges of one cluster.
+
+    `changed` returns an event that is set when `view` changes. `save` runs a file write and reports its failure.
+    """
 
     def __init__(
         self,
@@ -92,17 +101,17 @@ class BridgePorts:
         self._directory, self._view, self._changed, self._save = directory, view, changed, save
         self._free = min(CONNECTIONS_MAX, descriptors.for_connections() // 8)
         self._open: dict[tuple[ipaddress.IPv4Interface, int, str], trio.CancelScope] = {}
-        self._names: dict[str, str] = {}  # by stack
+        self._names: dict[str, str] = {}  # the last written content of each stack's names file
 
     def forget(self) -> None:
-        """While no node runs: the address of an earlier network may be anybody's by now."""
+        """Delete the recorded bridge addresses before the nodes start, since another network may have them by now."""
         for name in (BRIDGE_NAME, NAMES_NAME):
             with contextlib.suppress(OSError):
                 for file in self._directory.glob(f"{name}*"):
                     file.unlink()
 
     async def run(self) -> None:
-        """For ever. May be run again when it has failed."""
+        """Keep the forwarders up to date until cancelled. Can be restarted after an error."""
         self._open.clear()
         async with trio.open_nursery() as nursery:
             while True:
@@ -111,7 +120,7 @@ class BridgePorts:
                     await changed.wait()
 
     async def _look(self, nursery: trio.Nursery) -> float:
-        """Opens and closes what is due; says when to look again."""
+        """Open and close listeners to match the services, and return the seconds until the next poll."""
         view = self._view()
         stacks = {"", *map(_stack, view.services.values())}
         bridges = {stack: found for stack in stacks if (found := read_bridges(self._directory, stack))}
@@ -123,7 +132,7 @@ class BridgePorts:
         for key in self._open.keys() - wanted:
             self._open.pop(key).cancel()
         for key in wanted - self._open.keys():
-            with contextlib.suppress(OSError):  # the bridge is away with its engine, or the program listens there too
+            with contextlib.suppress(OSError):  # the engine is down, or the program already listens on the bridge
                 (listener,) = await trio.open_tcp_listeners(key[1], host=str(key[0].ip))
                 self._open[key] = trio.CancelScope()
                 nursery.start_soon(self._serve, listener, self._open[key], nursery, key)
@@ -134,11 +143,11 @@ class BridgePorts:
         templates = [(_stack(one), one.spec.task_template) for one in view.services.values()]
         needed = {stack for stack, one in templates if one.is_container and one.container_spec.attachments}
         is_awaited = needed - bridges.keys() or any(port not in heard for _, port in ports)
-        return SOON_S if is_awaited else LOOK_S  # `run` may bring the first container
+        return SOON_S if is_awaited else LOOK_S  # polling never stops, because `swarmtui run` may create a bridge
 
     def _say(self, stack: str, names: str) -> None:
         def write() -> None:
-            with contextlib.suppress(OSError):  # a full disk: again at the next look
+            with contextlib.suppress(OSError):  # the disk is full; the next poll retries
                 replace_file(file_of(self._directory, NAMES_NAME, stack), names.encode(), durable=False)
                 self._names[stack] = names
 
@@ -152,7 +161,7 @@ class BridgePorts:
         connections: trio.Nursery,
         key: tuple[ipaddress.IPv4Interface, int, str],
     ) -> None:
-        """Its connections outlive it: a program that ends in order still answers them."""
+        """Accept connections on one bridge port. They outlive the listener, so a stopping program can finish them."""
         with scope, listener.socket:
             while True:
                 try:
@@ -164,7 +173,7 @@ class BridgePorts:
         self._free -= 1
         try:
             with client.socket, contextlib.suppress(*BROKEN):
-                # Linux takes packets for any of its addresses on any interface: the address alone keeps nobody out.
+                # Linux accepts packets for any local address on any interface, so the peer's address must be checked.
                 if self._free >= 0 and ipaddress.ip_address(client.socket.getpeername()[0]) in bridge.network:
                     with self._proxy.accept(client, is_from_container=True) as connection:
                         if not await self._ports.take(connection, port):

@@ -1,8 +1,8 @@
 """Stops services before their dependencies during `down`, so an API can still reach its database while it exits.
 
-A service is told to stop as soon as all that depend on it have ended; one that depends on nothing ends with its node. All of it
-takes a quorum, or the managers would restart what ends, and no longer than ENDING_LIMIT_S: a program that does not end when told
-ends with its node as well.
+A service is stopped as soon as all its dependents have exited; a service without dependencies stops with its node. This
+requires that the shutdown was committed by a quorum, or the managers would restart the stopped tasks. Tasks that still
+run after ENDING_LIMIT_S also stop with their nodes.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from swarmtui.objects.states import TaskState
 ENDING_LIMIT_S = 30.0
 
 StopTasks = Callable[[str, Iterable[str]], Awaitable[None]]
-"""Tells a node, by its id, to stop these tasks; one that cannot be reached is passed over."""
+"""Asks the node with this ID to stop these tasks. An unreachable node is skipped."""
 
 
 async def end_dependents(
@@ -30,10 +30,12 @@ async def end_dependents(
     stop: StopTasks,
     on_ended: Callable[[str], object] = lambda service: None,
 ) -> bool:
-    """Whether every task that runs and depends on another has ended within the limit. `usable`: whether a node
-    has power, by its id. `on_ended` gets the name of each service whose tasks have ended."""
+    """Stop all services that depend on others, dependents first, and return whether they exited within the timeout.
+
+    `usable` returns whether the node with an ID is running. `on_ended` is called with the name of each stopped service.
+    """
     depends_on = names_of(service.spec for service in view().services.values())
-    # The rank breaks a cycle that was made by hand.
+    # Comparing ranks breaks any dependency cycle.
     rank = {name: index for index, names in enumerate(in_order(depends_on, depends_on)) for name in names}
     waiting = {name for name in rank if rank[name]}
     stopping = set[str]()
@@ -61,7 +63,7 @@ async def end_dependents(
 
 
 def _living(view: View, usable: Callable[[str], bool]) -> dict[str, list[Task]]:
-    """By the name of their service."""
+    """Return the running tasks on usable nodes, by service name."""
     found = defaultdict(list)
     for task in view.tasks.values():
         if _runs(task) and usable(task.node_id):

@@ -13,11 +13,11 @@ from swarmtui.objects.events import Event
 
 EVENTS_MAX = 5000
 HOST_NAME = "host"
-YOU = "you"  # the person at the keyboard, to whom every fault is due
+YOU = "you"  # the source of events that the user caused, such as faults
 
 
 class EventRing:
-    """`emit` never waits. A reader that falls behind by more than the ring learns how many events it missed."""
+    """The most recent events. `emit` never blocks; a reader that falls too far behind receives a "gap" event."""
 
     def __init__(self, *, wall: Callable[[], float] = wall_time, also: Callable[[Event], None] | None = None) -> None:
         self._wall = wall
@@ -29,7 +29,7 @@ class EventRing:
     def emit(
         self, kind: str, text: str, *, by: str = HOST_NAME, about: str = "", data: Mapping[str, Any] = {}
     ) -> Event:
-        """`by` is whose doing it was: the host's or YOU; both count in one sequence."""
+        """Record an event and wake the readers. `by` is HOST_NAME or YOU; both share one sequence of numbers."""
         self._last_seq += 1
         event = Event(self._wall(), by, self._last_seq, kind, text, object=about, data=dict(data))
         self._events.append(event)
@@ -40,12 +40,15 @@ class EventRing:
         return event
 
     def after(self, seq: int) -> list[Event]:
-        """What came after `seq` and is still held."""
+        """Return the buffered events with a sequence number above `seq`."""
         return [event for event in self._events if event.seq > seq]
 
     async def read(self, after_seq: int = 0, *, follow: bool = True) -> AsyncIterator[Event]:
-        """Events for ever, or up to the last that is held. `after_seq`: 0 from now on, -1 all that the ring still holds, else
-        those behind it. A number that was never given out is of an earlier host: then all."""
+        """Yield the events after `after_seq`, and with `follow` keep waiting for new ones.
+
+        0 means only new events, and -1 all buffered events. A number that has not been issued yet must come from an
+        earlier host process, and is treated like -1.
+        """
         explicit = 0 <= after_seq <= self._last_seq
         seen = (after_seq or self._last_seq) if explicit else 0
         while True:

@@ -1,15 +1,15 @@
-"""The table of injected faults that are still active, as plain data.
+"""The table of injected faults that are still active, as immutable data.
 
-    order (kill, pause, stop, partition, cut, link, pace) --> one Fault on top of a stack --> undo takes the last off,
-    heal takes off those of some nodes or all, time takes off those whose limit has come
+Each fault command (kill, pause, stop, partition, cut, link, pace) pushes one Fault onto a stack. `undo` pops the last
+one, `heal` removes the faults of some or all nodes, and `expire` removes those whose time limit has passed.
 
-A fault of the power (kill, pause, stop) names one node. A fault of links holds, for each node, what that node has to
-enforce; both ends of a cut enforce it, a delay or a loss is the sender's. What is in force between two nodes is the sum:
-cut if any fault cuts, and the delay, jitter and loss of the latest fault that sets them.
+A power fault (kill, pause, stop) names one node. A link fault lists what each node must enforce: both ends enforce a
+cut, and the sender enforces delay and loss. Faults on the same link combine: the link is cut if any fault cuts it, and
+has the delay, jitter and loss of the latest fault that sets them.
 
 Every network fault also has a `TrafficRule`, which the host applies to tasks. A fault between services has only that.
 
-Pure: every method returns a new table. Times come from the caller, in seconds since the epoch.
+The caller supplies all times, in seconds since the epoch.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from swarmtui.objects.traffic import NODE_ROLES, Delay, End, EndKind, TrafficRul
 from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import DELAY_MS_MAX, LinkFault
 
-FAULTS_MAX = 1000  # in force at once, of all kinds
+FAULTS_MAX = 1000  # active at once
 
 
 class InvalidFault(Exception):
-    """A fault that cannot be ordered: one sentence saying why. The caller's doing."""
+    """The requested fault is invalid. The message tells the user why."""
 
 
 class FaultKind(enum.StrEnum):
@@ -47,7 +47,7 @@ class FaultKind(enum.StrEnum):
 
 @attrs.frozen
 class Wire:
-    """What one node (`source`) has to do to frames to and from another (`target`); both are node names."""
+    """What the node `source` must do to its frames to and from the node `target`. Both are node names."""
 
     source: str
     target: str
@@ -72,7 +72,7 @@ class Fault:
     nodes: tuple[str, ...]
     wires: tuple[Wire, ...] = ()
     groups: tuple[tuple[str, ...], ...] = ()
-    """The sides of a partition, as far as they are not healed; on the last are all nodes that were not named."""
+    """The sides of a partition, without healed nodes. Nodes that the command did not name are on the last side."""
     pace: float = 1.0
     order: str = ""
     between_services: TrafficRule | None = None
@@ -80,7 +80,7 @@ class Fault:
 
     @property
     def traffic(self) -> TrafficRule | None:
-        """What this fault does to tasks; None unless it is a network fault."""
+        """The rule that applies to the tasks' traffic, or None if this is not a network fault."""
         if not self.wires:
             return self.between_services
         if self.kind is FaultKind.PARTITION:
@@ -96,7 +96,7 @@ class Fault:
         return None if self.limit_s is None else self.since + self.limit_s
 
     def without(self, healed: Iterable[str]) -> Fault | None:
-        """This fault once these nodes are healed; None if nothing is left of it."""
+        """Return what remains of this fault after healing these nodes, or None if nothing does."""
         gone = set(healed)
         if not gone & set(self.nodes):
             return self
@@ -110,7 +110,7 @@ class Fault:
         return attrs.evolve(self, wires=wires, nodes=nodes, groups=groups, text=text)
 
     def without_services(self, healed: Sequence[End], services: Collection[str]) -> Fault | None:
-        """This fault once these services and slots are healed; None if it then separates none of `services`."""
+        """Return what remains after healing these services and slots, or None if it separates none of `services`."""
         rule = self.between_services
         if rule is None:
             return self
@@ -126,7 +126,7 @@ class Fault:
         return attrs.evolve(self, between_services=rule, text=f"{self.text}, healed: {' '.join(map(str, gone))}")
 
     def joined_by(self, name: str) -> Fault:
-        """This fault once there is a new node: on the side of a partition where all are that were not named."""
+        """Return this fault extended to a new node, which joins the last side of a partition."""
         if not self.groups or not self.groups[-1]:
             return self
         *others, rest = self.groups
@@ -140,7 +140,7 @@ class Fault:
 
 @attrs.frozen
 class FaultTable:
-    """`nodes`: the names of all nodes, in the cluster's order. `faults`: the stack, the latest last."""
+    """The stack of active faults, latest last, and the names of all nodes in the manifest's order."""
 
     nodes: tuple[str, ...]
     faults: tuple[Fault, ...] = ()
@@ -149,8 +149,7 @@ class FaultTable:
     # ------------------------------------------------------------------------------------------------------- orders
 
     def power(self, kind: FaultKind, node: str, now: float, for_s: float | None = None, order: str = "") -> FaultTable:
-        """The node was killed, paused or stopped. It replaces what had been done to its power before; the same again
-        only sets a new limit."""
+        """Add a kill, pause or stop, replacing the node's previous power fault. Repeating one only resets its limit."""
         self._known(node)
         _check_limit(for_s)
         same = next((fault for fault in self.faults if fault.kind is kind and node in fault.nodes), None)
@@ -163,12 +162,11 @@ class FaultTable:
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], order=order)))
 
     def restored(self, node: str) -> FaultTable:
-        """The node has its power again, by whatever order."""
+        """Remove the node's power fault."""
         return attrs.evolve(self, faults=tuple(f for f in self.faults if not (f.kind.is_power and node in f.nodes)))
 
     def partition(self, groups: Sequence[Sequence[str]], now: float, for_s: float | None = None) -> FaultTable:
-        """Nothing passes between the groups. Nodes not named belong to the last group; with one group the rest is the
-        other."""
+        """Add a partition. Unnamed nodes join the last group; if only one group is given, they form the second."""
         whole = self._groups(groups)
         side = {name: number for number, group in enumerate(whole) for name in group}
         pairs = [(one, other) for one in self.nodes for other in self.nodes if side[one] < side[other]]
@@ -179,7 +177,7 @@ class FaultTable:
     def cut(
         self, source: str, target: str, now: float, *, one_way: bool = False, for_s: float | None = None
     ) -> FaultTable:
-        """Nothing passes from source to target, nor back unless `one_way`."""
+        """Add a cut from `source` to `target`, and in the other direction too unless `one_way`."""
         self._pair(source, target)
         wires = [
             Wire(source, target, cut_out=True, cut_in=not one_way),
@@ -200,7 +198,7 @@ class FaultTable:
         loss: float = 0.0,
         for_s: float | None = None,
     ) -> FaultTable:
-        """Frames from source to target, and back unless `one_way`, are delayed and lost."""
+        """Add delay and loss from `source` to `target`, and in the other direction too unless `one_way`."""
         self._pair(source, target)
         amounts = _checked_amounts(delay_ms, jitter_ms, loss)
 
@@ -212,7 +210,7 @@ class FaultTable:
         return self._with(FaultKind.LINK, text, now, for_s, self._sorted({source, target}), wires)
 
     def between_services(self, rule: TrafficRule, now: float, for_s: float | None = None) -> FaultTable:
-        """A partition, cut or link whose ends are services and slots."""
+        """Add a partition, cut or delay between services or slots."""
         _check_sides(rule)
         sides = [" ".join(map(self._word, side)) or "other tasks" for side in rule.sides]
         one_way = ["--one-way"] * rule.one_way
@@ -227,7 +225,7 @@ class FaultTable:
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], between_services=rule)))
 
     def paced(self, pace: float, now: float, for_s: float | None = None, *, stop: bool = False) -> FaultTable:
-        """Slow motion of all nodes, in place of any earlier one: one undo is back at full speed."""
+        """Set slow motion for all nodes. It replaces any earlier pace fault, so one undo returns to full speed."""
         if not 1 <= pace <= PACE_MAX:
             raise InvalidFault(f"invalid pace '{pace:g}': must be between 1 and {PACE_MAX}")
         table = self.at_full_speed()
@@ -240,11 +238,11 @@ class FaultTable:
     # ------------------------------------------------------------------------------------------------------ endings
 
     def undo(self) -> FaultTable:
-        """Without the last fault; the same table if there is none."""
+        """Remove the latest fault, if there is one."""
         return attrs.evolve(self, faults=self.faults[:-1])
 
     def heal(self, nodes: Iterable[str] = ()) -> FaultTable:
-        """Without any fault, or without those of some nodes: a partition goes on between the others."""
+        """Remove all faults, or only those of `nodes`. A partition continues between the remaining nodes."""
         healed = list(nodes)
         for name in healed:
             self._known(name)
@@ -254,31 +252,31 @@ class FaultTable:
         return attrs.evolve(self, faults=tuple(fault for fault in left if fault is not None))
 
     def heal_services(self, healed: Sequence[End], services: Collection[str]) -> FaultTable:
-        """Without the faults of some services and slots. `services` are the names of all that exist."""
+        """Remove the faults of some services and slots. `services` are the names of all existing services."""
         left = (fault.without_services(healed, services) for fault in self.faults)
         return attrs.evolve(self, faults=tuple(fault for fault in left if fault is not None))
 
     def expire(self, now: float) -> FaultTable:
-        """Without the faults whose limit has come."""
+        """Remove the faults whose time limit has passed."""
         return attrs.evolve(self, faults=tuple(f for f in self.faults if f.until is None or f.until > now))
 
     def at_full_speed(self) -> FaultTable:
         return attrs.evolve(self, faults=tuple(f for f in self.faults if f.kind is not FaultKind.PACE))
 
     def powered_on(self) -> FaultTable:
-        """After `up`: every node was started at full speed, the links are as they were."""
+        """Remove the power and pace faults, as `up` does when it starts every node. Link faults remain."""
         return attrs.evolve(self, faults=tuple(f for f in self.at_full_speed().faults if not f.kind.is_power))
 
     def since_at_most(self, now: float) -> FaultTable:
-        """Read from disk: a clock that was set back meanwhile makes no fault last longer than its limit."""
+        """Cap all start times at `now`, so that a clock set back while the host was down does not prolong a fault."""
         return attrs.evolve(self, faults=tuple(attrs.evolve(f, since=min(f.since, now)) for f in self.faults))
 
     def moved(self, seconds: float) -> FaultTable:
-        """The clock was set by so much: every fault has as long to go as before."""
+        """Shift all start times after the system clock was set, so that each fault keeps its remaining time."""
         return attrs.evolve(self, faults=tuple(attrs.evolve(f, since=f.since + seconds) for f in self.faults))
 
     def with_nodes(self, names: Iterable[str]) -> FaultTable:
-        """Nodes came and went: what concerned only those that went is over, and a partition holds for those that came."""
+        """Update the node list: heal the removed nodes, and extend partitions to the new ones."""
         nodes = tuple(names)
         gone = [name for name in self.nodes if name not in nodes]
         table = self.heal(gone) if gone else self
@@ -299,20 +297,20 @@ class FaultTable:
 
     @property
     def deadline(self) -> float | None:
-        """When the next fault ends by itself."""
+        """The time at which the next fault expires."""
         return min((fault.until for fault in self.faults if fault.until is not None), default=None)
 
     def ended(self, after: FaultTable) -> list[Fault]:
-        """The faults that are in this table and not in the other any more."""
+        """Return the faults that are in this table but not in `after`."""
         kept = {fault.id for fault in after.faults}
         return [fault for fault in self.faults if fault.id not in kept]
 
     def begun(self, after: FaultTable) -> list[Fault]:
-        """The faults that are in the other table and not in this one."""
+        """Return the faults that are in `after` but not in this table."""
         return after.ended(self)
 
     def changed(self, after: FaultTable) -> list[Fault]:
-        """The faults, as they are in the other table, that are in both and not the same."""
+        """Return the faults of `after` that exist in both tables but differ."""
         own = {fault.id: fault for fault in self.faults}
         return [fault for fault in after.faults if fault.id in own and fault != own[fault.id]]
 
@@ -334,8 +332,10 @@ class FaultTable:
         )
 
     def links(self, ids: Mapping[str, str]) -> dict[str, tuple[LinkFault, ...]]:
-        """What each node has to enforce, by node id, for every node. `ids`: node id by name. The sum of several faults has
-        the latest of their limits; the earlier ones are told to the nodes when they come."""
+        """Return the link faults that each node must enforce, by node ID. `ids` maps node names to IDs.
+
+        Combined faults carry the latest of their deadlines. The host sends an update when an earlier one expires.
+        """
         enforced: dict[str, list[LinkFault]] = {ids[name]: [] for name in self.nodes}
         sums: dict[tuple[str, str], LinkFault] = {}
         for fault in self.faults:
@@ -369,7 +369,7 @@ class FaultTable:
             raise InvalidFault(f"no such node: {name}; the nodes are {' '.join(self.nodes)}")
 
     def _word(self, end: End) -> str:
-        """As a command would have to name it."""
+        """Format a service or slot as a command argument, with a prefix if it could be mistaken for a node."""
         return f"service/{end}" if str(end) in (*self.nodes, *NODE_ROLES) else str(end)
 
     def _pair(self, source: str, target: str) -> None:
@@ -406,7 +406,7 @@ def _node_sides(groups: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
 
 
 def _concerns(rule: TrafficRule, end: End) -> bool:
-    """Whether a task of this service or slot is on a side."""
+    """Whether the rule puts any task of this service or slot on one of its sides."""
     named = [one for side in rule.sides for one in side]
     if any(end.includes(one) for one in named):
         return True
@@ -428,7 +428,7 @@ def _check_sides(rule: TrafficRule) -> None:
 
 
 def _checked_amounts(delay_ms: float, jitter_ms: float, loss: float = 0.0) -> str:
-    """The settings of a link, as the command takes them."""
+    """Validate a link's delay, jitter and loss, and format them as command arguments."""
     if not 0.0 <= loss <= 1.0:
         raise InvalidFault(f"invalid loss {loss:.0%}: must be between 0% and 100%")
     for what, value in (("delay", delay_ms), ("jitter", jitter_ms)):
@@ -441,7 +441,7 @@ def _checked_amounts(delay_ms: float, jitter_ms: float, loss: float = 0.0) -> st
 
 
 def _cut_off(one: str, other: str) -> list[Wire]:
-    """What both ends have to do so that nothing passes."""
+    """Return the wires that cut two nodes off from each other in both directions."""
     return [Wire(one, other, cut_out=True, cut_in=True), Wire(other, one, cut_out=True, cut_in=True)]
 
 

@@ -1,8 +1,8 @@
-"""Follows the records that the host needs: services and tasks for published ports, and node roles.
+"""Watches the records that the host needs: services and tasks for published ports, and nodes for their roles.
 
-Every manager is followed side by side. What a manager has applied is a prefix of one and the same sequence, so the view
-with the highest index is right and the others are old; no leader and no quorum is needed. A view outlives its stream:
-with every manager gone the host goes on with what was last known.
+All managers are watched concurrently. Each has applied a prefix of the same log, so the view with the highest index is
+the most recent, and neither a leader nor a quorum is needed. If every manager is down, the host keeps using the last
+known view.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import RecordsChanged
 
-FIRST_RETRY_S = 0.02  # the node is just starting, and published ports wait for what it tells
+FIRST_RETRY_S = 0.02  # short, because the node is probably starting and published ports wait for its records
 RETRY_S = 0.25
 TABLES = (Cluster.TABLE, Node.TABLE, Service.TABLE, Task.TABLE)
 
 
 class WatchCalls(Protocol):
-    """How a manager's records are followed."""
+    """The call with which the feed watches a manager's records."""
 
     async def watch(self, node: NodeEntry, tables: tuple[str, ...], take: Callable[[RecordsChanged], None]) -> None:
-        """Everything first (`reset`), then changes. Raises NotReached when the manager is gone."""
+        """Pass `take` all records (with `reset` set), then each change. Raises NotReached when the connection ends."""
 
 
 @attrs.define
 class View:
-    """What one manager has told."""
+    """The records received from one manager."""
 
     index: int = 0
     services: dict[str, Service] = attrs.field(factory=dict)
@@ -45,7 +45,7 @@ class View:
     _parts: list[RecordsChanged] = attrs.field(factory=list, init=False)
 
     def take(self, change: RecordsChanged) -> None:
-        """A step that comes in parts counts when it is whole: of a long list the first part is not all there is."""
+        """Apply a change. A change that arrives in several parts is buffered, and applied when it is complete."""
         if change.reset:
             self._parts.clear()
         self._parts.append(change)
@@ -82,19 +82,19 @@ class View:
             case Cluster():
                 self.cluster = record
             case _:
-                return  # of a table that was not asked for
+                return
 
 
 class Feed:
-    """`run` follows the managers that there are; `best` is what the most advanced of them has told."""
+    """Watches all managers while `run` runs. `best` is the view with the highest index."""
 
     def __init__(self, managers: Iterable[NodeEntry], calls: WatchCalls, changed: Callable[[], None]) -> None:
         self._calls = calls
         self._changed = changed
         self._managers = tuple(managers)
         self._views: dict[str, View] = {}
-        self._last = View()  # of one who is a manager no more
-        self._follows: dict[tuple[str, str], trio.CancelScope] = {}  # by id and address
+        self._last = View()  # the best view at the time when a manager was last removed
+        self._follows: dict[tuple[str, str], trio.CancelScope] = {}  # keyed by node ID and address
         self._moved = trio.Event()
 
     @property
@@ -102,12 +102,12 @@ class Feed:
         return max([*self._views.values(), self._last], key=lambda view: view.index)
 
     def follow(self, managers: Iterable[NodeEntry]) -> None:
-        """These are the managers from now on."""
+        """Replace the set of managers to watch."""
         self._managers = tuple(managers)
         self._moved.set()
 
     def longest_grace_s(self, node_id: str = "") -> float:
-        """The longest stop grace of the tasks that live (on one node, or anywhere)."""
+        """Return the longest stop grace period among the live tasks of one node, or of all nodes."""
         graces = [
             task.spec.container_spec.stop_grace_period_ns / SECOND_NS
             for task in self.best.tasks.values()
@@ -118,7 +118,7 @@ class Feed:
         return max(graces, default=STOP_GRACE_S)
 
     async def run(self) -> None:
-        self._follows.clear()  # of a run that failed
+        self._follows.clear()  # a failed run may have left entries
         async with trio.open_nursery() as nursery:
             while True:
                 self._moved = trio.Event()
@@ -139,12 +139,12 @@ class Feed:
                 try:
                     await self._calls.watch(node, TABLES, partial(self._take, view))
                 except NotReached:
-                    pass  # it is down or not up yet: what it told stays
+                    pass  # the manager is down or still starting; its view is kept
                 await trio.sleep(pause_s)
                 pause_s = min(1.5 * pause_s, RETRY_S)
         if all(node.id != manager.id for manager in self._managers):
             self._last = self.best
-            del self._views[node.id]  # it will tell nothing more
+            del self._views[node.id]
 
     def _take(self, view: View, change: RecordsChanged) -> None:
         before = self.best

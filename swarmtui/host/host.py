@@ -1,12 +1,12 @@
 """The host of one cluster directory: runs the node supervisors and all background work in one nursery.
 
-    wake      end what the last run left over, renew certificates, start the nodes, listen, write host.json
-    serve     orders, published ports, time limits of faults; watch that the directory is still there
-    down      stop tasks and nodes (`shutdown`), then end; also if the directory was renamed
+   start     kill leftovers of the previous run, renew certificates, start the nodes, listen, write host.json
+   serve     handle calls, forward published ports, expire faults, check that the directory still exists
+   down      stop tasks and nodes (`shutdown`), then exit; also if the directory was renamed
 
-Leaving the nursery is a power cut: every pipe closes, every node dies. So whatever fails in it is told and begun again
-(`retries`): only an order, or the end of the directory, ends the host. The nodes never wait for it, and nothing here is ever
-a reason for an election or a rescheduling: with the host stopped, the cluster goes on unchanged.
+Leaving the nursery closes every power pipe and so kills every node. Background work that fails is therefore reported
+and restarted (`retries`); only a shutdown request or the loss of the directory ends the host. Nodes never wait for the
+host: if its process is suspended, the cluster carries on without elections or rescheduling.
 """
 
 from __future__ import annotations
@@ -60,13 +60,13 @@ from swarmtui.wire.listener import serve
 from swarmtui.wire.node_calls import SetLinkFaults
 from swarmtui.wire.responder import answer_calls
 
-LOOK_S = 0.5  # between two looks at the directory
-LOGS_EVERY_LOOKS = 20  # and at the sizes of the nodes' logs
-LAST_ANSWER_S = 0.02  # for the answer to ShutDown and the last events to be sent
+LOOK_S = 0.5  # between checks of the cluster directory
+LOGS_EVERY_LOOKS = 20  # the sizes of the nodes' logs are checked on every nth poll
+LAST_ANSWER_S = 0.02  # time to send the response to ShutDown and the last events
 
 
 class Host:
-    """`run` returns when the host was shut down or its directory has gone."""
+    """Connects all parts of the host. `run` returns after a shutdown, or when the directory is gone."""
 
     def __init__(
         self,
@@ -112,7 +112,7 @@ class Host:
         self._started_at = wall_time()
         self._awake = False
         self._nursery: trio.Nursery | None = None
-        self._records = trio.Event()  # set when they change
+        self._records = trio.Event()  # set and replaced whenever the records change
         self._shutdown = Shutdown(
             self.layout,
             self.node_registry,
@@ -137,7 +137,7 @@ class Host:
             for supervisor in self.power.supervisors.values():
                 await self._take_in(supervisor)
             self._awake = True
-            # Also while a renamed directory is left: ends of tasks are awaited, and these still call what they depend on.
+            # These outlive `working`: a shutdown after a rename watches tasks exit, and they still use the ports.
             nursery.start_soon(carry_on, "following the managers", self._feed.run, self.events)
             nursery.start_soon(carry_on, "forwarding published ports", self.ports.run, self.events)
             nursery.start_soon(carry_on, "applying network faults to tasks", self._network.run, self.events)
@@ -155,7 +155,9 @@ class Host:
         self._directory.close()
 
     def _work(self) -> dict[str, Callable[[], Awaitable[object]]]:
-        """What goes on side by side while the directory is in its place, by what to call it."""
+        """Return the background jobs that run while the directory is in place, keyed by their names in error
+        messages.
+        """
         return {
             "starting the nodes": self._start_all,
             "listening": self._listen,
@@ -180,12 +182,12 @@ class Host:
         return self.node_registry.manifest
 
     def shut_down(self) -> None:
-        """Begin `down`; `run` returns once all has stopped."""
+        """Begin the shutdown. `run` returns once everything has stopped."""
         self._network.release()
         self._shutdown.asked.set()
 
     async def wait_down(self) -> None:
-        """Until every node has stopped."""
+        """Wait until every node has stopped."""
         await self._shutdown.done.wait()
 
     def report(self) -> HostReport:
@@ -214,7 +216,7 @@ class Host:
         self._bridge.forget()
 
     async def _start_all(self) -> None:
-        """Managers first: they have an election to hold."""
+        """Start all nodes, the managers first because they must hold an election."""
         for role in (NodeRole.MANAGER, NodeRole.WORKER):
             supervisors = [supervisor for supervisor in self.power.supervisors.values() if supervisor.node.role is role]
             await all_at_once(supervisor.try_start for supervisor in supervisors)
@@ -234,7 +236,7 @@ class Host:
         )
 
     def _check(self, node: NodeEntry) -> str:
-        """Before a start: why this node cannot be started; "" if it can. Makes good what may be made good."""
+        """Prepare a node's directory, key and certificates for a start. Return why it cannot start, or "" if it can."""
         if not self._directory.is_in_place():
             return f"{self.layout.directory} was renamed or deleted"
         why = repair_node(self.layout, node, self.manifest)
@@ -276,7 +278,7 @@ class Host:
         self.events.emit("refused", str(refusal))
 
     async def _until_over(self) -> None:
-        """Returns when everything has stopped, or when there is nothing left to be the host of."""
+        """Do periodic upkeep until the shutdown is complete, or the directory is renamed or deleted."""
         looks = 0
         while not self._shutdown.done.is_set():
             if not self._directory.is_in_place():
@@ -293,7 +295,7 @@ class Host:
         await trio.sleep(LAST_ANSWER_S)
 
     def _usable(self, node_id: str) -> bool:
-        """A node of this machine with its power on, or one that is not of this machine."""
+        """Whether the node is running. Nodes on other machines are assumed to be."""
         return self.power.power_of(node_id) in (Power.RUNNING, None)
 
     def _node_pids(self) -> set[int]:
@@ -320,7 +322,7 @@ class Host:
     # -------------------------------------------------------------------------------------------------------- the end
 
     async def _leave(self, renamed: Path) -> None:
-        """Paths lead nowhere any more, or to another cluster."""
+        """Shut down after the directory was renamed, because the paths that nodes and tasks use are no longer valid."""
         self._tell(f"the directory was renamed to {renamed}; start the cluster there with swarmtui up")
         self.shut_down()
         await self._shutdown.stop_all()
@@ -328,7 +330,7 @@ class Host:
     # --------------------------------------------------------------------------------------------------------- on disk
 
     def _read_faults(self) -> FaultTable:
-        """The links as they were left; power is back everywhere, for every node is being started."""
+        """Load the saved link faults. Power and pace faults are dropped, because every node is about to start."""
         names = tuple(node.name for node in self.manifest.nodes)
         try:
             table = decode_json(self.layout.faults.read_bytes(), FaultTable)
@@ -341,11 +343,13 @@ class Host:
         return attrs.evolve(table, nodes=names).since_at_most(now).powered_on().expire(now)
 
     def _save_faults(self, table: FaultTable) -> None:
-        # Not synced: a kill must not wait for the disk, and after a crash of the machine every link is whole anyway.
+        # No fsync: a kill must not wait for the disk, and losing the faults in a machine crash only heals the links.
         self._save(lambda: replace_file(self.layout.faults, encode_json(table).encode(), durable=False))
 
     def _save(self, write: Callable[[], None]) -> None:
-        """A full disk or a directory that has gone must not keep the user from healing."""
+        """Run a file write, reporting a failure as an event, so that a full disk does not keep the user from
+        healing.
+        """
         if not self._directory.is_in_place():
             return
         try:

@@ -1,4 +1,4 @@
-"""Writes the host's journal (events, nodes, faults and records) and serves the journals of all local nodes, running or not."""
+"""Writes the host's journal of events, nodes, faults and records, and serves the journals of all local nodes."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ from swarmtui.wire.node_calls import RecordsChanged
 from swarmtui.wire.rights import shown
 
 GATHER_S = 0.05
-TASKS_MAX = 2_000  # with more, one list of them would fill much of the journal, and hold up the published ports
+TASKS_MAX = 2_000  # a longer task list would fill much of the journal, and writing it would stall published ports
 
 
 class HostJournal:
-    """`facts` gives the objects that are written whenever they differ: the manifest and the host's report."""
+    """Appends new events, changed records and changed `facts` (the manifest and the host's report) to the journal."""
 
     def __init__(
         self, journal: Journal, events: EventRing, facts: Callable[[], tuple[object, ...]], view: Callable[[], View]
@@ -40,11 +40,11 @@ class HostJournal:
         self._changed = trio.Event()
 
     def changed(self) -> None:
-        """Records or power have changed."""
+        """Schedule a write, because a record or a node's power state has changed."""
         self._changed.set()
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Write changes in batches until cancelled."""
         with contextlib.closing(self._journal):
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._follow_events)
@@ -59,7 +59,7 @@ class HostJournal:
             self.changed()
 
     def write(self) -> None:
-        """All that is new."""
+        """Append everything that has changed since the last write."""
         self._journal.write(time.time(), self._news(), self._state)
 
     def _state(self) -> Iterator[Timed]:
@@ -92,7 +92,7 @@ class HostJournal:
 
 
 async def journal_pieces(directory: Path, *, events_only: bool) -> AsyncIterator[JournalPiece]:
-    """The answers to ReadJournal."""
+    """Yield the responses to a ReadJournal call."""
     for lines in read_journal(directory):
         yield JournalPiece(b"".join(line for line in lines if not events_only or is_line_of(line, Event)))
         await trio.lowlevel.checkpoint()

@@ -1,7 +1,7 @@
 """Kills node and task processes that survived a crash of the previous host.
 
-The nodes that run are written to `processes.json` with pid, start time and boot id. The next host ends those that still
-live, and then every process that carries the cluster's mark, before it starts anything.
+The host records its running nodes in `processes.json`, with pid, start time and boot ID. Before the next host starts
+anything, it kills the listed processes that are still alive, and every process that carries the cluster's mark.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import processes
 from swarmtui.storage.files import replace_file
 
-NOTICE_S = 0.5  # a node sees the end of its power pipe and ends by itself within this
+NOTICE_S = 0.5  # how long a node gets to notice its closed power pipe and exit by itself
 
 
 def write_processes(layout: Layout, running: Mapping[str, ProcessName]) -> None:
-    """Who runs now, by node id. Not synced: after a crash of the machine none of them is left."""
+    """Record the running nodes by ID. No fsync is needed, because no process survives a machine crash."""
     replace_file(
         layout.processes, json.dumps({id: attrs.asdict(name) for id, name in running.items()}).encode(), durable=False
     )
 
 
 def read_processes(layout: Layout) -> dict[str, ProcessName]:
-    """Who ran last; empty if that cannot be read."""
+    """Return the nodes that were last recorded as running, or nothing if the file is unreadable."""
     try:
         named = json.loads(layout.processes.read_bytes())
         return {str(id): ProcessName.read(name, layout.directory) for id, name in named.items()}
@@ -38,7 +38,7 @@ def read_processes(layout: Layout) -> dict[str, ProcessName]:
 
 
 async def end_leftovers(ran: Iterable[ProcessName], cluster_id: str, tell: Callable[[str], object]) -> None:
-    """Returns when nothing of the last run lives."""
+    """Kill the nodes in `ran`, their descendants and all marked tasks, and report each through `tell`."""
     nodes = [process for name in ran if (process := name.find()) is not None]
     trees = [process for node in nodes for process in processes.below(node)]
     for process in [*reversed(trees), *nodes]:

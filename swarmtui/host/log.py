@@ -13,7 +13,7 @@ HOST_LOG_BYTES_MAX = 2 * 1024 * 1024
 
 
 class HostLog:
-    """Appends; at HOST_LOG_BYTES_MAX the file becomes `host.log.1`. Never raises: a full disk must not end the host."""
+    """The log file, rotated to `host.log.1`. Writing never raises, because a full disk must not stop the host."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -27,12 +27,12 @@ class HostLog:
         line = f"{clock}.{int(moment * 1000) % 1000:03d} {text}\n"
         try:
             self._rotate()
-            os.write(2, line.encode(errors="backslashreplace"))  # the name of a file may be no text
+            os.write(2, line.encode(errors="backslashreplace"))  # file names may not be valid UTF-8
         except OSError:
             return
 
     def open(self) -> None:
-        """Standard output and error are this file from now on. Raises OSError."""
+        """Redirect standard output and error to the log file. Raises OSError."""
         descriptor = os.open(self._path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, PRIVATE_FILE)
         for standard in (1, 2):
             os.dup2(descriptor, standard)

@@ -1,10 +1,7 @@
 """`python -m swarmtui.host DIRECTORY`: takes the directory's lock and runs the host.
 
-Ends with 0 when it was shut down, LOCKED_STATUS when another host holds the directory, else 1 with the reason as the last
-line of host.log.
-
-Everything that takes long to import is imported late: first the lock, then what host and nodes need, then the fork server, a
-copy of this process that makes the nodes.
+The exit status is 0 after a shutdown, LOCKED_STATUS if another host holds the directory, and otherwise 1, with the
+reason in the last line of host.log. Slow imports are delayed until the lock is held.
 """
 
 from __future__ import annotations
@@ -25,11 +22,11 @@ from swarmtui.program import command as program_command
 from swarmtui.util.descriptors import raise_limit
 
 PRIVATE_FILE = 0o600
-PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}  # for itself, and not for what it starts
-LOCK_LIMIT_S = 1.0  # a host that was killed holds its lock until the system has cleared it away
+PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}  # Python ignores these itself, and resets them for child processes
+LOCK_LIMIT_S = 1.0  # a killed host keeps its lock until the kernel has cleaned it up
 
 Command = Callable[[Path], Sequence[str]]
-"""The argument vector of the node that lives in this directory, where it is a fresh interpreter."""
+"""Builds the command line that runs the node of a directory in a fresh interpreter."""
 
 
 def node_command(directory: Path) -> Sequence[str]:
@@ -60,7 +57,7 @@ def main(
     if not _locked(lock):
         return LOCKED_STATUS
     fork_server = start_fork_server(prepare(program, warm)) if forks else None
-    raise_limit()  # after it: nodes begin with what the user gave, and raise that themselves
+    raise_limit()  # after the fork, so that nodes start with the user's original limit
 
     from swarmtui.host.process import serve_directory
 
@@ -68,7 +65,7 @@ def main(
 
 
 def _forget_signals() -> None:
-    """The shell that ran `up` may ignore or block some, as a script does with `up &`; nodes and tasks would inherit that."""
+    """Reset ignored and blocked signals, such as those from `up &` in a script, so that tasks do not inherit them."""
     signal.pthread_sigmask(signal.SIG_SETMASK, ())
     for number in signal.valid_signals() - PYTHON_IGNORES:
         if signal.getsignal(number) is signal.SIG_IGN:

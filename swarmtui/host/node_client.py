@@ -1,6 +1,6 @@
 """Makes the host's calls to its nodes, each over a new TLS connection.
 
-Handshakes cost milliseconds and the host asks seldom; only the watches of records stay open.
+A handshake costs only milliseconds and calls are rare, so only the record watches keep a connection open.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ T = TypeVar("T")
 
 DIAL_LIMIT_S = 2.0
 CALL_LIMIT_S = 2.0
-ROLE_LIMIT_S = 10.0  # a manager's side of a node opens or closes: it reads a log, or awaits its disk
+ROLE_LIMIT_S = 10.0  # a role change may read a whole log or wait for the disk
 
 
 class NodeClient:
-    """Implements what the parts of the host ask of nodes: NodeCalls, LinkCalls and WatchCalls."""
+    """Implements the protocols NodeCalls, LinkCalls, RoleCalls and WatchCalls."""
 
     def __init__(self, credentials: Credentials) -> None:
         self._credentials = credentials
@@ -46,7 +46,7 @@ class NodeClient:
         _agreed(await self.ask(node, call, timeout_s))
 
     async def stop_tasks(self, node: NodeEntry, task_ids: Iterable[str]) -> None:
-        """Each is told to stop, and not waited for. What has just ended is passed over. Raises NotReached."""
+        """Ask a node to stop these tasks without waiting for them. Exited tasks are skipped. Raises NotReached."""
 
         async def tell(caller: Caller) -> None:
             for task_id in task_ids:
@@ -58,7 +58,7 @@ class NodeClient:
         _agreed(await self.ask(node, call, CALL_LIMIT_S))
 
     async def read_role(self, node: NodeEntry) -> None:
-        """Returns when the node acts on its new certificate and role. Raises NotReached."""
+        """Have the node reload its certificate and role, and wait until it has. Raises NotReached."""
         _agreed(await self.ask(node, ReadRole(), ROLE_LIMIT_S))
 
     async def watch(self, node: NodeEntry, tables: tuple[str, ...], take: Callable[[RecordsChanged], None]) -> None:
@@ -71,7 +71,7 @@ class NodeClient:
         await self._with_caller(node, follow)
 
     async def propose(self, managers: Iterable[NodeEntry], transaction: Transaction, timeout_s: float) -> bool:
-        """True once the transaction is committed, through the first manager that gets it done."""
+        """Propose a transaction to each manager in turn, and return whether one of them committed it."""
         for node in managers:
             try:
                 answer = await self.ask(node, Propose.of(transaction, timeout_s=timeout_s), timeout_s)
@@ -82,7 +82,7 @@ class NodeClient:
         return False
 
     async def ask(self, node: NodeEntry, call: Call, timeout_s: float) -> Answer:
-        """One call, one answer. Raises NotReached."""
+        """Send one call and return its response. Raises NotReached."""
 
         async def one(caller: Caller) -> Answer:
             return await caller.call(call, timeout_s)

@@ -1,9 +1,9 @@
 """Controls all local nodes and keeps their supervisors consistent with the fault table.
 
-    an order --> the node's supervisor obeys --> the table says so --> faults.json --> the nodes' link faults --> an event
+   a call --> the fault table --> faults.json and an event --> the node's supervisor, or the nodes' link faults
 
-The table is the truth about links: each node is told what it has to enforce when it starts, before it opens its port, and
-again whenever that changes, until it has confirmed it. Nothing here is ever told to a node's consensus or dispatcher.
+The table is the source of truth for link faults. A node receives its link faults at startup, before it opens its port,
+and each change is resent until the node confirms it. Consensus and the dispatcher are never told of faults.
 """
 
 from __future__ import annotations
@@ -35,26 +35,26 @@ from swarmtui.wire.host_calls import (
 )
 from swarmtui.wire.node_calls import LinkFault, SetLinkFaults
 
-PUSH_LIMIT_S = 1.0  # an order about links answers after this even if a node has not confirmed it
+PUSH_LIMIT_S = 1.0  # a link command returns after this even if a node has not confirmed the change
 PUSH_RETRY_S = 0.1
 
-STOP_MARGIN_S = 2.0  # on top of the longest grace of its tasks, for the node itself
+STOP_MARGIN_S = 2.0  # for the node's own shutdown, added to its tasks' longest grace period
 
 ACTIONS = {"kill": FaultKind.KILL, "stop": FaultKind.STOP, "pause": FaultKind.PAUSE}
 UNORDERED = (Power.EXITED, Power.REFUSED)
-"""Ended by itself or by another program, or never came: `heal` starts it as well."""
-CLOCK_SET_S = 0.5  # a clock that differs by less from the time that has passed was not set, only adjusted
+"""The states of a node that is down without a fault: it exited or failed to start. `heal` starts such nodes too."""
+CLOCK_SET_S = 0.5  # a wall clock jump larger than this means that the clock was set
 
 
 class LinkCalls(Protocol):
-    """How nodes are told about their links."""
+    """The call that sends link faults to a node."""
 
     async def set_link_faults(self, node: NodeEntry, call: SetLinkFaults) -> None:
-        """Returns when the node enforces them. Raises NotReached."""
+        """Send the link faults and wait until the node enforces them. Raises NotReached."""
 
 
 class NodeControl:
-    """`run` pushes link faults and ends those whose time has come; the orders may be given while it runs."""
+    """Handles the power and fault calls. `run` sends link faults to the nodes and expires faults."""
 
     def __init__(
         self,
@@ -75,7 +75,7 @@ class NodeControl:
         self._table = table
         self._make_supervisor = make_supervisor
         self._nursery: trio.Nursery | None = None
-        self._scopes: dict[str, trio.CancelScope] = {}  # of who is told about its links, by name
+        self._scopes: dict[str, trio.CancelScope] = {}  # the tasks that send link faults, keyed by node name
         self._calls = calls
         self._tasks = tasks
         tasks.set_faults(table.faults)
@@ -99,22 +99,22 @@ class NodeControl:
         return tuple(map(self._tasks.with_findings, self._table.reports()))
 
     def _now(self) -> float:
-        """The time of day. If the clock was set, the faults in force move with it: `--for 30s` means 30 s that pass."""
+        """Return the wall time. If the clock was set, first shift the faults so that `--for 30s` still lasts 30 s."""
         now = self._wall()
         moved = now - self._passing() - self._offset
         if abs(moved) > CLOCK_SET_S:
             self._offset += moved
             self._table = self._table.moved(moved)
             self._save(self._table)
-            self.power_changed()  # each node is told its links anew
+            self.power_changed()  # sends the new deadlines to the nodes
         return now
 
     def links(self) -> dict[str, tuple[LinkFault, ...]]:
-        """What each node has to enforce, by node id."""
+        """Return the link faults that each node must enforce, by node ID."""
         return self._table.links(self._ids)
 
     def handover(self, node_id: str) -> SetLinkFaults:
-        """What a node that is being started has to enforce from its first frame on."""
+        """Return the link faults and pace that a starting node must enforce, and record them as sent."""
         told = self._told[node_id] = self._to_enforce()[node_id]
         return told
 
@@ -122,14 +122,14 @@ class NodeControl:
         return {id: SetLinkFaults(links, self._pacing.stretch) for id, links in self.links().items()}
 
     def power_of(self, node_id: str) -> Power | None:
-        """None for a node that is not of this machine."""
+        """Return a node's power state, or None if it is not on this machine."""
         name = self._names.get(node_id)
         return None if name is None else self.supervisors[name].power
 
     # -------------------------------------------------------------------------------------------- nodes come and go
 
     def add(self, node: NodeEntry) -> NodeSupervisor:
-        """A node of this machine from now on; its nursery is the caller's to run."""
+        """Add a local node and return its supervisor, which the caller must run."""
         self._ids[node.name], self._names[node.id] = node.id, node.name
         self._told[node.id] = SetLinkFaults(())
         self._set(self._table.with_nodes(self._ids))
@@ -139,7 +139,7 @@ class NodeControl:
         return supervisor
 
     def drop(self, node: NodeEntry) -> None:
-        """This node, which has ended, has left the cluster; so have the faults that concerned it alone."""
+        """Remove a stopped node that has left the cluster, along with its faults."""
         scope = self._scopes.pop(node.name, None)
         if scope is not None:
             scope.cancel()
@@ -150,7 +150,9 @@ class NodeControl:
     # -------------------------------------------------------------------------------------------------------- orders
 
     async def obey(self, order: PowerNode) -> str:
-        """kill, stop, start, restart, pause, resume one node. Returns what to say; raises PowerRefused, InvalidFault."""
+        """Kill, stop, start, restart, pause or resume a node, and return a message. Raises PowerRefused,
+        InvalidFault.
+        """
         supervisor = self._supervisor(order.node)
         name = supervisor.node.name
         if order.for_s is not None and order.action not in ACTIONS:
@@ -162,7 +164,7 @@ class NodeControl:
                     raise PowerRefused(f"{name} is {supervisor.power.value}; start it first")
                 if order.for_s is None:
                     return f"{name} is already {supervisor.power.value}"
-            # In the table first: the event then precedes all that follows from the fault.
+            # The table is updated first, so that the fault's event precedes the events that it causes.
             now = self._now()
             self._set(self._table.power(kind, name, now, order.for_s, order.order))
         stop_limit_s = CONNECTION_DRAIN_S + self._grace_s(supervisor.node.id) + STOP_MARGIN_S
@@ -189,12 +191,12 @@ class NodeControl:
         return f"{name} is {supervisor.power.value}"
 
     async def cut(self, order: CutLinks) -> str:
-        """Partition. Raises InvalidFault."""
+        """Partition the nodes. Raises InvalidFault."""
         now = self._now()
         return await self._break(self._table.partition(order.groups, now, order.for_s))
 
     async def set_link(self, order: SetLink) -> str:
-        """Cut, delay or lose on one link. Raises InvalidFault."""
+        """Cut one link, or add delay or loss to it. Raises InvalidFault."""
         now = self._now()
         if order.cut:
             table = self._table.cut(order.source, order.target, now, one_way=order.one_way, for_s=order.for_s)
@@ -212,13 +214,14 @@ class NodeControl:
         return await self._break(table)
 
     async def set_traffic(self, order: SetTraffic) -> str:
-        """Partition, cut or delay between services. Raises InvalidFault."""
-        self._table.between_services(order.rule, self._now(), order.for_s)  # an invalid rule is refused as such
+        """Add a partition, cut or delay between services. Raises InvalidFault."""
+        # Validates the rule before anything is applied.
+        self._table.between_services(order.rule, self._now(), order.for_s)
         await self._tasks.prepare(order.rule)
         return await self._break(self._table.between_services(order.rule, self._now(), order.for_s))
 
     async def set_pace(self, order: SetPace) -> str:
-        """Slow motion. Raises InvalidFault."""
+        """Start, change or end slow motion. Raises InvalidFault."""
         pace = stepped(self._table.pace if order.factor is None else order.factor, order.steps)
         for_s = PACE_LIMIT_S if order.for_s is None and not (order.holder or order.stop) else order.for_s
         now = self._now()
@@ -239,7 +242,9 @@ class NodeControl:
         self._set(self._table.at_full_speed(), why)
 
     async def heal(self, order: Heal) -> str:
-        """Every fault, or every fault of some nodes, services and slots. Nodes that ended by themselves are started too."""
+        """End all faults, or those of the named nodes, services and slots. Also start nodes that exited on their
+        own.
+        """
         is_all = not (order.nodes or order.services)
         names = list(self.supervisors) if is_all else [self._supervisor(name).node.name for name in order.nodes]
         unordered = [name for name in names if self.supervisors[name].power in UNORDERED]
@@ -257,17 +262,17 @@ class NodeControl:
         return _told("healed", done, refusals)
 
     async def undo(self) -> str:
-        """The last fault."""
+        """End the latest fault."""
         return _told("undone", *await self._end(self._table.undo()))
 
     def forget_faults(self) -> None:
-        """`down` is a clean end: the next `up` finds every link whole."""
+        """Clear all faults during `down`, so that the next `up` starts without any."""
         self._set(self._table.heal(), "shut down")
 
     # ------------------------------------------------------------------------------------------------------- the loop
 
     async def run(self) -> None:
-        """For ever: ends faults whose time has come, and tells each node about its links until it has confirmed."""
+        """Expire faults and send each node its link faults, until cancelled."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             nursery.start_soon(self._pacing.run)
@@ -284,7 +289,7 @@ class NodeControl:
                 nursery.start_soon(self._restore, ended)
 
     def power_changed(self) -> None:
-        """A node was started, stopped, paused …: what waits for that looks again."""
+        """Wake all tasks that wait for a change of the faults or of a node's power state."""
         self._changed.set()
         self._changed = trio.Event()
 
@@ -293,6 +298,7 @@ class NodeControl:
         await self._told_to_all()
 
     async def _tell(self, supervisor: NodeSupervisor) -> None:
+        """Send one node its link faults and pace whenever they change, retrying until it confirms them."""
         node = supervisor.node
         with trio.CancelScope() as self._scopes[node.name]:
             while True:
@@ -312,7 +318,7 @@ class NodeControl:
     # ------------------------------------------------------------------------------------------------------- changes
 
     def _set(self, table: FaultTable, why: str = "") -> list[Fault]:
-        """The table from now on, on disk, with an event for each fault that begins, changes or ends. Returns what ended."""
+        """Install and save a new table, and emit an event for each change. Return the faults that ended."""
         before, self._table = self._table, table
         if table == before:
             return []
@@ -350,13 +356,17 @@ class NodeControl:
         return table.faults[-1].text
 
     async def _end(self, table: FaultTable) -> tuple[list[str], list[str]]:
-        """Ends the faults that are in ours and not in that table; what they are, and which nodes are refused all the same."""
+        """Install a table with fewer faults. Return the ended faults' texts, and the errors of nodes that cannot
+        start.
+        """
         ended = self._set(table)
         refused = await self._restore(ended)
         return [fault.text for fault in ended], refused
 
     async def _restore(self, ended: list[Fault]) -> list[str]:
-        """What follows from the end of these faults: power comes back, links are told. Who is refused, and why."""
+        """Undo the effects of ended faults: start nodes and update links. Return the errors of nodes that cannot
+        start.
+        """
         powered = {name for fault in ended if fault.kind.is_power for name in fault.nodes}
         refused = await self._power_on(name for name in self.supervisors if name in powered)
         await self._pacing.reached()
@@ -365,7 +375,7 @@ class NodeControl:
         return list(refused.values())
 
     async def _power_on(self, names: Iterable[str]) -> dict[str, str]:
-        """All at once. Who is refused, and why."""
+        """Start these nodes concurrently, and return the errors by node name."""
         refused: dict[str, str] = {}
 
         async def start(name: str) -> None:
@@ -378,7 +388,7 @@ class NodeControl:
         return refused
 
     async def _told_to_all(self) -> None:
-        """Until every node that runs enforces what it has to, or PUSH_LIMIT_S is over (a node may be mute)."""
+        """Wait until every running node has confirmed its link faults and pace, for at most PUSH_LIMIT_S."""
         with trio.move_on_after(PUSH_LIMIT_S):
             while True:
                 changed = self._changed
@@ -398,7 +408,7 @@ class NodeControl:
 
 
 def _told(what: str, ended: Sequence[str], refused: Sequence[str]) -> str:
-    """The answer to the order: what is over, and whom that did not bring back."""
+    """Format the response to `heal` or `undo`: the faults that ended, and the nodes that failed to start."""
     if not ended:
         return "; ".join([f"nothing was {what}", *sorted(refused)]) if refused else "nothing is broken"
     return "; ".join([f"{what}: {', '.join(ended)}", *sorted(refused)])

@@ -11,8 +11,7 @@ CHUNK_BYTES = 256 * 1024
 
 
 def trim(log: Path) -> str:
-    """A log that grew too long is emptied, its end kept beside it as `.log.1` where the disk has room for that. Returns why
-    that cannot be done; "" if it could, or need not be."""
+    """Empty an oversized log, keeping its tail as `.log.1` if the disk has room. Return an error message, or ""."""
     try:
         if log.stat().st_size <= NODE_LOG_BYTES_MAX:
             return ""
@@ -31,6 +30,6 @@ def _keep_end(log: Path, beside: Path) -> None:
             source.seek(-NODE_LOG_BYTES_MAX, os.SEEK_END)
             for _ in range(NODE_LOG_BYTES_MAX // CHUNK_BYTES):
                 target.write(source.read(CHUNK_BYTES))
-    except OSError:  # a full disk needs the room more than a reader needs these lines
+    except OSError:  # on a full disk, freeing space matters more than keeping old lines
         with contextlib.suppress(OSError):
             beside.unlink(missing_ok=True)

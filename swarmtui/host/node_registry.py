@@ -20,7 +20,7 @@ from swarmtui.wire.host_calls import ForgetNode, MakeNode, MoveNode, Power
 
 
 class NodeRegistry:
-    """Implements what `roles` needs of the host."""
+    """Owns the manifest, which lists this machine's nodes. Implements the `roles.Roles` protocol."""
 
     def __init__(self, layout: Layout, manifest: Manifest, events: EventRing) -> None:
         self.layout = layout
@@ -35,25 +35,25 @@ class NodeRegistry:
     def settle(
         self, power: NodeControl, feed: Feed, calls: RoleCalls, take_in: Callable[[NodeSupervisor], Awaitable[None]]
     ) -> None:
-        """Connect the parts that need each other. `take_in` runs a new node's supervisor."""
+        """Finish construction with the parts that themselves need the registry. `take_in` runs a new supervisor."""
         self._power, self._feed, self._take_in = power, feed, take_in
         self.roles = RoleKeeper(self, calls, self._events, lambda: self._one_at_a_time)
 
     # ------------------------------------------------------------------------------------------------------- reading
 
     def record_of(self, node_id: str) -> Node | None:
-        """As the most advanced manager has told it."""
+        """Return the latest known record of a node."""
         return self._feed.best.nodes.get(node_id)
 
     def power_of(self, node_id: str) -> Power | None:
         return self._power.power_of(node_id)
 
     def manager_addresses(self) -> dict[str, str]:
-        """Where this machine's managers listen, by node id: what a node is handed when it starts."""
+        """Return the addresses of the local managers by node ID. Each node receives them at startup."""
         return {node.id: node.address for node in self.manifest.managers}
 
     def entry_changed(self, manifest: Manifest, entry: NodeEntry) -> None:
-        """The manifest is so from now on, because of this node."""
+        """Adopt a new manifest in which `entry` has changed."""
         self.manifest = manifest
         supervisor = self._power.supervisors.get(entry.name)
         if supervisor is not None:
@@ -63,7 +63,7 @@ class NodeRegistry:
     # -------------------------------------------------------------------------------------------------------- orders
 
     async def make(self, order: MakeNode) -> str:
-        """Returns the new node's address. Raises NodeChangeRefused, PowerRefused."""
+        """Create and start a node, and return its address. Raises NodeChangeRefused, PowerRefused."""
         async with self._one_at_a_time:
             self.manifest, entry = make_node(self.layout, self.manifest, order.entry)
             supervisor = self._power.add(entry)
@@ -74,7 +74,7 @@ class NodeRegistry:
         return entry.address
 
     async def forget(self, order: ForgetNode) -> str:
-        """Returns what to say. Raises NodeChangeRefused."""
+        """Kill a node, delete its directory and return a message. Raises NodeChangeRefused."""
         async with self._one_at_a_time:
             entry = self.manifest.node(order.node)
             if entry is None:
@@ -90,7 +90,7 @@ class NodeRegistry:
         return text
 
     async def move(self, order: MoveNode) -> str:
-        """Returns the new address. Raises NodeChangeRefused."""
+        """Change a stopped node's address, and return the new one. Raises NodeChangeRefused."""
         async with self._one_at_a_time:
             entry = self.manifest.node(order.node)
             if entry is None:

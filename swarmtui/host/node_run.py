@@ -1,4 +1,4 @@
-"""One run of a node process: starts it, retrying if the system is out of processes, and interprets its exit status."""
+"""One run of a node process: starts it, retrying if the system is out of resources, and interprets its exit status."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from swarmtui.host.forking.spawning import NodeProcess, Spawn
 from swarmtui.storage.errors import UNUSABLE_STATUS
 from swarmtui.wire.host_calls import Power
 
-SPAWN_PAUSES_S = (0.1, 0.4, 1.5)  # the system refuses a process: asked again after these
-SCARCE = (errno.EAGAIN, errno.ENOMEM, errno.EMFILE, errno.ENFILE)  # others may give it back any moment
+SPAWN_PAUSES_S = (0.1, 0.4, 1.5)  # the delays between attempts to start a process
+SCARCE = (errno.EAGAIN, errno.ENOMEM, errno.EMFILE, errno.ENFILE)  # shortages that may end at any moment
 
 
 @attrs.define
 class NodeRun:
-    """`ended` is set by the supervisor that waits for the process."""
+    """A started node process. Its supervisor sets `ended` when it has exited."""
 
     process: NodeProcess
     name: ProcessName
@@ -33,7 +33,7 @@ class NodeRun:
 
 
 async def begin_run(spawn: Spawn, layout: NodeLayout) -> NodeRun:
-    """Raises OSError when the system refuses a process, or a descriptor, again and again."""
+    """Start a node process, retrying while processes, memory or descriptors are short. Raises OSError."""
     for pause_s in SPAWN_PAUSES_S:
         try:
             return await _begin_once(spawn, layout)
@@ -50,7 +50,7 @@ async def _begin_once(spawn: Spawn, layout: NodeLayout) -> NodeRun:
         process = await spawn(layout.directory, log)
     finally:
         os.close(log)
-    name = ProcessName.of(process.pid)  # it is reaped only once it is waited for, so the pid is still this process's
+    name = ProcessName.of(process.pid)  # the process is not reaped before `wait`, so the pid is still valid
     if name is None:
         await process.pipe.aclose()
         raise ProcessLookupError("the process exited immediately")
@@ -58,7 +58,7 @@ async def _begin_once(spawn: Spawn, layout: NodeLayout) -> NodeRun:
 
 
 def meaning_of(status: int | None, layout: NodeLayout) -> tuple[Power, str]:
-    """What a node has become that ended without an order, and why, with its last words. None: the status is not known."""
+    """Return the power state and the reason for an unrequested exit, quoting the last line of the node's log."""
     if status is None:
         return Power.EXITED, "unknown exit status"
     how = f"killed by {_signal_name(-status)}" if status < 0 else f"exit status {status}"
@@ -71,5 +71,5 @@ def meaning_of(status: int | None, layout: NodeLayout) -> tuple[Power, str]:
 def _signal_name(number: int) -> str:
     try:
         return signal.Signals(number).name
-    except ValueError:  # most of the real-time signals have none
+    except ValueError:  # most real-time signals have no name
         return f"signal {number}"

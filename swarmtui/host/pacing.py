@@ -9,11 +9,14 @@ import trio
 
 from swarmtui.objects.slow_motion import HOLD_S, Stretch
 
-STEP_LIMIT_S = 0.4  # for all nodes to confirm a step: one that is mute must not keep the others slow
+STEP_LIMIT_S = 0.4  # the timeout per step, so that one unresponsive node does not keep the others slow
 
 
 class Pacing:
-    """`stretch` is what every node is to have now. `tell` returns once they have it; `lapse` ends the fault."""
+    """Steps `stretch`, the pace that all nodes should apply now, towards the requested pace.
+
+    `tell` sends the current step to the nodes and waits for them. `lapse` ends the pace fault.
+    """
 
     def __init__(self, tell: Callable[[], Awaitable[None]], lapse: Callable[[], None]) -> None:
         self.stretch = Stretch()
@@ -33,20 +36,20 @@ class Pacing:
                 self._reached = trio.Event()
 
     def give_to(self, holder: str) -> None:
-        """Whose signs keep it going from now on; "" if it needs none."""
+        """Make slow motion last only as long as `holder` keeps renewing it. With "", it needs no renewal."""
         self._holder, self._held_until = holder, math.inf
         if self.renew(holder):
             self._changed.set()
 
     def renew(self, holder: str) -> bool:
-        """False if it has ended, or somebody else has set the pace since."""
+        """Extend the holder's lease. Return False if slow motion has ended or another command has set the pace."""
         if not holder or holder != self._holder:
             return False
         self._held_until = trio.current_time() + HOLD_S
         return True
 
     async def reached(self) -> None:
-        """Until the nodes have the pace that is wanted."""
+        """Wait until the nodes run at the requested pace."""
         if self.stretch != Stretch() or self._pace != 1:
             await self._reached.wait()
 

@@ -1,4 +1,4 @@
-"""Decides which tasks get the connections of a published port, and where each of them listens. Pure."""
+"""Decides which tasks get the connections of a published port, and where each of them listens. Does no I/O."""
 
 from __future__ import annotations
 
@@ -16,25 +16,27 @@ from swarmtui.objects.states import TaskState
 
 @attrs.frozen
 class Target:
-    """A task, and the port of this machine at which it is reached."""
+    """A task, and the local port at which it can be reached."""
 
     task: Task
     port: int
 
     @property
     def is_starting(self) -> bool:
-        """Its health check has no verdict yet, so it may not listen yet."""
+        """Whether the task's health check has no result yet, so that it may not be listening."""
         return self.task.status.state is TaskState.STARTING and not is_unhealthy(self.task)
 
 
 def is_forwarded(config: PortConfig) -> bool:
-    """Whether the host listens on this published port, and not the program or its engine."""
+    """Whether the host listens on this published port, rather than the program or its engine."""
     return bool(config.published_port) and config.protocol == "tcp" and not is_own(config)
 
 
 def targets_of(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
-    """Returns the healthy tasks in a stable order. If there is none, a Compose file's other running containers count, as under
-    Compose: the check may be broken, or may pass only after the service is set up through this port."""
+    """Return the healthy tasks in a stable order, or if there are none, the running containers of a Compose service.
+
+    The fallback matches Compose: the health check may be broken, or pass only after a setup through this port.
+    """
     healthy, others = list[Target](), list[Target]()
     for task in sorted(tasks, key=lambda task: (task.slot, task.id)):
         if task.desired_state > TaskState.RUNNING or not (port := _port_of(task, config)):
@@ -48,7 +50,7 @@ def targets_of(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
 
 
 def _port_of(task: Task, config: PortConfig) -> int:
-    """Returns 0 if the task does not serve this port. During an update, an old task keeps the target port that it started with."""
+    """Return the task's local port, or 0 if it has none. During an update, an old task keeps its old target port."""
     own = next((port for port in task.ports if port.binding == config.binding), config)
     if task.spec.is_container:
         return next((port.published_port for port in task.status.ports if port.target_port == own.target_port), 0)

@@ -1,16 +1,16 @@
-"""Published ports: the host listens on 127.0.0.1 and forwards each connection to a running task, on whatever node.
+"""Published ports: the host listens on 127.0.0.1 and forwards each connection to a running task on any node.
 
-    connection --> the service that publishes the port --> its tasks that run, round robin --> the first that accepts
+   connection --> the service that publishes the port --> its running tasks, round robin --> the first that accepts
 
-It goes by what is last known of services and tasks, so it works with no leader and no quorum; and it knows the power of
-the nodes before they do, so nothing is ever forwarded to a dead or paused one, and what was already forwarded to it is
-broken off rather than left to hang. A connection that finds no task waits a little for one: a task that is being
-replaced is a pause for its clients, not an error. Before a node stops a task, it has the task drained here.
-A connection that a network fault cuts off from every task waits for as long as that lasts (`network.proxy`).
+Routing uses the last known services and tasks, so it needs neither a leader nor a quorum. The host knows at once when a
+node dies or is paused: it forwards nothing more to that node, and closes existing connections rather than let them
+hang. A connection that finds no task waits briefly, so replacing a task causes a delay instead of an error. A node
+drains a task here before stopping it. A connection that a network fault cuts off from every task waits until the fault
+ends (`network.proxy`).
 
-Connections stand for as long as both ends like, be they idle (websockets, keep-alive), and each costs descriptors. A port
-may have as many as there are places left for all: it never takes the last ones, however many hold on to it, and what comes
-then waits at that port alone, which is told.
+Connections have no idle timeout, and each costs two descriptors. A port accepts a connection only while it has fewer
+than the number of slots still free, so one busy port cannot starve the others. Further clients wait at that port, and
+an event reports it.
 """
 
 from __future__ import annotations
@@ -36,23 +36,26 @@ from swarmtui.wire.connection_slots import slots_for
 from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, PublishedPort
 
 ADDRESS = "127.0.0.1"
-CONNECTIONS_MAX = 4096  # of all published ports together, and fewer where the system allows fewer open files
-WAIT_TOLD_S = 1.0  # a connection that waits for longer than this is an event
+CONNECTIONS_MAX = 4096  # for all published ports together; lower if the descriptor limit is low
+WAIT_TOLD_S = 1.0  # a connection that waits for a slot longer than this is reported in an event
 WAIT_TOLD_AGAIN_S = 60.0
-CONNECT_LIMIT_S = 1.0  # a task that neither accepts nor refuses is passed over after this
+CONNECT_LIMIT_S = 1.0  # a task that neither accepts nor refuses is skipped after this
 TARGET_LIMIT_S = 5.0  # how long a connection waits for a task that accepts it
 TARGET_RETRY_S = 0.05
-LISTENING_AFTER_S = 1.5  # while a container's network comes up, the engine's own dial is repeated after 1 s
-LISTEN_RETRY_S = 1.0  # a taken port is tried again after this
-ACCEPT_RETRY_S = 0.1  # when the system has no file descriptors left
+LISTENING_AFTER_S = 1.5  # while a container's network comes up, the engine retries its own connection after 1 s
+LISTEN_RETRY_S = 1.0  # when the port is in use
+ACCEPT_RETRY_S = 0.1  # when the system is out of file descriptors
 
-_TaskKey = tuple[str, str]  # node id and task id
+_TaskKey = tuple[str, str]  # node ID and task ID
 
 
 @attrs.define
 class _Published:
-    """One published port: who publishes it, and whether it is listened to. `problem` is why not, `full` why connections
-    wait although it is, `silent` the id of a task that one waited for in vain."""
+    """The state of one published port.
+
+    `problem` is why the host cannot listen on it, `full` is why new connections have to wait, and `silent` is the ID of
+    a running task that accepted no connection.
+    """
 
     port: int
     service: Service
@@ -62,13 +65,13 @@ class _Published:
     problem: str = ""
     full: str = ""
     silent: str = ""
-    full_told_at: float = float("-inf")  # trio's clock
+    full_told_at: float = float("-inf")  # on trio's clock
     connections: int = 0
     turn: Iterator[int] = attrs.field(factory=itertools.count)
 
 
 class PublishedPorts:
-    """`view` gives what is known of services and tasks, `usable` says whether a node has power (by id)."""
+    """All published ports. `view` returns the known services and tasks, and `usable` whether a node is running."""
 
     def __init__(
         self, view: Callable[[], View], usable: Callable[[str], bool], events: EventRing, proxy: Proxy
@@ -81,16 +84,16 @@ class PublishedPorts:
         self._published: dict[int, _Published] = {}
         self._refused: dict[int, PublishedPort] = {}
         spare = descriptors.for_connections() - slots_for(PeerRole.HOST)
-        self._free = min(CONNECTIONS_MAX, spare // 2)  # each takes two descriptors
+        self._free = min(CONNECTIONS_MAX, spare // 2)  # free connection slots; each takes two descriptors
         self._left = trio.Event()  # set when a connection has ended
-        self._forwarded: dict[_TaskKey, set[trio.CancelScope]] = {}  # of the tasks that have connections
-        self._drained: set[_TaskKey] = set()  # their nodes are stopping them
-        self._listening: set[_TaskKey] = set()  # not healthy yet, but known to accept connections
+        self._forwarded: dict[_TaskKey, set[trio.CancelScope]] = {}  # the open connections of each task
+        self._drained: set[_TaskKey] = set()  # tasks that their nodes are stopping
+        self._listening: set[_TaskKey] = set()  # tasks that are not healthy yet, but known to accept connections
 
     # ------------------------------------------------------------------------------------------------------- reading
 
     def report(self) -> tuple[PublishedPort, ...]:
-        """Every published port, in order."""
+        """Return the status of every published port, sorted by number."""
         listened = {port: self._report(one) for port, one in self._published.items()}
         return tuple(port for _, port in sorted({**self._refused, **listened}.items()))
 
@@ -113,7 +116,7 @@ class PublishedPorts:
     # ------------------------------------------------------------------------------------------------------- changes
 
     def changed(self) -> None:
-        """Services, tasks or the power of a node are not what they were."""
+        """React to a change of services, tasks or a node's power state, closing connections to nodes that are down."""
         self._changed.set()
         self._changed = trio.Event()
         self._proxy.wake()
@@ -129,13 +132,13 @@ class PublishedPorts:
         return task is not None and not task.status.state.is_terminal
 
     async def drain(self, node_id: str, task_id: str) -> None:
-        """Sends this task no more connections, and returns when those that it has are closed."""
+        """Stop forwarding new connections to this task, and wait until its open ones are closed."""
         self._drained.add((node_id, task_id))
         while (node_id, task_id) in self._forwarded:
             await self._left.wait()
 
     async def run(self) -> None:
-        """For ever: a listener for each published port. May be run again when it has failed."""
+        """Keep a listener on each published port until cancelled. Can be restarted after an error."""
         self._published.clear()
         async with trio.open_nursery() as nursery:
             while True:
@@ -155,7 +158,8 @@ class PublishedPorts:
     def _wanted(self) -> dict[int, tuple[Service, PortConfig]]:
         wanted: dict[int, tuple[Service, PortConfig]] = {}
         self._refused = {}
-        services = [service for service in self._view().services.values() if not service.stopped]  # its ports are free
+        # Stopped services free their ports.
+        services = [service for service in self._view().services.values() if not service.stopped]
         for service in sorted(services, key=lambda service: (service.created_at, service.id)):
             for config in service.spec.endpoint_spec.ports:
                 if config.publish_mode is PublishMode.HOST:
@@ -171,13 +175,13 @@ class PublishedPorts:
     # ----------------------------------------------------------------------------------------------------- listening
 
     async def _serve(self, published: _Published, connections: trio.Nursery) -> None:
-        """Connections outlive the listener, so that the tasks of a stopped or removed service can finish their requests."""
+        """Accept connections on one port. They outlive the listener, so a removed service can finish its requests."""
         with published.scope:
             listener = await self._listen(published)
             async with listener:
                 while True:
                     if not self._has_room(published):
-                        await trio.lowlevel.wait_readable(listener.socket)  # until a client waits for it
+                        await trio.lowlevel.wait_readable(listener.socket)  # wait for a client
                         await self._wait_for_capacity(published)
                     try:
                         client = await listener.accept()
@@ -192,7 +196,7 @@ class PublishedPorts:
         return published.connections < self._free
 
     async def _wait_for_capacity(self, published: _Published) -> None:
-        """A client waits at this port. Told if it takes long, though not each time."""
+        """Wait for a free connection slot. A long wait is reported, at most once per WAIT_TOLD_AGAIN_S."""
         with trio.move_on_after(WAIT_TOLD_S):
             await self._until_room(published)
             return
@@ -235,7 +239,9 @@ class PublishedPorts:
     # ---------------------------------------------------------------------------------------------------- forwarding
 
     async def take(self, connection: Connection, port: int) -> bool:
-        """Forwards a connection that a bridge accepted, so that its caller stays known. False if the port is not ours."""
+        """Forward a connection from a bridge directly, so its caller stays known. Return False if `port` is not
+        ours.
+        """
         published = self._published.get(port)
         if published is None or not published.listening:
             return False
@@ -248,16 +254,16 @@ class PublishedPorts:
                 with self._proxy.accept(client) as connection:
                     await self._forward(connection, published)
         except BROKEN:
-            return  # one of the two went away, and with it the other
+            return  # one side disconnected, and both are now closed
         finally:
             published.connections -= 1
             self._free += 1
             self._note_closed()
 
     async def _forward(self, connection: Connection, published: _Published) -> None:
-        """Forwards to the next task that accepts the connection. Returns without a word if none does in time."""
+        """Forward to the next task that accepts the connection, or give up after TARGET_LIMIT_S."""
         deadline = trio.current_time() + TARGET_LIMIT_S
-        if self._is_draining(published.service):  # a replacement may not start before that has ended
+        if self._is_draining(published.service):  # the replacement may not start until the drain is over
             deadline += CONNECTION_DRAIN_S
         while trio.current_time() < deadline:
             changed, began = self._proxy.changed, trio.current_time()
@@ -267,12 +273,13 @@ class PublishedPorts:
                 await changed.wait()
                 deadline = trio.current_time() + TARGET_LIMIT_S
                 continue
-            deadline += trio.current_time() - began  # looking up the caller is no time spent waiting for a task
+            deadline += trio.current_time() - began  # the caller lookup does not count towards the timeout
             targets = [running[task.id] for task in reachable]
             first = next(published.turn)
             for offset in range(len(targets)):
                 if await self._forward_to(targets[(first + offset) % len(targets)], connection, published):
-                    await connection.relay.wait_open()  # a cut also hides that the node has lost its power
+                    # During a cut, the client must not even see that the node has died.
+                    await connection.relay.wait_open()
                     return
                 if trio.current_time() >= deadline:
                     break
@@ -283,12 +290,12 @@ class PublishedPorts:
         self._tell_silence(published)
 
     async def _forward_to(self, target: Target, connection: Connection, published: _Published) -> bool:
-        """Both directions until both have ended, or until the node loses its power. False if the task does not accept."""
+        """Relay until both sides finish or the task's node goes down. Return False if the task does not accept."""
         key, is_accepted = _key(target), False
         if key in self._drained or not self._usable(target.task.node_id):
             return False
         with trio.CancelScope() as scope:
-            self._forwarded.setdefault(key, set()).add(scope)  # before dialling, so that `drain` cannot miss it
+            self._forwarded.setdefault(key, set()).add(scope)  # before dialling, so that `drain` sees it
             try:
                 if (backend := await _dial(target.port)) is not None:
                     async with backend:
@@ -303,8 +310,10 @@ class PublishedPorts:
         return is_accepted
 
     async def _is_listening(self, target: Target, backend: trio.SocketStream) -> bool:
-        """An engine accepts connections for a container that does not listen yet, and then closes them. So the client's request
-        is held back until one connection to a starting container has stayed open."""
+        """Check that a starting container really listens, by waiting to see whether one connection stays open.
+
+        An engine accepts connections for a container that does not listen yet, and then closes them.
+        """
         if target.is_starting and _key(target) not in self._listening:
             if not await loopback.stays_open(backend, LISTENING_AFTER_S):
                 return False
@@ -322,7 +331,9 @@ class PublishedPorts:
         )
 
     def _tell_silence(self, published: _Published) -> None:
-        """No task accepted the connection in all that time, though some run. Told once, until one does."""
+        """Report that no running task accepted a connection in time. This is reported once, until a task accepts
+        again.
+        """
         targets = [target for target in self._targets(published) if not target.is_starting]
         if not targets or published.silent in [target.task.id for target in targets]:
             return

@@ -1,6 +1,6 @@
-"""Restores `host.lock`, `host.json` and `cluster.json` if they are lost, since commands need them to find a running cluster.
+"""Restores `host.lock`, `host.json` and `cluster.json` if they are lost, since commands need them to find the cluster.
 
-Not while the whole directory is being deleted, which is an order to end: `rm -r` would fail at the very last.
+Nothing is restored while the whole directory is being deleted, or `rm -r` would fail on a non-empty directory.
 """
 
 from __future__ import annotations
@@ -22,22 +22,22 @@ from swarmtui.objects.manifest import Manifest
 
 
 class PresenceFiles:
-    """Of one host, which holds the lock when this is made."""
+    """The files that mark a running host. The host must hold the lock when it creates this object."""
 
     def __init__(self, layout: Layout, tell: Callable[[str], None]) -> None:
         self._layout = layout
         self._tell = tell
         self._lock = lock_number(layout.directory)
         self._info: HostInfo | None = None
-        self._files = 0  # in the whole directory, when something was missing last
+        self._files = 0  # the directory's file count at the previous check, or 0 if nothing was missing
 
     def listen(self, address: str, process: ProcessName, command_socket: str) -> None:
-        """The host is there for others from now on. Raises OSError: then `keep` will write it."""
+        """Publish the host's address in `host.json`. Raises OSError, in which case `keep` retries the write."""
         self._info = HostInfo.at(address, process, self._lock, command_socket)
         write_info(self._layout, self._info)
 
     def keep(self, manifest: Manifest) -> None:
-        """Now and then: puts back what is missing. What cannot be written is tried again with the next look."""
+        """Restore any missing file. The host calls this periodically, so a failed write is retried."""
         layout = self._layout
         found = self._info is None or read_info(layout) == self._info
         if found and layout.manifest.exists() and lock_number(layout.directory) == self._lock:
@@ -45,7 +45,7 @@ class PresenceFiles:
             return
         before, self._files = self._files, _count_files(layout.directory)
         if not before or self._files < before:
-            return  # it may be only the first that goes
+            return  # the whole directory may be in the middle of being deleted
         try:
             self._take_lock()
             if not layout.manifest.exists():
@@ -59,12 +59,12 @@ class PresenceFiles:
             return
 
     def _take_lock(self) -> None:
-        """What we hold has no name any more: hold what the next `up` would find."""
+        """Lock a new `host.lock` if ours was deleted, so that the next `up` does not start a second host."""
         if lock_number(self._layout.directory) == self._lock:
             return
         lock = os.open(self._layout.directory / LOCK_NAME, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, PRIVATE_FILE)
         try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)  # until this process ends
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)  # held until this process exits
         except OSError:
             os.close(lock)
             raise

@@ -23,7 +23,7 @@ from swarmtui.wire.certificates import NotCertified
 
 
 def serve_directory(directory: Path, command: Callable[[Path], Sequence[str]], control: socket.socket | None) -> int:
-    """Until it was shut down; returns the exit status. `control` is the host's end of a fork server's socket."""
+    """Run the host until it shuts down, and return the exit status. `control` is the socket to the fork server."""
     layout = Layout(directory)
     log = HostLog(layout.host_log)
     spawn, fork_server = spawn_fresh(command), None
@@ -51,7 +51,7 @@ async def _run(host: Host) -> None:
 
 
 async def _obey_signals(host: Host) -> None:
-    """The machine is shutting down, or a signal asks us to end: in order, as `down` does."""
+    """Shut down gracefully, as `down` does, on SIGTERM, SIGINT or SIGHUP."""
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT, signal.SIGHUP) as received:
         async for number in received:
             host.events.emit("host", f"{signal.Signals(number).name} received")
@@ -59,7 +59,7 @@ async def _obey_signals(host: Host) -> None:
 
 
 def _reason(cause: BaseException, error: BaseException, directory: Path) -> str:
-    """One line for `up` to show; the traceback of an unexpected error goes before it."""
+    """Return a one-line reason for `up` to show, after printing the traceback if the error is unexpected."""
     if isinstance(cause, (UnreadableCluster, NotCertified)):
         return str(cause)
     if isinstance(cause, OSError):

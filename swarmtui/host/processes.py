@@ -1,7 +1,7 @@
 """Sends a signal to a whole node: its process, its launcher and all its tasks.
 
-The processes of a node are those below it in the tree and those that carry its mark (`agent.task.sweep`), which finds the ones
-that left the tree. psutil compares pid and start time before each signal, so none reaches a stranger.
+A node's processes are its descendants, plus processes that left the tree but carry its mark (`agent.task.sweep`).
+psutil compares the pid and start time before each signal, so a reused pid is never signalled.
 """
 
 from __future__ import annotations
@@ -15,16 +15,16 @@ import trio
 from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util.threads import run_in_thread
 
-LAUNCHER_ENDS_S = 1.0  # the launcher kills its tasks within this, once its node is gone
+LAUNCHER_ENDS_S = 1.0  # how long the launcher gets to kill its tasks once its node is gone
 LOOK_S = 0.01
-FREEZE_ROUNDS_MAX = 10  # a tree that grows while it is stopped is looked at again
+FREEZE_ROUNDS_MAX = 10  # the tree is rescanned, because it may grow while it is being stopped
 
 Marked = Callable[[], Sequence[psutil.Process]]
-"""Finds the processes that carry the mark of the node in question. Slow (reads every environment): run in a thread."""
+"""Finds the processes that carry one node's mark. It reads every process's environment, so run it in a thread."""
 
 
 def below(process: psutil.Process) -> list[psutil.Process]:
-    """Every descendant that lives, parents before their children."""
+    """Return all live descendants, parents before their children."""
     try:
         return process.children(recursive=True)
     except UNREADABLE:
@@ -39,7 +39,7 @@ def children(process: psutil.Process) -> list[psutil.Process]:
 
 
 def send(process: psutil.Process, number: signal.Signals) -> bool:
-    """False if the process is gone, or is not the one that was meant."""
+    """Send a signal. Return False if the process is gone or its pid was reused."""
     try:
         process.send_signal(number)
     except UNREADABLE:
@@ -48,7 +48,7 @@ def send(process: psutil.Process, number: signal.Signals) -> bool:
 
 
 async def freeze(node: psutil.Process, marked: Marked) -> list[psutil.Process]:
-    """SIGSTOP to everything of the node, the node first, until nothing new appears. Returns what was stopped, in order."""
+    """Send SIGSTOP to the node and then to all its processes. Return the stopped processes in order."""
     stopped: list[psutil.Process] = [node]
     send(node, signal.SIGSTOP)
     for _ in range(FREEZE_ROUNDS_MAX):
@@ -67,7 +67,7 @@ async def freeze(node: psutil.Process, marked: Marked) -> list[psutil.Process]:
 
 
 async def thaw(node: psutil.Process, marked: Marked) -> None:
-    """SIGCONT in the reverse order: the tasks, the launcher, the node."""
+    """Send SIGCONT to the tasks, then the launcher, then the node."""
     found = below(node)
     strays = [process for process in await run_in_thread(marked) if process not in found]
     for process in [*reversed(strays), *reversed(found), node]:
@@ -75,10 +75,10 @@ async def thaw(node: psutil.Process, marked: Marked) -> None:
 
 
 async def crash(node: psutil.Process) -> None:
-    """SIGKILL to the node and to everything of it, as if its machine had lost its power.
+    """Send SIGKILL to the node and all its processes, as if its machine had lost power.
 
-    The launcher alone is left to end by itself for a moment: it is the reaper of every process below it, so it finds
-    also those that are made while we look.
+    The launcher gets a moment to exit by itself. It is the subreaper of all tasks, so it also finds processes that were
+    forked during our scan.
     """
     found = below(node)
     launchers = [process for process in found if process in children(node)]
@@ -95,7 +95,7 @@ async def crash(node: psutil.Process) -> None:
 
 
 async def wait_ended(some: Sequence[psutil.Process], limit_s: float) -> None:
-    """Until none of them lives, or the limit. They are not our children, so there is nothing to wait on."""
+    """Wait until all these processes have exited, or for `limit_s`. This polls, because they are not our children."""
     with trio.move_on_after(limit_s):
         while True:
             if not any(alive(process) for process in some):
@@ -104,7 +104,7 @@ async def wait_ended(some: Sequence[psutil.Process], limit_s: float) -> None:
 
 
 def alive(process: psutil.Process) -> bool:
-    """False of a zombie too."""
+    """Whether the process exists and is not a zombie."""
     try:
         return process.is_running() and process.status() != psutil.STATUS_ZOMBIE
     except UNREADABLE:

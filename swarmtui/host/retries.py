@@ -1,4 +1,4 @@
-"""Reports and retries the host's background work when it fails, because all nodes and tasks would stop if the host exited."""
+"""Reports and retries the host's background work when it fails, because all nodes would stop if the host exited."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ import trio
 from swarmtui.host.events import EventRing
 from swarmtui.util.exception_groups import leading_error
 
-PAUSE_S = 0.25  # before it is begun again; doubles up to
+PAUSE_S = 0.25  # the first retry delay, which doubles after each failure
 PAUSE_MAX_S = 30.0
 
 
 async def carry_on(what: str, work: Callable[[], Awaitable[object]], events: EventRing) -> None:
-    """Until the work has been done once without a failure. `what` is the work as the beginning of a sentence."""
+    """Run `work` until it succeeds, with exponential backoff. `what` names the work in the failure events."""
     pause_s = PAUSE_S
     while True:
         began = trio.current_time()
         failed: BaseException | None = None
         try:
             await work()
-        except* Exception as group:  # of a cancellation beside it nothing is held back
+        except* Exception as group:  # a cancellation in the same group still propagates
             _print(group)
             failed = leading_error(group)
         if failed is None:
@@ -37,13 +37,13 @@ async def carry_on(what: str, work: Callable[[], Awaitable[object]], events: Eve
 
 
 def _print(error: BaseException) -> None:
-    """To host.log, if the disk has room for it."""
+    """Write the traceback to host.log, if the disk has room."""
     with contextlib.suppress(OSError):
         os.write(2, "".join(traceback.format_exception(error)).encode(errors="backslashreplace"))
 
 
 def reason_of(error: BaseException) -> str:
-    """What went wrong, in words for the user."""
+    """Describe an exception for the user."""
     if isinstance(error, OSError):
         reason = error.strerror or str(error)
         return f"{error.filename}: {reason}" if error.filename else reason

@@ -1,12 +1,11 @@
 """Applies role changes from the replicated state: updates a node's certificate and log, then notifies the node.
 
-    record: role manager   an empty log, a manager's certificate, node.json  ->  ReadRole  ->  the node opens its manager's side
-    record: role worker    a worker's certificate, node.json                 ->  ReadRole  ->  it closes that side, forgets its log
+   promotion   empty log, manager's certificate, node.json  ->  ReadRole  ->  the node starts its manager side
+   demotion    worker's certificate, node.json              ->  ReadRole  ->  it stops that side and deletes its log
 
-The leader decides, by the observed role of the record (it becomes "worker" only when the member has left the consensus for
-good); this only carries it out, because the authority's key lies here. A record is believed once, by its version, so that
-what an old follower tells cannot bring back a role that is over. A node that does not run finds everything done when it
-starts.
+The leader decides by setting the role in the node's record, which becomes "worker" only once the member has left the
+Raft configuration. The host carries the change out because it holds the certificate authority's key. It ignores older
+record versions, so a lagging follower cannot bring back a past role. A stopped node finds its new files when it starts.
 """
 
 from __future__ import annotations
@@ -25,18 +24,18 @@ from swarmtui.objects.records import Node
 from swarmtui.wire.host_calls import Power
 
 RETRY_S = 0.25
-RETRY_DISK_S = 5.0  # what could not be written
+RETRY_DISK_S = 5.0  # after a failed write
 
 
 class RoleCalls(Protocol):
-    """How a node is told."""
+    """The call that notifies a node of its new role."""
 
     async def read_role(self, node: NodeEntry) -> None:
-        """Returns when it acts on its new certificate and role. Raises NotReached."""
+        """Have the node reload its certificate and role, and wait until it has. Raises NotReached."""
 
 
 class Roles(Protocol):
-    """What this needs of the host."""
+    """The parts of the host that RoleKeeper uses."""
 
     layout: Layout
     manifest: Manifest
@@ -44,27 +43,27 @@ class Roles(Protocol):
     def record_of(self, node_id: str) -> Node | None: ...
     def power_of(self, node_id: str) -> Power | None: ...
     def entry_changed(self, manifest: Manifest, entry: NodeEntry) -> None:
-        """The manifest is so from now on, because of this node."""
+        """Adopt a new manifest in which `entry` has changed."""
 
 
 class RoleKeeper:
-    """`run` looks again whenever `changed` was called."""
+    """Keeps each local node's files and running role consistent with its record."""
 
     def __init__(self, host: Roles, calls: RoleCalls, events: EventRing, alone: Callable[[], trio.Lock]) -> None:
         self._host = host
         self._calls = calls
         self._events = events
-        self._alone = alone  # held while the manifest is written
-        self._untold: set[str] = set()  # nodes that run and have not yet acted on what lies in their directory
-        self._failed: dict[str, str] = {}  # why a node's role could not be written down, by id
+        self._alone = alone  # returns the lock that guards the manifest
+        self._untold: set[str] = set()  # IDs of running nodes that have not yet loaded their new role
+        self._failed: dict[str, str] = {}  # the last write error, keyed by node ID
         self._changed = trio.Event()
 
     def changed(self) -> None:
-        """A record, or the power of a node, is not what it was."""
+        """Schedule another check, because a record or a node's power state has changed."""
         self._changed.set()
 
     async def run(self) -> None:
-        """For ever."""
+        """Apply role changes until cancelled, retrying failed writes and notifications."""
         while True:
             self._changed = trio.Event()
             for entry in self._host.manifest.nodes:
@@ -84,7 +83,7 @@ class RoleKeeper:
             try:
                 await self._calls.read_role(entry)
             except NotReached:
-                return  # it is starting or mute: tried again
+                return  # the node is starting or unresponsive; `run` retries
             self._untold.discard(node_id)
 
     def _write(self, entry: NodeEntry, record: Node) -> None:
@@ -106,6 +105,6 @@ class RoleKeeper:
 
 
 def has_changed(entry: NodeEntry, record: Node) -> bool:
-    """The record says another role than this machine knows, and is no older than what it was told last."""
+    """Whether the record has a different role than the manifest's entry, and is newer than the last one applied."""
     changed = (entry.role, entry.promotions) != (record.role, record.promotions)
     return changed and record.version > entry.role_version

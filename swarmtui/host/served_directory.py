@@ -1,7 +1,6 @@
 """Holds the cluster directory open, so that the host can distinguish a rename from a deletion.
 
-Everything in a running cluster, its nodes and their tasks, was started with paths, and paths do not follow a rename. Another
-cluster may also have been made where this one was.
+Nodes and tasks are started with paths, which a rename invalidates. Another cluster may even take the old path.
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ from swarmtui.platforms.files import path_of
 
 
 class ServedDirectory:
-    """Open until `close`."""
+    """An open descriptor of the cluster directory."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -24,14 +23,14 @@ class ServedDirectory:
         os.close(self._descriptor)
 
     def is_in_place(self) -> bool:
-        """It is where it was when we began."""
+        """Whether the directory is still at its original path."""
         try:
             return self._is_at(self._path)
         except OSError:
-            return True  # a disk that does not answer has not gone
+            return True  # an I/O error does not mean that the directory is gone
 
     def renamed_to(self) -> Path | None:
-        """Where it is now; None if it was deleted, or where the system does not tell."""
+        """Return the directory's new path, or None if it was not renamed or the system cannot report the path."""
         try:
             now = Path(path_of(self._descriptor))
             return now if now != self._path and self._is_at(now) else None

@@ -1,4 +1,4 @@
-"""Shuts the cluster down, first recording the shutdown in the Raft log so that stopped tasks do not count as failures."""
+"""Shuts the cluster down, first recording the shutdown in the Raft log so that stopped tasks do not count as failed."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.synced_files import SYNCED_NAME
 from swarmtui.objects.updates import started
 
-NOTE_LIMIT_S = 1.0  # to commit "shutting down" before going on without
+NOTE_LIMIT_S = 1.0  # how long to try to commit the shutdown flag before continuing without it
 CLEAR_RETRY_S = 0.2
 
 
@@ -37,7 +37,7 @@ async def all_at_once(orders: Iterable[Callable[[], Awaitable[object]]]) -> None
 
 
 class Shutdown:
-    """`asked` is set by the order, `done` once every node has stopped."""
+    """The shutdown sequence. Setting `asked` starts it, and `done` is set once every node has stopped."""
 
     def __init__(
         self,
@@ -57,8 +57,8 @@ class Shutdown:
         self._feed = feed
         self._node_client = node_client
         self._events = events
-        self._usable = usable  # whether a node has power, by its id
-        self._next_change = next_change  # of the records
+        self._usable = usable  # whether the node with an ID is running
+        self._next_change = next_change  # returns an event that is set when the records change
         self.asked = trio.Event()
         self.done = trio.Event()
 
@@ -67,6 +67,7 @@ class Shutdown:
         await self.stop_all()
 
     async def stop_all(self) -> None:
+        """Stop dependent services, then all nodes, and finally remove leftover processes and containers."""
         limit_s = self._feed.longest_grace_s() + STOP_MARGIN_S
         self._events.emit("host", f"shutting down (timeout {limit_s:g} s)", data={"what": "shutdown"})
         supervisors = self._power.supervisors.values()
@@ -103,7 +104,7 @@ class Shutdown:
                 await self._node_client.stop_tasks(node, task_ids)
 
     async def _commit_note(self) -> bool:
-        """Commit "shutting down", so that what ends now counts as no failure; without a quorum we go on. Whether it is noted."""
+        """Commit the cluster's `shutting_down` flag and return whether that succeeded, which requires a quorum."""
         cluster = self._feed.best.cluster
         if cluster is None:
             return False
@@ -117,7 +118,7 @@ class Shutdown:
         return False
 
     async def clear_note(self) -> None:
-        """After `down` the log says "shutting down": take that back as soon as there is a leader."""
+        """Clear the `shutting_down` flag that the last `down` set, as soon as there is a leader."""
         while not self.asked.is_set():
             changed = self._next_change()
             cluster = self._feed.best.cluster
@@ -133,10 +134,10 @@ class Shutdown:
             await trio.sleep(CLEAR_RETRY_S)
 
     async def _end_stops(self) -> None:
-        """The next `up` starts everything, what was stopped by an order as well. Nothing is started before."""
+        """Clear the services' `stopped` flags, so that the next `up` starts them. Nothing starts during a shutdown."""
         with trio.move_on_after(NOTE_LIMIT_S):
             for service in list(self._feed.best.services.values()):
-                if service.stopped and not service.left_out:  # those wait for an `up` that means them
+                if service.stopped and not service.left_out:  # left-out services wait for an `up` that selects them
                     change = Transaction((Update(started(service), version=service.version),))
                     await self._node_client.propose(self._powered_managers(), change, NOTE_LIMIT_S)
 

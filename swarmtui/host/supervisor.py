@@ -1,15 +1,15 @@
-"""Supervises one node's process: starts, stops, kills and pauses it, and notes how it ended.
+"""Supervises one node's process: starts, stops, kills and pauses it, and records how it exited.
 
-    start      a process, with the table of faults and the managers' addresses as the first line of the power pipe (its
-               standard input)
-    stop       StopNode, and after the grace SIGKILL; kill: a machine crash; pause, resume: SIGSTOP, SIGCONT of everything
-    restart    stop, then start
+   start          spawn the process, and send its link faults and the managers' addresses on the power pipe (stdin)
+   stop           send StopNode, then SIGKILL after the grace period
+   kill           SIGKILL to the node and its tasks, like a machine crash
+   pause, resume  SIGSTOP or SIGCONT to the node and its tasks
 
-The pipe's other end is held here alone, so it closes with this process, however that ends: the node takes
-that for a power cut. A node is watched and not brought back by itself: a kill is a kill. One exception: a node whose disk
-failed a write ends so that a new process may read what is there, and that one is started, a few times.
+Only the host holds the write end of the power pipe, so the pipe closes however the host exits, and the node treats that
+as a power failure. A node is not restarted automatically, with one exception: a node exits after a failed disk write so
+that a new process can reread the disk, and it is then restarted a few times.
 
-Orders to one node are obeyed one after another; a kill does not wait for its turn. Every order is idempotent.
+Operations on one node are idempotent and run one at a time, except that a kill never waits.
 """
 
 from __future__ import annotations
@@ -40,37 +40,37 @@ from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import NodePower, Power
 from swarmtui.wire.node_calls import SetLinkFaults, StopNode
 
-STOP_GRACE_S = 10.0  # Docker's stop_grace_period, where nothing else is known
-START_LIMIT_S = 5.0  # to begin a process, before the order is given up
-ASK_LIMIT_S = 3.0  # a node that cannot be reached is killed after this, however long its grace
+STOP_GRACE_S = 10.0  # Docker's default stop_grace_period
+START_LIMIT_S = 5.0  # the timeout for sending the first line on the power pipe
+ASK_LIMIT_S = 3.0  # an unreachable node is killed after this, however long its grace period
 ASK_RETRY_S = 0.1
-SWEEP_DELAY_S = 1.0  # after a node's end: its launcher clears up meanwhile, and the others have an election to hold
-RETURN_PAUSES_S = (1.0, 2.0, 4.0, 8.0, 16.0)  # before a node whose disk failed is started again
-RETURNS_FORGOTTEN_S = 600.0  # it ran for so long since: counted anew
+SWEEP_DELAY_S = 1.0  # after a node exits, leaves time for its launcher to clean up and for an election
+RETURN_PAUSES_S = (1.0, 2.0, 4.0, 8.0, 16.0)  # the delays before restarting a node whose disk failed
+RETURNS_FORGOTTEN_S = 600.0  # the restart count is reset after a run of this length
 UP = (Power.RUNNING, Power.PAUSED)
 
 
 class PowerRefused(Exception):
-    """An order that this node cannot obey; one sentence with what to do."""
+    """The node cannot be started, paused or resumed. The message tells the user what to do."""
 
 
 class NotReached(Exception):
-    """A node did not answer; one sentence why."""
+    """A call to a node failed. The message says why."""
 
 
 class NodeCalls(Protocol):
-    """How the host speaks with a node."""
+    """The call with which a supervisor stops its node."""
 
     async def stop_node(self, node: NodeEntry, call: StopNode, timeout_s: float) -> None:
-        """Returns when the node has agreed to stop. Raises NotReached."""
+        """Ask the node to stop, and wait until it has accepted. Raises NotReached."""
 
 
 FindMarked = Callable[[str], Sequence[psutil.Process]]
-"""The processes that carry the mark of the node with this id."""
+"""Returns the processes that carry the mark of the node with this ID."""
 
 
 class NodeSupervisor:
-    """The power of one node. `run` is its nursery: it ends only by cancellation, which kills the node."""
+    """Controls one node's process and tracks its power state. Cancelling `run` kills the node."""
 
     def __init__(
         self,
@@ -99,10 +99,10 @@ class NodeSupervisor:
         self._power = Power.STOPPED
         self._text = "not started yet"
         self._since = wall_time()
-        self._wanted = Power.STOPPED  # what the end of the process will mean
+        self._wanted = Power.STOPPED  # the power state to enter when the process exits
         self._run: NodeRun | None = None
         self._log_trouble = ""
-        self._returns = 0  # after failures of the disk, one soon after another
+        self._returns = 0  # consecutive restarts after disk failures
         self._turn = trio.Lock()
         self._nursery: trio.Nursery | None = None
 
@@ -114,12 +114,12 @@ class NodeSupervisor:
 
     @property
     def runs(self) -> bool:
-        """A process of it lives, or is about to end."""
+        """Whether the node has a process, even one that is about to exit."""
         return self._run is not None
 
     @property
     def process_name(self) -> ProcessName | None:
-        """Of the running process."""
+        """The identity of the node's process, if it has one."""
         return self._run.name if self._run is not None else None
 
     def report(self) -> NodePower:
@@ -130,7 +130,7 @@ class NodeSupervisor:
     # -------------------------------------------------------------------------------------------------------- orders
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Holds the nursery that the node's processes are watched in."""
+        """Keep open the nursery in which the node's processes are watched."""
         try:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
@@ -142,19 +142,19 @@ class NodeSupervisor:
                 processes.send(self._run.root, signal.SIGKILL)
 
     async def start(self) -> None:
-        """From any state to RUNNING. A paused node is resumed."""
-        self._returns = 0  # the user who orders it has looked after the disk
+        """Start the node, or resume it if it is paused. Raises PowerRefused."""
+        self._returns = 0  # an explicit start suggests that the user has fixed the disk
         async with self._turn:
             run = self._run
             if run is not None and self._power in UP:
                 await self._resume(run)
                 return
             if run is not None:
-                await run.ended.wait()  # a kill that is not over yet
+                await run.ended.wait()  # a kill is still in progress
             await self._start()
 
     async def try_start(self) -> str:
-        """`start` of one among others: why it is refused, "" if it is not. A refusal is an event, too."""
+        """Start the node and return an error message instead of raising, or "" on success."""
         try:
             await self.start()
         except PowerRefused as error:
@@ -164,7 +164,9 @@ class NodeSupervisor:
         return ""
 
     async def stop(self, grace_s: float) -> None:
-        """In order: the node hands over what it leads, stops its tasks and ends. After `grace_s` it is killed."""
+        """Stop the node gracefully: it hands over leadership, stops its tasks and exits. After `grace_s` it is
+        killed.
+        """
         async with self._turn:
             run = self._run
             if run is None:
@@ -177,29 +179,28 @@ class NodeSupervisor:
                 await self._crash(run, Power.STOPPED, why)
 
     async def kill(self) -> None:
-        """The machine crashes: SIGKILL to the node and to all of its tasks."""
+        """Send SIGKILL to the node and all its tasks, like a machine crash."""
         if self._run is not None:
             await self._crash(self._run, Power.KILLED, "")
 
     async def pause(self) -> None:
-        """SIGSTOP to the node and to all of its tasks."""
+        """Send SIGSTOP to the node and all its tasks."""
         async with self._turn:
             run = self._living()
-            self._become(Power.PAUSED, "")  # first, so that no published port leads there any more
+            self._become(Power.PAUSED, "")  # first, so that published ports stop forwarding to the node
             await processes.freeze(run.root, self._marked)
 
     async def resume(self) -> None:
-        """SIGCONT in the reverse order. Sent also if we know of no pause: another program may have paused it."""
+        """Send SIGCONT to the node and its tasks, even if we did not pause them: another program may have."""
         async with self._turn:
             await self._resume(self._living())
 
     async def restart(self, grace_s: float) -> None:
-        """Stop in order, then start."""
         await self.stop(grace_s)
         await self.start()
 
     async def remove(self) -> None:
-        """The node has left the cluster: killed, and never started again."""
+        """Kill a node that has left the cluster, and prevent further starts."""
         async with self._turn:
             await self.kill()
             if self._nursery is not None:
@@ -230,17 +231,17 @@ class NodeSupervisor:
             try:
                 await run.process.pipe.send_all(line)
             except (trio.BrokenResourceError, trio.ClosedResourceError):
-                await run.ended.wait()  # it has ended already, and `_watch` says how
+                await run.ended.wait()  # the process has already exited, and `_watch` reports why
 
     def _why_not(self) -> str:
-        """What keeps this node from being started; "" if nothing does."""
+        """Return why this node cannot start, or "" if it can."""
         try:
             return self._check(self.node)
-        except OSError as error:  # of its directory, which is this node's harm alone
+        except OSError as error:  # an error in this node's directory must not affect the other nodes
             return f"{reason_of(error)}; fix that, then: swarmtui start {self.node.name}"
 
     async def _watch(self, run: NodeRun) -> None:
-        """Waits for the end of the process, says what it meant, and sees that nothing of it is left."""
+        """Wait for the process to exit, record the new power state, and clean up what the node left behind."""
         status = await run.process.wait()
         await run.process.pipe.aclose()
         power, text = self._meaning(status)
@@ -257,7 +258,7 @@ class NodeSupervisor:
         await carry_on(sweep, lambda: run_in_thread(self._sweep), self._events)
 
     async def _return(self, run: NodeRun) -> None:
-        """Starts a node again that ended for its disk, unless an order did so meanwhile, or wants it down."""
+        """Restart a node after a disk failure, with backoff, unless a command has started or stopped it meanwhile."""
         if trio.current_time() - run.began > RETURNS_FORGOTTEN_S:
             self._returns = 0
         name = self.node.name
@@ -277,7 +278,7 @@ class NodeSupervisor:
                 try:
                     await self._start()
                 except PowerRefused:
-                    return  # which is an event
+                    return  # `_start` has emitted an event
 
     def _meaning(self, status: int | None) -> tuple[Power, str]:
         if self._wanted is not Power.EXITED:
@@ -285,7 +286,7 @@ class NodeSupervisor:
         return meaning_of(status, self._layout)
 
     async def _ask_to_stop(self, run: NodeRun, grace_s: float) -> str:
-        """Returns "" when it has ended, or why it did not."""
+        """Request a graceful stop and wait for the exit. Return "" on success, or else why the node must be killed."""
         with trio.move_on_after(grace_s):
             give_up = trio.current_time() + ASK_LIMIT_S
             while not run.ended.is_set():
@@ -293,7 +294,7 @@ class NodeSupervisor:
                     await self._calls.stop_node(self.node, StopNode(), grace_s)
                     await run.ended.wait()
                 except NotReached as error:
-                    # It is not listening yet, or it was so quick that its answer was lost.
+                    # The node is not listening yet, or it exited before its response arrived.
                     if trio.current_time() >= give_up:
                         return f"killed because it could not be stopped gracefully: {error}"
                     with trio.move_on_after(ASK_RETRY_S):
@@ -304,7 +305,7 @@ class NodeSupervisor:
     async def _crash(self, run: NodeRun, meaning: Power, text: str) -> None:
         if not run.ended.is_set():
             self._wanted = meaning
-            self._become(meaning, text, announce=False)  # it is announced when it has ended
+            self._become(meaning, text, announce=False)  # `_watch` emits the event after the exit
         await processes.crash(run.root)
         await run.ended.wait()
 
@@ -322,16 +323,16 @@ class NodeSupervisor:
         return self._find_marked(self.node.id)
 
     def _sweep(self) -> None:
-        """Ends what a dead node and its launcher left behind, and spares what the next one has made since."""
+        """Kill the processes left by a dead node and its launcher, sparing any that belong to a newer run."""
         found = self._find_marked(self.node.id)
-        run = self._run  # asked after the search: the run that made any of them is known by now
+        run = self._run  # read after the search, so that it is at least as new as any process found
         for process in found:
             name = ProcessName.of(process.pid)
             if name is not None and (run is None or name.began < run.name.began):
                 processes.send(process, signal.SIGKILL)
 
     def trim_log(self) -> None:
-        """A node's log that grew too long is cut under the node's feet: it appends, and goes on."""
+        """Truncate the node's log if it is too long. The node appends to it, so it can keep writing."""
         trouble = trim(self._layout.log)
         if trouble and trouble != self._log_trouble:
             self._events.emit("host", f"cannot truncate the log of {self.node.name}: {trouble}", about=self.node.id)

@@ -1,7 +1,7 @@
 """The socket on which commands reach the warm process (`cli.warm`), which the fork server starts on demand.
 
-A warm process takes 25 MB, a third as much as a cluster of one node. There it comes with the first command and ends when it has
-had none for some minutes. In a larger cluster it comes once the nodes have started, and stays.
+A warm process takes 25 MB, a third as much as a one-node cluster. In such a cluster it starts with the first command
+and exits after IDLE_S without one. In a larger cluster it starts after the nodes and keeps running.
 """
 
 from __future__ import annotations
@@ -24,7 +24,10 @@ IDLE_S = 300.0
 
 
 class CommandSocket:
-    """`imported` is the fingerprint of the code in this process. Never raises: without a socket commands are ordinary processes."""
+    """Owns the listening socket and the warm process. `imported` is the fingerprint of the code in this process.
+
+    No method raises, because commands can always run as ordinary processes instead.
+    """
 
     def __init__(self, path: str, directory: Path, imported: str) -> None:
         self._path = path
@@ -32,22 +35,22 @@ class CommandSocket:
         self._imported = imported
         self._listener: socket.socket | None = None
         self._is_over = False
-        self._warm: tuple[int, int] | None = None  # its pid, and a pipe whose end ends it
-        self._ending: set[int] = set()  # pids
+        self._warm: tuple[int, int] | None = None  # its pid, and a pipe that stops it when closed
+        self._ending: set[int] = set()  # the pids of stopped warm processes that have not been reaped yet
         self.look()
 
     @property
     def unattended(self) -> list[int]:
-        """The listener, while no warm process takes its callers."""
+        """The listener's descriptor while no warm process accepts on it, otherwise an empty list."""
         return [self._listener.fileno()] if self._listener is not None and self._warm is None else []
 
     def look(self) -> None:
-        """Now and then, and when a child has ended. Logging out may delete the socket."""
+        """Reap exited warm processes, and recreate the socket if it was deleted, as can happen at logout."""
         self._ending = {pid for pid in self._ending if not os.waitpid(pid, os.WNOHANG)[0]}
         if self._warm is not None and (ended := os.waitpid(self._warm[0], os.WNOHANG))[0]:
             os.close(self._warm[1])
             self._warm = None
-            if os.waitstatus_to_exitcode(ended[1]) > 0:  # the next one would fail alike
+            if os.waitstatus_to_exitcode(ended[1]) > 0:  # a new warm process would fail in the same way
                 self.close()
         if not self._is_over and (self._listener is None or not os.path.exists(self._path)):
             self._stop_listening()
@@ -55,11 +58,11 @@ class CommandSocket:
                 self._listener = socket.socket(fileno=listen_at(self._path))
 
     def answer(self, *, stays: bool) -> None:
-        """A command is calling at the `unattended` listener."""
+        """Accept a command's connection and start a warm process to serve it."""
         assert self._listener is not None
         try:
             caller, _ = self._listener.accept()
-        except OSError:  # no descriptor is left: it would be calling for ever
+        except OSError:  # out of descriptors; the listener would stay readable forever
             self._stop_listening()
             return
         with caller, contextlib.suppress(OSError):
@@ -67,7 +70,7 @@ class CommandSocket:
             self.start(stays=stays, first=caller)
 
     def start(self, *, stays: bool, first: socket.socket | None = None) -> None:
-        """A warm process, unless there is one."""
+        """Fork a warm process unless one is running. `first` is an accepted connection for it to serve."""
         if not self.unattended:
             return
         with contextlib.suppress(OSError), contextlib.ExitStack() as closing:
@@ -101,13 +104,13 @@ class CommandSocket:
             set_title(f"{sys.executable} -m {WARM_PROGRAM}")
             os.dup2(parent, 0)
             close_files(*(kept.fileno() for kept in (self._listener, first) if kept is not None))
-            if fingerprint() == self._imported:  # else the package was replaced
+            if fingerprint() == self._imported:  # otherwise the package was replaced on disk
                 gc.disable()
                 warm = importlib.import_module(WARM_PROGRAM)
                 warm.prepare(self._directory)
-                gc.freeze()  # what is there now stays shared between all copies
+                gc.freeze()  # keeps the existing objects' pages shared with later forks
                 gc.enable()
-                if fingerprint() == self._imported:  # nor while it was read
+                if fingerprint() == self._imported:  # the package could also have been replaced during the imports
                     warm.Server(self._listener, 0, self._imported).serve(first, idle_s)
                     status = 0
         except BaseException:

@@ -1,18 +1,19 @@
-"""The fork server: imports a node's code once, then forks a process for each node.
+"""The fork server: imports a node's code once, then forks a process for each node. Linux only.
 
-    host --{"fork": directory} + power pipe + log--> fork server --fork--> node
-    host <--{"forked": pid}, {"ended": pid, "status": n}---------------'
+   host --{"fork": directory} + power pipe + log--> fork server --fork--> node
+   host <--{"forked": pid}, {"ended": pid, "status": n}---------------'
 
-It is itself a copy of the host, made when that has imported everything and done nothing yet: host, nodes and commands
-share most of their memory. Single-threaded and idle; nothing of trio has run in it, so a copy is as good as new. It ends
-with its host (end-of-file on its socket) and with nothing else: a machine that shuts down signals every process at once, and the nodes are to end
-in order, which the host awaits. Without it the nodes do not notice, for their power pipe is the host's. A node is not
-reaped before the host has said that it has seen it, so that its pid cannot become a stranger's. Linux only; elsewhere
-nodes are fresh interpreters.
+The host forks the server after its imports and before any other work, so host, nodes and commands share most of their
+memory. The server is single-threaded and has never run trio, which makes it safe to fork.
 
-Told {"commands": path} it listens there, and makes the warm process that runs commands (`command_socket`).
+It exits only when the host closes its socket. It ignores termination signals, because a system shutdown signals every
+process at once, and the host still needs the nodes' exit statuses. Nodes survive the server's death, since their power
+pipes belong to the host. A node is reaped only after the host sends {"seen": pid}, so that its pid cannot be reused
+before the host has opened the process.
 
-Imports next to nothing at the top: a host takes its lock first.
+On {"commands": path}, the server listens at that path and starts the warm process (see `command_socket`).
+
+This module imports very little, so that the host can take its lock before the slow imports.
 """
 
 from __future__ import annotations
@@ -39,47 +40,46 @@ from swarmtui.util.local_sockets import fingerprint, remove_abandoned, runs_comm
 
 MESSAGE_BYTES_MAX = 64 * 1024
 NODE_PROGRAM = "swarmtui.node.__main__"
-LOOK_MS = 60_000  # between two looks at the socket for commands
-QUIET_MS = 2_000  # without an order: the nodes have had the processor for themselves
-CHILDREN_MS = 100  # for each to end after the host
+LOOK_MS = 60_000  # the interval between checks of the command socket
+QUIET_MS = 2_000  # the warm process starts after this much idle time, so as not to compete with starting nodes
+CHILDREN_MS = 100  # how long to wait for each child to exit after the host has
 WARM = ("swarmtui.node.run", "swarmtui.host.process", "swarmtui.host.forking.preload")
-"""What node and host import later, when they run; `warm_up()` of each is called, if it has one."""
+"""Modules that the nodes and the host import later. The `warm_up()` of each is called, if it has one."""
 
 
 class Prepared(NamedTuple):
-    """A program that is in memory."""
+    """A program whose modules are all imported, ready to be forked."""
 
     run: Callable[[list[str]], int]
     title: str
-    imported: str  # fingerprint; "" if no commands are to be run
+    imported: str  # the fingerprint of the code, or "" if the warm process is disabled
 
 
 def prepare(program: str, warm: tuple[str, ...]) -> Prepared:
-    """Imports all of this program, a module with `main(arguments) -> status`."""
-    imported = fingerprint() if runs_commands() else ""  # of what is about to be
+    """Import `program`, a module with `main(arguments) -> status`, and the `warm` modules that it will need."""
+    imported = fingerprint() if runs_commands() else ""  # taken before the imports, to detect an upgrade during them
     thresholds = gc.get_threshold()
-    gc.set_threshold(
-        *thresholds[:2], 1_000_000
-    )  # the garbage of imports dies young: a look through everything finds none
+    gc.set_threshold(*thresholds[:2], 1_000_000)  # imports leave only young garbage, so full collections are wasted
     run = importlib.import_module(program).main
     for name in warm:
         getattr(importlib.import_module(name), "warm_up", _nothing)()
     gc.collect(1)
     gc.set_threshold(*thresholds)
-    gc.freeze()  # what is there now stays shared between all copies
+    gc.freeze()  # keeps the existing objects' pages shared with the forks
     tidy_memory()
     return Prepared(run, program.removesuffix(".__main__"), imported)
 
 
 def start_fork_server(prepared: Prepared) -> socket.socket | None:
-    """Makes the fork server of this program; returns the host's end of its socket. None if no process can be had for one now.
+    """Fork the server and return the host's end of its socket, or None if the fork fails.
 
-    To be called before this process has done anything that a copy should not have: a thread, a connection, a handler."""
+    Call this before creating anything that nodes must not inherit: threads, connections or signal handlers.
+    """
     ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     with theirs:
         try:
             pid = os.fork()
-        except OSError:  # refused: the nodes will be fresh interpreters
+        except OSError:  # the nodes will start as fresh interpreters instead
             ours.close()
             return None
         if pid == 0:
@@ -91,7 +91,7 @@ def _become_fork_server(control: socket.socket, prepared: Prepared) -> NoReturn:
     try:
         for number in ENDING_SIGNALS:
             signal.signal(number, signal.SIG_IGN)
-        close_files(control.fileno())  # the host's lock above all
+        close_files(control.fileno())  # in particular the host's lock
         set_title(f"{sys.executable} -m swarmtui.host.forking.fork_server")
         _ForkServer(control, *prepared).serve()
     except BaseException:
@@ -101,7 +101,7 @@ def _become_fork_server(control: socket.socket, prepared: Prepared) -> NoReturn:
 
 
 def _nothing() -> None:
-    """What a module without `warm_up` does."""
+    """Stand in for a missing `warm_up`."""
 
 
 class _ForkServer:
@@ -111,12 +111,12 @@ class _ForkServer:
         self._title = title
         self._imported = imported
         self._commands: CommandSocket | None = None
-        self._nodes: set[str] = set()  # the directories of all that were asked for
-        self._seen: set[int] = set()  # by the host, so they may be reaped
+        self._nodes: set[str] = set()  # the directories of all nodes requested so far
+        self._seen: set[int] = set()  # pids that the host has acknowledged, which may be reaped
         self._signals, self._signal_writer = nonblocking_pipe()
 
     def serve(self) -> None:
-        """Until the host has ended."""
+        """Handle requests until the host exits."""
         signal.set_wakeup_fd(self._signal_writer, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda number, frame: None)
         remove_abandoned()
@@ -144,7 +144,7 @@ class _ForkServer:
         return self._control.fileno() not in ready or self._obey()
 
     def _await_children(self) -> None:
-        """Without their host nodes end at once, and leave their sockets."""
+        """Wait briefly for the nodes, which exit along with the host, so that their sockets can be removed."""
         with contextlib.suppress(ChildProcessError):
             while True:
                 if not os.waitpid(-1, os.WNOHANG)[0]:
@@ -155,7 +155,7 @@ class _ForkServer:
     def _obey(self) -> bool:
         try:
             data, descriptors, _, _ = socket.recv_fds(self._control, MESSAGE_BYTES_MAX, 2)
-        except ConnectionResetError:  # the host has ended with a message unread
+        except ConnectionResetError:  # the host exited with a message unread
             return False
         if not data:
             return False
@@ -169,7 +169,7 @@ class _ForkServer:
         self._nodes.add(order["fork"])
         answer = {"number": order["number"]}
         try:
-            if len(descriptors) < 2:  # there was no room for what came with the order
+            if len(descriptors) < 2:  # the kernel drops passed descriptors when our table is full
                 raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
             pid = os.fork()
             if pid == 0:
@@ -193,11 +193,11 @@ class _ForkServer:
         try:
             self._control.send(json.dumps(message).encode())
         except OSError:
-            return False  # the host has ended
+            return False  # the host has exited
         return True
 
     def _become_node(self, directory: str, power: int, log: int) -> None:
-        """Never returns: what a fresh interpreter would do with this program, and nothing of the fork server left."""
+        """Drop the fork server's state in the forked child, run the node's `main` and exit. Never returns."""
         status = 1
         try:
             forget_signals()
@@ -219,7 +219,7 @@ class _ForkServer:
 
 
 def _readable(descriptors: list[int], limit_ms: int) -> set[int]:
-    waiting = select.poll()  # select(2) knows no descriptor above 1,023, and we may have inherited as many
+    waiting = select.poll()  # select(2) cannot handle descriptors above 1,023, which we may have
     for descriptor in descriptors:
         waiting.register(descriptor, select.POLLIN)
     return {descriptor for descriptor, _ in waiting.poll(limit_ms)}

@@ -12,21 +12,21 @@ from pathlib import Path
 from swarmtui.platforms import IS_LINUX
 
 TITLE_ROOM = (" " * 4096,) if IS_LINUX else ()
-"""The last argument of a host. It makes room for the titles of its forks, which overwrite its command line."""
+"""A padding argument for the host. It makes room for its forks' titles, which overwrite the command line."""
 
 ENDING_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 
 
 def tidy_memory() -> None:
-    """Before there are copies."""
-    # Each name that a copy drops from this cache would cost it the page on which the name lies.
+    """Release caches and free memory before forking."""
+    # If a fork evicted a name from the type cache, the refcount change would copy the page that holds the name.
     (getattr(sys, "_clear_internal_caches", None) or sys._clear_type_cache)()
-    with contextlib.suppress(AttributeError):  # only glibc returns what compiling has left behind
+    with contextlib.suppress(AttributeError):  # only glibc has malloc_trim
         ctypes.CDLL(None).malloc_trim(0)
 
 
 def forget_signals() -> None:
-    """Those that the fork server handles or ignores, and those that are sent to its process group."""
+    """Restore the default signal handlers, and leave the fork server's process group."""
     os.setpgid(0, 0)
     signal.set_wakeup_fd(-1)
     for number in (signal.SIGCHLD, *ENDING_SIGNALS):
@@ -34,21 +34,23 @@ def forget_signals() -> None:
 
 
 def close_files(*kept: int) -> None:
-    """All but these and the standard streams, one by one: there may be room for a thousand million."""
+    """Close all descriptors except `kept` and the standard streams. They are listed, since the limit may be a
+    billion.
+    """
     for descriptor in map(int, os.listdir("/proc/self/fd")):
         if descriptor > 2 and descriptor not in kept:
-            with contextlib.suppress(OSError):  # the one that the list was read by
+            with contextlib.suppress(OSError):  # the descriptor that listdir used is already closed
                 os.close(descriptor)
 
 
 def set_title(title: str) -> None:
-    """What `ps` shows: the command line is written over, as setproctitle(3) does. Nothing happens without room."""
+    """Set the title that `ps` shows by overwriting the command line, as setproctitle(3) does, if the title fits."""
     fields = Path("/proc/self/stat").read_text().rpartition(")")[2].split()
     if len(fields) < 47:
-        return  # a kernel that does not say where it lies
+        return  # this kernel does not report the command line's address
     start, end = int(fields[45]), int(fields[46])  # arg_start and arg_end (proc(5), 48 and 49)
     text = title.encode()
     if not start or len(text) + 2 > end - start:
         return
-    # The last byte is not zero: that tells the kernel that what is there is one text, which ends at the first zero.
+    # A non-zero last byte makes the kernel treat the area as a single string that ends at the first zero.
     ctypes.memmove(start, text + bytes(end - start - len(text) - 1) + b" ", end - start)

@@ -1,7 +1,7 @@
 """Imports everything that hosts and nodes may need later, before they start serving.
 
-The package may be upgraded or removed while a cluster runs, so nothing can be read from it afterwards. What the fork server
-loads before it forks is also shared by all nodes.
+The package may be upgraded or removed while a cluster runs, so nothing can be read from it afterwards. What the fork
+server loads before it forks is also shared by all nodes.
 """
 
 from __future__ import annotations
@@ -32,4 +32,4 @@ def warm_up() -> None:
     for cls in (NodeBirth, Transaction):
         converter.get_structure_hook(cls)
         converter.get_unstructure_hook(cls)
-    ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)  # OpenSSL makes its tables for the first
+    ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)  # OpenSSL builds its tables when the first context is created

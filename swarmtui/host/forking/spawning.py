@@ -1,9 +1,7 @@
 """Starts a node process, either in a new interpreter or through the `fork_server`.
 
-Either way the host holds the writing end of the power pipe, which no other process ever has, and waits for the end. A copy
-takes milliseconds where an interpreter takes half a second of a core, seven times over when a cluster starts.
-
-No thread is needed for any of it: there may be none to be had.
+A fork takes milliseconds, whereas a new interpreter takes half a second of CPU time per node. Either way, only the host
+holds the write end of the node's power pipe. Nothing here uses a thread, because the system may refuse one.
 """
 
 from __future__ import annotations
@@ -28,31 +26,29 @@ from swarmtui.util.descriptors import as_given
 from swarmtui.util.local_sockets import runs_commands, warm_socket_path
 
 FORK_LIMIT_S = 15.0  # the fork server may still be importing on a slow machine
-LOOK_S = 0.05  # at a process whose end no signal tells
+LOOK_S = 0.05  # for processes whose exit cannot be awaited with a pidfd
 
 
 class NodeProcess(Protocol):
-    """A node's process, not reaped before `wait` returns: until then the pid is surely its own."""
+    """A node's process. It is not reaped before `wait` is called, so its pid cannot be reused until then."""
 
     @property
     def pid(self) -> int: ...
 
     @property
     def pipe(self) -> trio.abc.SendStream:
-        """The writing end of its power pipe."""
+        """The write end of the node's power pipe."""
 
     async def wait(self) -> int | None:
-        """Its exit status, or minus the signal that ended it; None if it ended and its status is lost."""
+        """Wait for the exit and return the status, the negated signal number, or None if the status is unknown."""
 
 
 Spawn = Callable[[Path, int], Awaitable[NodeProcess]]
-"""Makes the process of the node that lives in this directory; standard output and error go to the file descriptor. Raises
-OSError."""
+"""Starts the node in a directory, with its standard output and error going to a file descriptor. Raises OSError."""
 
 
 class Handle:
-    """Waits for the end of a process that is not ours to wait for: by a pidfd, or, where Python or the kernel has none (or no
-    descriptor is left), by looking."""
+    """Waits for the exit of any process: with a pidfd where one is available, otherwise by polling."""
 
     def __init__(self, pid: int) -> None:
         self._name = ProcessName.of(pid)
@@ -61,7 +57,7 @@ class Handle:
             self._pidfd = open_process(pid)
 
     async def wait(self) -> None:
-        """Once, until it has ended."""
+        """Wait until the process has exited, then close the handle."""
         try:
             if self._pidfd >= 0:
                 await trio.lowlevel.wait_readable(self._pidfd)
@@ -81,7 +77,7 @@ class Handle:
 
 @attrs.frozen
 class FreshProcess:
-    """A process of its own making."""
+    """A node process that runs in a new interpreter."""
 
     process: subprocess.Popen[bytes]
     pipe: trio.abc.SendStream
@@ -92,14 +88,14 @@ class FreshProcess:
 
     async def wait(self) -> int | None:
         await Handle(self.pid).wait()
-        # On macOS, setting the clock shifts psutil's start times, so the handle may take a live process for gone.
+        # On macOS, setting the clock shifts psutil's start times, so the handle may mistake a live process for gone.
         while (status := self.process.poll()) is None:  # noqa: ASYNC110
             await trio.sleep(LOOK_S)
         return status
 
 
 def spawn_fresh(command: Callable[[Path], Sequence[str]]) -> Spawn:
-    """Nodes as commands."""
+    """Return a Spawn that runs each node with the command line that `command` builds."""
 
     async def spawn(directory: Path, log: int) -> NodeProcess:
         read_end, write_end = os.pipe()
@@ -121,20 +117,20 @@ def spawn_fresh(command: Callable[[Path], Sequence[str]]) -> Spawn:
 
 
 class ForkServerGone(OSError):
-    """It has ended: no more copies."""
+    """The fork server has exited or does not respond."""
 
 
 @attrs.define(eq=False)
 class ForkedProcess:
     pid: int
     pipe: trio.abc.SendStream
-    handle: Handle  # tells the end even if the status is lost
+    handle: Handle  # detects the exit even if the fork server is gone
     let_reap: Callable[[int], Awaitable[None]]
     told: trio.Event = attrs.field(factory=trio.Event)
     status: int | None = None
 
     async def wait(self) -> int | None:
-        """The fork server tells; without it, the kernel tells that it is over."""
+        """Wait for the fork server to report the exit status. If the server is gone, wait for the exit itself."""
         await self.let_reap(self.pid)
         await self.told.wait()
         if self.status is None:
@@ -144,7 +140,7 @@ class ForkedProcess:
 
 
 class ForkServer:
-    """The host's end of the fork server. `run` hears what it tells, until it ends."""
+    """The host's connection to the fork server. `run` receives the server's messages until it exits."""
 
     def __init__(self, control: socket.socket) -> None:
         self._control = trio.socket.from_stdlib_socket(control)
@@ -158,7 +154,7 @@ class ForkServer:
             while data := await self._control.recv(MESSAGE_BYTES_MAX):
                 self._receive(json.loads(data))
         except (OSError, ValueError):
-            pass  # the same as its end
+            pass  # treated like the server's exit
         finally:
             self._gone = True
             for channel in self._asked.values():
@@ -168,7 +164,7 @@ class ForkServer:
             self._control.close()
 
     async def spawn(self, directory: Path, log: int) -> NodeProcess:
-        """A copy that is the node of this directory. Raises ForkServerGone, OSError."""
+        """Fork the node of this directory. Raises ForkServerGone or another OSError."""
         read_end, write_end = os.pipe()
         try:
             pid = await self._ask(directory, [read_end, log])
@@ -184,7 +180,7 @@ class ForkServer:
         return copy
 
     async def offer_commands(self, directory: Path, cluster_id: str) -> str:
-        """The path of the socket at which it does from now on; "" if it does not."""
+        """Have the fork server listen for commands. Return the socket's path, or "" if that is disabled or fails."""
         with contextlib.suppress(OSError):
             if runs_commands():
                 path = warm_socket_path(cluster_id, os.getpid())
@@ -193,8 +189,8 @@ class ForkServer:
         return ""
 
     async def _let_reap(self, pid: int) -> None:
-        """A copy is not reaped before we have said that we have seen it."""
-        with contextlib.suppress(OSError, trio.ClosedResourceError):  # the fork server has exited, and `run` says so
+        """Allow the fork server to reap this process."""
+        with contextlib.suppress(OSError, trio.ClosedResourceError):  # the fork server has exited, which `run` handles
             await self._send({"seen": pid})
 
     async def _ask(self, directory: Path, descriptors: list[int]) -> int:
@@ -233,7 +229,7 @@ class ForkServer:
 
 
 def spawn_forks(fork_server: ForkServer, otherwise: Spawn) -> Spawn:
-    """Copies as long as there is a fork server, then fresh interpreters."""
+    """Return a Spawn that uses the fork server, and falls back to `otherwise` once the server is gone."""
 
     async def spawn(directory: Path, log: int) -> NodeProcess:
         try:

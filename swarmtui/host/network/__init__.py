@@ -1,15 +1,15 @@
-"""Applies network faults to tasks. `objects.traffic` says which traffic a fault affects.
+"""Applies network faults to tasks. `objects.traffic` defines which traffic a fault affects.
 
-    a task --> a published port or a bridge --> proxy: who calls, and whom can it reach? --> relay --> another task
+   task --> published port or bridge --> proxy (finds the caller and the reachable tasks) --> relay --> other task
 
 Without a network fault no caller is looked up, and the relay only copies bytes.
 
-    task_network   follows the fault table and the tasks; the rest of the host uses only this and `proxy`
-    proxy, relay   the forwarded connections; holding and delaying the bytes of one
-    callers        which task opened a connection
-    task_index     the tasks at one moment, and which of them a process belongs to
-    containers     the tasks' containers and their addresses
-    container_cuts the cuts between containers, whose traffic passes no proxy
-    coverage       which faults cannot be applied, and which traffic a fault misses
-    bypasses       the search for direct connections
+   task_network   follows the fault table and the tasks; the rest of the host uses only this and `proxy`
+   proxy, relay   the forwarded connections; holding and delaying the bytes of one
+   callers        which task opened a connection
+   task_index     the tasks at one moment, and which of them a process belongs to
+   containers     the tasks' containers and their addresses
+   container_cuts the cuts between containers, whose traffic passes no proxy
+   coverage       which faults cannot be applied, and which traffic a fault misses
+   bypasses       the search for direct connections
 """

@@ -31,7 +31,7 @@ class DirectConnection:
 
 @attrs.frozen
 class Survey:
-    """`listening` are the tasks with a process that listens, and `hidden` those with one that this user cannot inspect."""
+    """The result of one socket scan: direct connections, tasks that listen, and tasks that this user cannot inspect."""
 
     direct: tuple[DirectConnection, ...] = ()
     listening: frozenset[Place] = frozenset()
@@ -39,7 +39,7 @@ class Survey:
 
 
 def survey(index: TaskIndex, containers: Sequence[Container]) -> Survey:
-    """Reads the sockets of every task's processes. Blocks, and raises OSError."""
+    """Scan the sockets of every task's processes. Blocks, and may raise OSError."""
     tasks = {pid: task for pid in pids() if isinstance(task := index.task_of(pid), Task)}
     sockets = sockets_of(tasks)
     owners = {ends: tasks[pid] for pid, own in sockets.items() for ends in own or ()}
@@ -55,7 +55,7 @@ def survey(index: TaskIndex, containers: Sequence[Container]) -> Survey:
 
 
 def _direct_connections(owners: dict[Ends, Task], containers: Sequence[Container]) -> Iterator[tuple[Task, Task, int]]:
-    """Yields the caller, the target and the port that the target's program listens on."""
+    """Yield the caller, the target and the target's listening port for each direct connection."""
     listening: defaultdict[str, set[int]] = defaultdict(set)  # by task ID
     for ends, task in owners.items():
         if ends.remote is None:

@@ -13,13 +13,13 @@ from swarmtui.objects.traffic import Place
 from swarmtui.platforms.connections import HIDDEN, Ends, find_owners
 from swarmtui.util.threads import run_in_thread
 
-RECENT_MAX = 32  # processes that are searched before all others
+RECENT_MAX = 32  # this many recent callers are searched before all other processes
 
 Caller = Place | NoTask
 
 
 class Callers:
-    """Each method answers for many accepted streams with one search. A stream is left out if its caller is gone."""
+    """Identifies the callers of a batch of accepted streams in one search. Streams whose caller is gone are omitted."""
 
     def __init__(
         self, index: Callable[[], TaskIndex], containers: Callable[[TaskIndex], Awaitable[list[Container]]]
@@ -31,7 +31,7 @@ class Callers:
         index, sockets = self._index(), _callers_sockets(streams)
         try:
             owners = await run_in_thread(self._search, sockets.keys(), index)
-        except OSError:  # out of descriptors; they are looked up again
+        except OSError:  # out of descriptors; the proxy retries the lookup later
             return {}
         return {sockets[ends]: _caller(owner, index) for ends, owner in owners.items()}
 
@@ -56,11 +56,11 @@ def _caller(owner: Task | NoTask, index: TaskIndex) -> Caller:
 
 
 def _callers_sockets(streams: Collection[trio.SocketStream]) -> dict[Ends, trio.SocketStream]:
-    """The streams by the addresses of their other ends."""
+    """Return the streams, keyed by the local and remote address of the caller's socket."""
     found = {}
     for stream in streams:
         try:
             found[Ends(stream.socket.getpeername()[:2], stream.socket.getsockname()[:2])] = stream
-        except OSError:  # reset or closed
+        except OSError:  # the connection was reset or closed
             continue
     return found

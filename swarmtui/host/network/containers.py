@@ -1,4 +1,4 @@
-"""Asks the engines for the running containers of a cluster's tasks, and their addresses."""
+"""Lists the running containers of a cluster's tasks, with their addresses."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ LIST_LIMIT_S = 5.0
 
 
 class ContainersUnknown(Exception):
-    """An engine did not list its containers."""
+    """An engine failed to list its containers."""
 
 
 @attrs.frozen
@@ -32,8 +32,11 @@ class Address:
 
 @attrs.frozen
 class Container:
-    """`task` is None if it has none, or the host has not heard of it yet. `addresses` are its IPv4 addresses by network ID.
-    `run` changes whenever it gets new network interfaces, as at each start."""
+    """A running container. `task` is None if it belongs to no task that the host knows of.
+
+    `addresses` holds its IPv4 addresses by network ID. `run` changes whenever it gets new network interfaces, as at
+    each start.
+    """
 
     id: str
     engine: str
@@ -46,8 +49,10 @@ class Container:
 async def running_containers(
     directory: Path, cluster_id: str, tasks: Collection[Task], *, with_others: bool = False
 ) -> list[Container]:
-    """`tasks` are those that have not ended. Only `with_others` includes the containers of `run` and those that are not the
-    cluster's. Raises ContainersUnknown."""
+    """List the cluster's task containers, each matched to one of the live `tasks`. Raises ContainersUnknown.
+
+    `with_others` adds the containers of `swarmtui run` and those that do not belong to the cluster.
+    """
     labels = {} if with_others else {CLUSTER: cluster_id}
     found: list[Container] = []
     for address in node_engines(directory):
@@ -67,7 +72,7 @@ async def running_containers(
 
 
 def _task_of(container: Mapping[str, Any], tasks: Collection[Task]) -> Task | None:
-    """A container that is reused keeps the label of its first task, and runs before its new task reports its ID."""
+    """Find a container's task. A reused container keeps its first task's label, so the slot serves as a fallback."""
     labels = container["Labels"]
     own = [task for task in tasks if container["Id"] == task.status.container_id or labels.get(TASK) == task.id]
     in_slot = (task for task in tasks if labels.get(SLOT) == slot_key(task))

@@ -1,6 +1,7 @@
-"""Works out from the services' ports which traffic a fault can reach. Pure.
+"""Works out from the services' ports which traffic a fault can affect. Does no I/O.
 
-A fault between services that could reach nothing is refused. Every other fault is applied, with a warning for each gap.
+A fault between services that could affect nothing is refused. Every other fault is applied, with a warning for each
+kind of traffic that it misses.
 """
 
 from __future__ import annotations
@@ -23,18 +24,18 @@ PROCFILE_REMEDY = (
     'put `services: {NAME: {ports: ["PORT:auto"]}}` in dev.yaml for the program that is called, '
     "and run: swarmtui up -f Procfile -f dev.yaml"
 )
-NAMES_MAX = 6  # in one sentence
+NAMES_MAX = 6  # listed in one message
 
 
 @attrs.frozen
 class Coverage:
-    """`services` are by name. `bridged` are the stacks whose containers reach processes through the host (`host.bridge`)."""
+    """The services by name, and the stacks whose containers reach processes through `host.bridge`."""
 
     services: Mapping[str, Service]
     bridged: Collection[str]
 
     def refusal(self, rule: TrafficRule) -> str:
-        """Why this fault between services cannot be applied; "" if it can."""
+        """Return why this fault between services cannot be applied, or "" if it can."""
         ends = [end for side in rule.sides for end in side]
         if missing := [end.name for end in ends if end.name not in self.services]:
             return f"no such service: {missing[0]}"
@@ -55,12 +56,12 @@ class Coverage:
         return f"swarmtui forwards no port between {names}, so this fault would have no effect; {remedy}"
 
     def cuts_containers(self, rule: TrafficRule, places: Iterable[Place] | None = None) -> bool:
-        """Whether this is a cut between containers on one network, among these tasks or else among all that there may be."""
+        """Whether the rule cuts between containers on a shared network, among `places` or else all possible tasks."""
         pairs = self._pairs(rule, self._possible_places(rule) if places is None else places)
         return rule.delay is None and any(_networks(one) & _networks(other) for one, other in pairs)
 
     def gaps(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
-        """What this fault misses among these tasks. `listening` are the services that were seen to listen on any port."""
+        """Yield a warning for each kind of traffic that the rule misses. `listening` names services seen listening."""
         pairs = self._pairs(rule, places)
         yield from filter(None, [_not_delayed(rule, pairs), self._unbridged(pairs)])
         if rule.delay is None:
@@ -79,7 +80,7 @@ class Coverage:
         return [*slots, *(Place("", name, "") for name in self.services)]
 
     def _pairs(self, rule: TrafficRule, places: Iterable[Place]) -> list[tuple[Service, Service]]:
-        """The services that have tasks on different sides, in both orders."""
+        """Return the pairs of services that have tasks on different sides, in both orders."""
         sides = {
             (place.service, side)
             for place in places
@@ -99,7 +100,7 @@ class Coverage:
         return bool(spec.attachments or shared_service(spec.network_mode)) and stack_of(spec.labels) in self.bridged
 
     def _without_own_network(self, rule: TrafficRule, places: Collection[Place]) -> Iterator[str]:
-        """A sentence for each container service that this cut misses because it uses another's network."""
+        """Yield a warning for each container service that the cut misses because it has no network of its own."""
 
         def sides_of(name: str) -> set[int | None]:
             return {rule.side_of(place) for place in places if place.service == name}
@@ -134,7 +135,7 @@ def _not_delayed(rule: TrafficRule, pairs: Iterable[tuple[Service, Service]]) ->
 
 
 def _networks(service: Service) -> set[str]:
-    """Those on which its containers have addresses of their own."""
+    """Return the networks on which the service's containers have their own addresses."""
     if not _is_container(service):
         return set()
     spec = service.spec.task_template.container_spec

@@ -1,7 +1,7 @@
-"""Keeps every forwarded connection under the conditions that the network faults set between its caller and its target.
+"""Applies the network faults between caller and target to every forwarded connection.
 
-A caller is looked up only if a fault concerns the target. One that cannot be identified, usually because it has sent its data
-and closed, is treated as if it were across the fault: taking it for an outsider would let a task's data through a cut.
+A caller is looked up only if a fault affects the target. A caller that cannot be identified, usually because it has
+already sent its data and closed, is treated as being across the fault. Otherwise a task's data could pass a cut.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from swarmtui.objects.traffic import Conditions, Place, TrafficRule, conditions_
 
 @attrs.define(eq=False)
 class Connection:
-    """An accepted connection. `targets` is the task that it leads to, or else all that it could lead to."""
+    """An accepted connection. `targets` holds the task that it is forwarded to, or until then all candidates."""
 
     relay: Relay
     is_from_container: bool
@@ -31,34 +31,36 @@ class Connection:
 
 
 class Proxy:
-    """Published ports and bridges `accept` a connection, ask which tasks are `reachable`, dial one and `forward` to it."""
+    """Tracks the forwarded connections. Users `accept` one, find the `reachable` tasks, dial one and `forward` to
+    it.
+    """
 
     def __init__(self, callers: Callers, place_of: Callable[[Task], Place]) -> None:
         self._callers, self._place_of = callers, place_of
         self._rules: Sequence[TrafficRule] = ()
         self._connections: set[Connection] = set()
-        self._unidentified: set[Connection] = set()  # those that wait for the next lookup
+        self._unidentified: set[Connection] = set()  # waiting for the next caller lookup
         self._lookup = trio.Lock()
-        self.changed = trio.Event()  # set when a connection that waits should choose again
+        self.changed = trio.Event()  # set when waiting connections should choose a target again
 
     # -------------------------------------------------------------------------------------------------------- faults
 
     def set_rules(self, rules: Sequence[TrafficRule]) -> None:
-        """Applies them at once to the connections whose callers are known. `identify_open` does the rest."""
+        """Apply the rules to the connections with known callers. `identify_open` handles the others."""
         self._rules = rules
         for connection in self._connections:
             self._apply(connection)
         self.wake()
 
     async def identify_open(self) -> None:
-        """Looks up the callers that the faults make it necessary to know, including those that were not found before."""
+        """Look up the unknown callers of all connections whose target is affected by a fault."""
         unknown = [one for one in self._connections if one.caller in (None, NoTask.UNKNOWN) and self._is_concerned(one)]
         if unknown:
             await self._identify(unknown)
             self.wake()
 
     def held_by(self, rule: TrafficRule) -> int:
-        """The number of connections that this rule holds."""
+        """Return the number of connections that this rule's cut is blocking."""
         held = Counter((one.caller, self._place_of(one.targets[0])) for one in self._connections if one.relay.is_cut)
         return sum(count for (caller, target), count in held.items() if _conditions([rule], caller, target).is_cut)
 
@@ -79,15 +81,17 @@ class Proxy:
             self._unidentified.discard(connection)
 
     async def reachable(self, connection: Connection, tasks: Sequence[Task]) -> Sequence[Task]:
-        """Those of the tasks that the caller can reach. If a cut separates it from all, `connection.relay.is_cut` is set. It
-        stays set while there are no tasks, so that a connection is also held while its target restarts."""
+        """Return the tasks that the caller can reach. If it is cut off from all, `connection.relay.is_cut` is set.
+
+        The flag stays set while `tasks` is empty, so that a connection also stays blocked while its target restarts.
+        """
         await self._lead_to(connection, tasks or connection.targets)
         if not self._rules:
             return tasks
         return [task for task in tasks if not self._conditions(connection, task).is_cut]
 
     async def forward(self, connection: Connection, task: Task, backend: trio.SocketStream) -> None:
-        """Relays between the caller and `backend`, a connection to this task, until both are done."""
+        """Relay between the caller and `backend`, a connection to `task`, until both sides are done."""
         await self._lead_to(connection, (task,))
         await connection.relay.run(backend)
 
@@ -105,7 +109,7 @@ class Proxy:
         return any(rule.side_of(place) is not None for rule in self._rules for place in places)
 
     async def _identify(self, connections: Collection[Connection]) -> None:
-        """One lookup runs at a time, and serves all connections that waited for it."""
+        """Look up the callers of these connections. One lookup runs at a time, and serves all that are waiting."""
         self._unidentified.update(connections)
         async with self._lookup:
             if self._unidentified.isdisjoint(connections):

@@ -1,7 +1,7 @@
 """Copies the bytes of one connection in both directions, and holds or delays them as the faults demand.
 
-No byte is dropped or reordered: what a cut holds is delivered when it ends, and an end-of-file or a reset follows the data
-before it. Memory is bounded, because a relay that cannot deliver stops reading, and TCP then stops the sender.
+No byte is dropped or reordered: what a cut holds is delivered when it ends, and an end-of-file or a reset follows the
+data before it. Memory is bounded, because a relay that cannot deliver stops reading, and TCP then stops the sender.
 """
 
 from __future__ import annotations
@@ -36,7 +36,9 @@ class _Chunk:
 
 @attrs.define
 class _Direction:
-    """A chunk stays in `queue` until it is sent, so an empty queue means that nothing is being delivered."""
+    """One direction of a relay. A chunk stays in `queue` until it is sent, so an empty queue means no pending
+    delivery.
+    """
 
     source: trio.SocketStream
     target: trio.SocketStream
@@ -45,21 +47,23 @@ class _Direction:
 
 
 class Relay:
-    """Exists from the moment that `client` is accepted, because a cut also holds a connection that has no backend yet."""
+    """The relay of one connection. It is created on accept, because a cut also blocks a connection without a
+    backend.
+    """
 
     def __init__(self, client: trio.SocketStream) -> None:
         self.client = client
         self._backend: trio.SocketStream | None = None
         self._conditions = UNAFFECTED
         self._is_affected = False
-        self._changed = trio.Event()  # the conditions, or the length of a queue
+        self._changed = trio.Event()  # set when the conditions change or a queue shrinks
 
     @property
     def is_cut(self) -> bool:
         return self._conditions.is_cut
 
     def set_conditions(self, conditions: Conditions) -> None:
-        """Applies at once, also to the data that is queued."""
+        """Apply new conditions immediately, including to queued data."""
         if conditions == self._conditions:
             return
         if conditions.is_cut != self.is_cut:
@@ -69,12 +73,12 @@ class Relay:
         self._wake()
 
     async def wait_open(self) -> None:
-        """Returns when no cut holds this connection."""
+        """Wait until no cut blocks this connection."""
         while self.is_cut:
             await self._changed.wait()
 
     async def run(self, backend: trio.SocketStream) -> None:
-        """Returns when both sides have sent everything, or one is gone. The caller closes both."""
+        """Copy bytes until both sides have sent everything or one is gone. The caller must close both streams."""
         self._backend = backend
         if self.is_cut:
             set_silent(backend.socket, True)
@@ -105,7 +109,7 @@ class Relay:
             await self._changed.wait()
 
     async def _deliver(self, direction: _Direction, reading: trio.CancelScope) -> None:
-        """Sends the queued chunks as they become due, until there are none."""
+        """Send the queued chunks as they become due, until the queue is empty."""
         is_outbound = direction.source is self.client
         while direction.queue:
             await self.wait_open()
@@ -130,7 +134,7 @@ class Relay:
 
 
 async def _send(stream: trio.SocketStream, data: bytes) -> None:
-    """Writes what fits at once, because `send_all` costs a pass of the scheduler even if it need not wait."""
+    """Send data, or end-of-file if it is empty. A direct write comes first, since `send_all` always yields to trio."""
     if not data:
         await stream.send_eof()
         return

@@ -1,7 +1,7 @@
-"""The cluster's tasks at one moment, and the task that a process belongs to. It can be used from any thread.
+"""A snapshot of the cluster's tasks that finds the task of a process. It can be used from any thread.
 
-A process is a task's by the signs that `agent.launcher.trees` describes: its session, the mark in its environment, or its label.
-One that has none of them belongs to whom its parent belongs.
+A process is matched by its session, the mark in its environment, or its label (see `agent.launcher.trees`). A process
+with none of these belongs to the same task as its parent.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def place_of(task: Task, view: View) -> Place:
 
 
 class TaskIndex:
-    """`live` are the tasks that may have a process or a container, and `places` has every task, both by task ID."""
+    """The tasks by ID: `live` has those that may have a process or container, and `places` locates all of them."""
 
     def __init__(self, view: View, cluster_id: str, node_pids: Collection[int]) -> None:
         self._cluster_id, self._node_pids = cluster_id, node_pids
@@ -52,12 +52,12 @@ class TaskIndex:
         self._by_label = {label_for(mark): task for mark, task in self._by_mark.items()}
 
     def task_of(self, pid: int) -> Task | NoTask:
-        """Blocks while it reads the process and its ancestors."""
+        """Find the task of a process by reading it and its ancestors. Blocks."""
         for generation in range(ANCESTORS_MAX):
-            if pid in self._node_pids:  # its child is the launcher, whose descendants are tasks
+            if pid in self._node_pids:  # a node's child is the launcher, whose descendants are tasks
                 return NoTask.UNKNOWN if generation > 1 else NoTask.OUTSIDER
             found = self._by_own_signs(pid)
-            process = read_process(pid)  # afterwards, because a process that has exited shows no signs
+            process = read_process(pid)  # read last, to detect an exit that has erased the mark and label
             if process is not None and process.session in self._by_session:
                 return self._by_session[process.session]
             if found is not None:

@@ -1,4 +1,4 @@
-"""Keeps the traffic between tasks consistent with the fault table, and reports what each fault holds and misses."""
+"""Applies the fault table to the traffic between tasks, and reports what each fault blocks and misses."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import FaultReport
 
 SURVEY_INTERVAL_S = 2.0
-SETTLE_LIMIT_S = 30.0  # a fault command answers after this even if an engine does not
-BYPASSES_MAX = 100  # of one fault
+SETTLE_LIMIT_S = 30.0  # a fault command returns after this even if an engine has not responded
+BYPASSES_MAX = 100  # recorded per fault
 LOSS_NOT_APPLIED = "loss affects only the nodes' own traffic, not that of their tasks"
 
 
 @attrs.frozen
 class _Applied:
-    """A network fault, and what it is known to miss."""
+    """A network fault, and the traffic that it is known to miss."""
 
     rule: TrafficRule
     has_loss: bool
@@ -48,7 +48,9 @@ class _Applied:
 
 
 class TaskNetwork:
-    """Of the cluster in `directory`. Faults take effect while `run` runs; `changed` must be called when `view` changes."""
+    """The network faults between one cluster's tasks. They apply while `run` runs; call `changed` when `view`
+    changes.
+    """
 
     def __init__(
         self,
@@ -71,7 +73,7 @@ class TaskNetwork:
         self._is_released = False
         self._changed = trio.Event()
         self._survey_at = math.inf
-        self._unsettled: list[trio.Event] = []  # one for each change of the faults that `run` has not finished
+        self._unsettled: list[trio.Event] = []  # one per fault change that `run` has not finished applying
 
     # -------------------------------------------------------------------------------------------------------- faults
 
@@ -79,7 +81,7 @@ class TaskNetwork:
         return {service.name for service in self._view().services.values()}
 
     async def prepare(self, rule: TrafficRule) -> None:
-        """Raises InvalidFault if this fault between services cannot be applied."""
+        """Check a fault between services and apply its container cuts. Raises InvalidFault if it cannot be applied."""
         await trio.lowlevel.checkpoint()
         coverage = self._coverage(self._index())
         if refusal := coverage.refusal(rule):
@@ -104,12 +106,12 @@ class TaskNetwork:
             self._changed.set()
 
     def release(self) -> None:
-        """Ends all faults between tasks for good, so that tasks that are shutting down can reach each other."""
+        """Lift all faults between tasks permanently, so that tasks can reach each other during the shutdown."""
         self._is_released = True
         self.set_faults(())
 
     async def settled(self) -> None:
-        """Returns when all traffic obeys the faults that were last set, and what they miss is known."""
+        """Wait until the latest faults apply to all traffic, and their gaps are known."""
         with trio.move_on_after(SETTLE_LIMIT_S):
             if self._unsettled:
                 await self._unsettled[-1].wait()
@@ -131,9 +133,9 @@ class TaskNetwork:
             self._cuts.changed()
 
     async def run(self) -> None:
-        """Runs until it is cancelled. It can be restarted after an error."""
+        """Apply the faults until cancelled. Can be restarted after an error."""
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._cuts.run)  # on its own, so that a slow engine does not delay the proxy
+            nursery.start_soon(self._cuts.run)  # a separate task, so that a slow engine does not delay the proxy
             await self._follow_faults()
 
     async def _follow_faults(self) -> None:
@@ -182,7 +184,7 @@ class TaskNetwork:
         if all(task.spec.is_container for task in index.live.values()):
             return Survey()
         containers: list[Container] = []
-        with suppress(ContainersUnknown):  # the nodes report an engine that is away
+        with suppress(ContainersUnknown):  # the nodes already report an unreachable engine
             containers = await self._containers(index)
         return await run_in_thread(survey, index, containers)
 

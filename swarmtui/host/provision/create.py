@@ -1,17 +1,17 @@
 """Creates a cluster's directory atomically, with everything that its first start needs.
 
-    .swarmtui.new/   written whole and synced      --rename-->   .swarmtui/
+   .swarmtui.new/ (written and synced)  --rename-->  .swarmtui/
 
-One that takes the place of another, as a copy that becomes a cluster of its own, puts that away first, as `.swarmtui.old/`;
-the next `up` that finds that and no other puts it back. Its volumes go over to the new one before it is deleted.
+A cluster that is being replaced, as when a copy becomes a cluster of its own, is first renamed to `.swarmtui.old/`. Its
+volumes move to the new cluster before it is deleted. If a crash leaves only the old directory, the next `up` renames it
+back. The parent directory is locked throughout, so two concurrent `up` commands create one cluster, and any
+`.swarmtui.new` found under the lock is left over from a crash.
 
-The directory around it is locked meanwhile, so two `up` at once make one cluster, and a `.swarmtui.new` that
-is found under the lock is the leftover of a crash. Every manager gets the same genesis: the voters as the configuration
-entry at index 1. Only static checks are made here; the services of the file are created through the client, once there
-is a leader.
+Every manager's log begins with the same configuration entry at index 1. Services are created later, through the client,
+once there is a leader.
 
-A manager's directory is made once and never again: a voter that forgot its vote could make two leaders. A worker's may be.
-Nodes that come, go and change later are in `node_directories`.
+A worker's directory may be recreated, but never a manager's: a voter that forgot its vote could elect two leaders.
+`node_directories` handles later changes to nodes.
 """
 
 from __future__ import annotations
@@ -46,26 +46,26 @@ from swarmtui.storage.log import RaftStorage
 from swarmtui.wire.authority import Authority, create_authority
 from swarmtui.wire.roles import PeerRole
 
-if TYPE_CHECKING:  # a host reads no cluster file, and is to start soon
+if TYPE_CHECKING:  # the host never reads a cluster file, and starts sooner without this import
     from swarmtui.project.cluster_file import ClusterFile
 
-FIRST_SEGMENT_BYTES = 256 * 1024  # each start reads the newest segment whole, and a small project seldom fills this
-NODE_PORTS = range(10_000, 20_000)  # below the tasks' ports and below what systems give to outgoing connections
+FIRST_SEGMENT_BYTES = 256 * 1024  # small, because each start reads the whole newest segment
+NODE_PORTS = range(10_000, 20_000)  # below the tasks' ports and the system's ephemeral ports
 PORT_DRAWS_MAX = 2_000
 
 Plant = Callable[["NodeLayout", "NodeEntry", "Manifest"], None]
-"""Gives a manager that was just born a state to begin with, the same for all (`restore`)."""
+"""Writes the initial state into a new manager's directory (see `restore`)."""
 
 Step = Callable[[str], None]
-"""Told before each step of a creation, with its name: where the tests let it crash."""
+"""Called with the name of each creation step before it runs, so that tests can crash there."""
 
 
 class CreationFailed(Exception):
-    """The cluster was not created; nothing was left behind that counts. One sentence with what to do."""
+    """The cluster could not be created, and no partial cluster remains. The message tells the user what to do."""
 
 
 class ClusterExists(CreationFailed):
-    """There is one here already; it is to be started, not created."""
+    """The directory already holds a cluster."""
 
 
 # ------------------------------------------------------------------------------------------------------------ creation
@@ -80,16 +80,18 @@ def create_cluster(
     may_replace: Callable[[Path], bool] = lambda directory: False,
     step: Step = lambda name: None,
 ) -> Manifest:
-    """Makes `base/.swarmtui/` as this file says. `files` are where it was read from, none for the packaged default or a
-    bare cluster. Without `plant` the cluster begins empty. `may_replace` says whether the cluster that is there already goes.
-    Raises ClusterExists, CreationFailed."""
+    """Create `base/.swarmtui/` from a cluster file. Raises ClusterExists or CreationFailed.
+
+    `files` are the paths that the definition was read from, if any. Without `plant` the cluster starts empty.
+    `may_replace` decides whether an existing cluster may be replaced.
+    """
     base = base.resolve()
     try:
         with _alone_in(base):
             layout, old = Layout(base / DIRECTORY_NAME), base / OLD_DIRECTORY_NAME
             _put_back(old, layout.directory)
             with suppress(OSError):
-                layout.directory.rmdir()  # an empty one is no cluster's
+                layout.directory.rmdir()  # an empty directory holds no cluster
             if layout.directory.exists() and not may_replace(layout.directory):
                 raise ClusterExists(f"{layout.directory} already exists")
             manifest = _manifest(cluster_file, layout, [os.path.relpath(file, base) for file in files])
@@ -100,7 +102,7 @@ def create_cluster(
                 _fill(new, manifest, plant, step)
                 _refuse_without_permissions(new.directory)
             except (OSError, DiskFailure, CreationFailed, KeyboardInterrupt):
-                shutil.rmtree(new.directory, ignore_errors=True)  # a full disk has its space back
+                shutil.rmtree(new.directory, ignore_errors=True)  # frees the space if the disk is full
                 raise
             if layout.directory.exists():
                 step("put the old one away")
@@ -122,7 +124,7 @@ def create_cluster(
 
 
 def _refuse_without_permissions(directory: Path) -> None:
-    """Keys lie there, and a cluster is believed only if no other user may have written it."""
+    """Refuse a file system without permissions: the directory holds keys, and is trusted only if it is private."""
     if not is_ours_alone(directory):
         raise CreationFailed(
             f"the file system of {directory.parent} does not support owners and permissions, so any user could control a cluster "
@@ -131,14 +133,14 @@ def _refuse_without_permissions(directory: Path) -> None:
 
 
 def _put_back(old: Path, directory: Path) -> None:
-    """After a crash while one took the place of another."""
+    """Recover from a crash during a replacement: restore the old cluster if the new one is missing, else delete it."""
     if old.is_dir() and not directory.exists():
         old.rename(directory)
     _retire(old, directory)
 
 
 def _retire(old: Path, directory: Path) -> None:
-    """Deletes a cluster that was replaced, but never its volumes: they are the user's data."""
+    """Move a replaced cluster's volumes, which are the user's data, into the new cluster and delete the rest."""
     if os.path.lexists(old / VOLUMES_DIRECTORY):
         (old / VOLUMES_DIRECTORY).rename(directory / VOLUMES_DIRECTORY)
         REAL.sync_directory(directory)
@@ -147,7 +149,7 @@ def _retire(old: Path, directory: Path) -> None:
 
 
 def _fill(layout: Layout, manifest: Manifest, plant: Plant | None, step: Step) -> None:
-    """All of it, on the disk for good."""
+    """Write and sync the whole cluster directory."""
     _write(layout, manifest, step)
     if plant is not None:
         for node in manifest.managers:
@@ -180,8 +182,10 @@ def _write(layout: Layout, manifest: Manifest, step: Step) -> None:
 def write_node(
     layout: NodeLayout, node: NodeEntry, manifest: Manifest, authority: Authority, *, joins: bool = False
 ) -> None:
-    """The directory of a node as it is born: who it is, its certificate, and a manager's log: genesis, or empty if it
-    `joins` a cluster that has been born already."""
+    """Write a new node's directory: its identity, its certificates and, for a manager, its Raft log.
+
+    The log starts with the initial configuration, or empty if the node `joins` an existing cluster.
+    """
     layout.directory.mkdir(mode=PRIVATE_DIRECTORY)
     layout.tasks.mkdir(mode=PRIVATE_DIRECTORY)
     write_new(layout.birth, encode_json(NodeBirth(node_id=node.id, manifest=manifest)).encode())
@@ -198,7 +202,7 @@ def write_node(
 
 
 def genesis(manifest: Manifest) -> Configuration:
-    """The configuration that every manager's log begins with."""
+    """Return the configuration that every initial manager's log begins with."""
     return Configuration(voters=tuple(Member(node.id, node.name, node.address) for node in manifest.managers))
 
 
@@ -206,8 +210,7 @@ def genesis(manifest: Manifest) -> Configuration:
 
 
 def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
-    """What is wrong with the node's directory, as one sentence; "" if it can be started. A worker's that is gone is made
-    again, atomically."""
+    """Check a node's directory, recreating a worker's if it is missing. Return why the node cannot start, or ""."""
     own = layout.node(node.name)
     if why := _mismatch(own, node, manifest):
         return why
@@ -236,8 +239,10 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
 
 
 def _mismatch(own: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
-    """Another node's directory under this one's name, of whatever cluster: it would run as that one, under this one's
-    switches. "" if it is none, or cannot be read, which the node's start will say."""
+    """Return an error message if the directory holds another node's data, which would run under the wrong name.
+
+    An unreadable `node.json` is not an error here, because the node reports it when it starts.
+    """
     try:
         birth = decode_json(own.birth.read_bytes(), NodeBirth)
     except (OSError, MalformedObject):
@@ -257,7 +262,7 @@ def _mismatch(own: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
 
 
 def anew(node: NodeEntry) -> str:
-    """The commands that put a new manager in the place of a lost one."""
+    """Return the commands that replace a lost manager with a new one."""
     labels = "".join(f" --label {shlex.quote(f'{key}={value}')}" for key, value in node.labels.items())
     return f"swarmtui node rm --force {node.name} && swarmtui swarm join --role manager --name {node.name}{labels}"
 
@@ -303,7 +308,7 @@ def _manifest(definition: ClusterFile, layout: Layout, files: Sequence[str]) -> 
 
 
 def _addresses(definition: ClusterFile) -> dict[str, str]:
-    """The address of every node by name: the file's, else a port that is free now, no two alike."""
+    """Return each node's address by name: the one from the file, or else a distinct free port on loopback."""
     chosen = {node.name: node.address for node in definition.nodes if node.address is not None}
     taken = {int(address.rpartition(":")[2]) for address in chosen.values()}
     if len(set(chosen.values())) != len(chosen):
@@ -319,7 +324,7 @@ def _addresses(definition: ClusterFile) -> dict[str, str]:
 
 
 def free_port(excluded: Callable[[int], bool]) -> int:
-    """A port that is free now. Raises CreationFailed."""
+    """Return a random free port that is not `excluded`. Raises CreationFailed."""
     for _ in range(PORT_DRAWS_MAX):
         port = random.choice(NODE_PORTS)
         if not excluded(port) and is_free(port):
@@ -331,7 +336,7 @@ def free_port(excluded: Callable[[int], bool]) -> int:
 
 @contextmanager
 def _alone_in(base: Path) -> Iterator[None]:
-    """Holds the lock on this directory: waits while another creation goes on here."""
+    """Lock the directory, waiting for any other creation in it to finish."""
     if not base.is_dir():
         raise CreationFailed(f"no such directory: {base}")
     descriptor = os.open(base, os.O_RDONLY | os.O_CLOEXEC)

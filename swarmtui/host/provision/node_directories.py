@@ -1,16 +1,16 @@
-"""Updates the files on disk when a node is added, removed, readdressed, promoted or demoted.
+"""Updates the files on disk when a node is added, removed, readdressed, promoted or demoted, in this order:
 
-    made       a directory beside, synced   --rename-->   nodes/NAME/      then cluster.json
-    promoted   raft-N/ with an empty log, a manager's certificate, the secrets' key, node.json (from then on it is one), then cluster.json
-    demoted    a worker's certificate, no secrets' key, node.json (from then on it is one), then cluster.json
-    moved      node.json, then cluster.json
-    forgotten  cluster.json, then the directory is deleted
+   add        write and sync a temporary directory, rename it to nodes/NAME/, write cluster.json
+   promote    create an empty raft-N/, write a manager's certificate and the secrets key, node.json, cluster.json
+   demote     write a worker's certificate, delete the secrets key, write node.json, cluster.json
+   readdress  write node.json, cluster.json
+   remove     write cluster.json, delete the directory
 
-`node.json` is the truth about its node and `cluster.json` the list of them; whichever step a crash comes after, the next
-start of the host finds the one by the other (`adopt_own`).
+`cluster.json` lists the nodes, but each node's own `node.json` is authoritative. After a crash between two steps, the
+next host updates the list from the nodes' files (`adopt_own`).
 
-A log is made before `node.json` names it and never again: what is missing then was lost, and with it a vote. So a node that
-is promoted again gets a log of its own, under the id of a new member, and the old one need not be remembered.
+A Raft log is created before `node.json` refers to it, and never afterwards: a log that is missing later was lost along
+with its vote. A node that is promoted a second time therefore gets a new log and a new member ID.
 """
 
 from __future__ import annotations
@@ -40,12 +40,12 @@ from swarmtui.wire.certificates import NotCertified
 
 
 class NodeChangeRefused(Exception):
-    """A node that cannot be made, moved, changed or forgotten so. One sentence why, or with what to do."""
+    """A node cannot be added, removed or changed as requested. The message tells the user why."""
 
 
 @contextmanager
 def _refusing(what: str) -> Iterator[None]:
-    """What the disk, the authority or a log is to blame for becomes an NodeChangeRefused: the host goes on."""
+    """Turn disk, certificate and storage errors into NodeChangeRefused, so that they do not stop the host."""
     try:
         yield
     except OSError as error:
@@ -55,8 +55,10 @@ def _refusing(what: str) -> Iterator[None]:
 
 
 def make_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> tuple[Manifest, NodeEntry]:
-    """The directory of a node whose record exists, and the manifest with it. A directory of this name that belongs to no
-    node is what a crash left over. Raises NodeChangeRefused."""
+    """Create the directory of a new node, and return the updated manifest and the entry. Raises NodeChangeRefused.
+
+    An existing directory of the same name is left over from a crash, and is replaced.
+    """
     if manifest.node(entry.name) is not None or manifest.node(entry.id) is not None:
         raise NodeChangeRefused(f"node {entry.name} already exists; choose another name")
     entry = attrs.evolve(entry, address=_address(manifest, entry.address))
@@ -76,7 +78,7 @@ def make_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> tuple[Man
 
 
 def forget_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest:
-    """The manifest without this node, whose process has ended. Raises NodeChangeRefused."""
+    """Delete a stopped node's files, and return the manifest without it. Raises NodeChangeRefused."""
     wanted = manifest.without_node(entry.id)
     with _refusing(f"cannot remove {entry.name}"):
         write_manifest(layout, wanted)
@@ -84,12 +86,12 @@ def forget_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifes
     shutil.rmtree(directory, ignore_errors=True)
     remove_output(layout.directory, entry.name)
     for beside in layout.nodes.glob(f".{entry.name}.*"):
-        beside.unlink(missing_ok=True)  # what storage noted beside the directory
+        beside.unlink(missing_ok=True)  # the marker files that storage keeps beside the directory
     return wanted
 
 
 def move_node(layout: Layout, manifest: Manifest, entry: NodeEntry, address: str) -> tuple[Manifest, NodeEntry]:
-    """The node listens there from its next start on. Raises NodeChangeRefused."""
+    """Set the address on which a node listens from its next start. Raises NodeChangeRefused."""
     others = manifest.without_node(entry.id)
     moved = attrs.evolve(entry, address=_address(others, address))
     with _refusing(f"cannot change the address of {entry.name}"):
@@ -99,14 +101,14 @@ def move_node(layout: Layout, manifest: Manifest, entry: NodeEntry, address: str
 def change_role(
     layout: Layout, manifest: Manifest, entry: NodeEntry, role: NodeRole, promotions: int, version: int
 ) -> Manifest:
-    """The node has this role, as version `version` of its record says. Raises NodeChangeRefused."""
+    """Give a node the role from version `version` of its record, and return the manifest. Raises NodeChangeRefused."""
     changed = attrs.evolve(entry, role=role, promotions=promotions, role_version=version)
     own = layout.node(entry.name)
     with _refusing(f"{entry.name} cannot become a {role}"):
         if (entry.role, entry.promotions) != (role, promotions):
             if role is NodeRole.MANAGER and not _is_already(own, changed):
                 _make_empty_log(own, changed)
-            if own.directory.is_dir():  # one that was lost is made again, or refused, when the node is started
+            if own.directory.is_dir():  # a lost directory is recreated or refused when the node starts
                 replace_file(
                     own.certificate, read_authority(layout).issue(peerage_of(changed), entry.id, entry.name).pem
                 )
@@ -117,19 +119,19 @@ def change_role(
 
 
 def adopt_own(layout: Layout, manifest: Manifest) -> Manifest:
-    """The manifest as the nodes' own files have it, at home where it lies now. Raises OSError."""
+    """Update the manifest from the nodes' own files and the directory's current path, and save it. Raises OSError."""
     adopted = manifest.with_home(str(layout.directory))
     for entry in manifest.nodes:
         own = own_entry(layout.node(entry.name))
         if own is not None and own != entry and (own.id, own.name) == (entry.id, entry.name):
             adopted = adopted.with_node(own)
     if not layout.manifest.exists() or layout.manifest.read_bytes() != encode_manifest(adopted):
-        write_manifest(layout, adopted)  # changed, moved, lost or damaged
+        write_manifest(layout, adopted)
     return adopted
 
 
 def own_entry(layout: NodeLayout) -> NodeEntry | None:
-    """The node as its own `node.json` has it; None if that is gone or cannot be read, which its start will say."""
+    """Return the entry from a node's own `node.json`, or None if that file is missing or unreadable."""
     try:
         birth = decode_json(layout.birth.read_bytes(), NodeBirth)
     except (OSError, MalformedObject):
@@ -147,14 +149,14 @@ def write_manifest(layout: Layout, manifest: Manifest) -> None:
 def _rewritten(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest:
     wanted = manifest.with_node(entry)
     own = layout.node(entry.name)
-    if own.birth.exists():  # a directory that was lost is not begun anew by the way
+    if own.birth.exists():  # a lost directory must not be recreated as a side effect
         replace_file(own.birth, encode_json(NodeBirth(node_id=entry.id, manifest=wanted)).encode())
     write_manifest(layout, wanted)
     return wanted
 
 
 def _is_already(own: NodeLayout, entry: NodeEntry) -> bool:
-    """The node was told before a crash: its log was made, and may hold a vote."""
+    """Whether `node.json` already has this role, written before a crash. The log then exists and may hold a vote."""
     known = own_entry(own)
     return known is not None and (known.role, known.promotions) == (entry.role, entry.promotions)
 
@@ -162,15 +164,15 @@ def _is_already(own: NodeLayout, entry: NodeEntry) -> bool:
 def _make_empty_log(own: NodeLayout, entry: NodeEntry) -> None:
     path = own.raft_of(entry)
     if not own.directory.is_dir():
-        return  # lost: there is nothing to give a log to, and its start will say so
+        return  # the directory is lost, which is reported when the node starts
     if path.exists():
-        shutil.rmtree(path)  # begun before a crash, and never named in node.json: no node has spoken with it
+        shutil.rmtree(path)  # left by a crash before node.json referred to it, so it holds no vote
     RaftStorage.create(path, entry.member_id, None)
     REAL.sync_directory(own.directory)
 
 
 def _address(others: Manifest, wanted: str) -> str:
-    """This address, or one that is free now."""
+    """Validate the `wanted` address, or choose a free one if it is empty."""
     if wanted:
         try:
             wanted = check_address(wanted)

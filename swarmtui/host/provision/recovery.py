@@ -1,7 +1,7 @@
 """Inspects the local managers' data, and starts a new cluster from one of them after the majority is lost.
 
-`survey` looks at every manager's directory that no process holds; `force_new_cluster` makes one of them the only voter of a
-new epoch (`storage.recovery`), holding its lock meanwhile. Those that it puts out are not started any more (`members`).
+`survey` reads the directory of every manager that is not running. `force_new_cluster` makes one manager the only voter
+of a new epoch (`storage.recovery`). The host then refuses to start the managers that this removed (`why_out`).
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ from swarmtui.store import Frozen, MalformedSnapshot, Store
 
 
 class RecoveryRefused(Exception):
-    """No new epoch was begun; nothing has changed. One sentence why."""
+    """The recovery was refused and nothing has changed. The message tells the user why."""
 
 
 @attrs.frozen
 class Epoch:
-    """What was begun: entries follow behind `index`, in terms above `term`; `out` are the ids that were put out."""
+    """A new epoch: its entries follow `index`, in terms above `term`. `out` holds the IDs of the removed members."""
 
     survivor: str
     index: int
@@ -43,15 +43,17 @@ class Epoch:
 
 
 def survey(directory: Path) -> tuple[Survey, ...]:
-    """Every manager of the cluster in this `.swarmtui/`. Takes the lock of each directory for a moment. Raises
-    UnreadableCluster."""
+    """Inspect every manager in this `.swarmtui/`, briefly locking each one's directory. Raises UnreadableCluster."""
     layout, manifest = Layout(directory), read_manifest(directory)
     return tuple(_look_at(layout, manifest, node) for node in manifest.managers)
 
 
 def lost_managers(directory: Path, off: Collection[str], refused: Collection[str]) -> tuple[Survey, ...]:
-    """Which of these managers can never run again as what they were, and why. `off` has no process and may be started at any
-    moment, so it is looked at from outside alone; `refused` was, in vain. Raises UnreadableCluster."""
+    """Return those of the named managers that can never run again, with the reasons. Raises UnreadableCluster.
+
+    Managers in `refused` failed to start, and are inspected fully. Managers in `off` may be started at any moment, so
+    their directories are only checked for existence, without locking.
+    """
     layout, manifest = Layout(directory), read_manifest(directory)
     found: list[Survey] = []
     for node in manifest.managers:
@@ -94,7 +96,7 @@ def _look_at(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
 
 
 def _why_older(directory: Path, raft: Path, node: NodeEntry, holding: Holding) -> str:
-    """Why it will be refused at its start: what lies there is older than it was."""
+    """Return why the node would refuse to start because its data is an older copy, or "" if it is not."""
     now = Seen(member=node.member_id, term=holding.term, commit=holding.commit)
     try:
         check_age(directory, raft, now, holding.last_index)
@@ -120,8 +122,10 @@ def _described(node: NodeEntry, holding: Holding, why_older: str) -> Survey:
 
 
 def force_new_cluster(directory: Path, name: str) -> Epoch:
-    """Makes this manager, which must not run, the only voter of a new epoch. Durable on return; a crash leaves the old
-    state or the new one. Raises RecoveryRefused."""
+    """Make this stopped manager the only voter of a new epoch. Raises RecoveryRefused.
+
+    The change is durable on return, and a crash leaves either the old state or the new one.
+    """
     layout, manifest = Layout(directory), read_manifest(directory)
     node = manifest.node(name)
     if node is None or node.role is not NodeRole.MANAGER:
@@ -134,7 +138,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
         with open_node_directory(own.directory):
             storage = RaftStorage.open(own.raft_of(node), node.member_id)
             try:
-                epoch_of(holding_of(storage.restored), member)  # may it?
+                epoch_of(holding_of(storage.restored), member)  # raises NoSurvivor before the costly replay
                 frozen = replayed(storage)
 
                 def state(index: int, term: int) -> Iterable[bytes]:
@@ -143,7 +147,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
                 mark = begin_epoch(storage, member, state, wall_time())
             finally:
                 storage.close()
-            accept_as_current(own.directory)  # where an older copy begins anew, it is as new as anything
+            accept_as_current(own.directory)  # even an older copy is current once it begins a new epoch
     except NoSurvivor as error:
         raise RecoveryRefused(str(error)) from None
     except (StorageError, MalformedSnapshot) as error:
@@ -154,13 +158,13 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
 
 
 def replayed(storage: RaftStorage) -> Frozen:
-    """The state at the end of this log, all of it applied, committed or not."""
+    """Return the state after applying the whole log, including uncommitted entries."""
     restored, store = storage.restored, Store()
     if restored.snapshot is not None:
         store.restore(storage.snapshots.open_chunks(restored.snapshot))
     for entry in restored.entries:
         if entry.index <= store.index:
-            continue  # kept for followers, the snapshot holds it
+            continue  # the snapshot already includes this entry
         if entry.kind is EntryKind.TRANSACTIONS:
             store.apply(entry.index, entry.term, entry.data)
         else:

@@ -1,16 +1,16 @@
-"""Creates a cluster from a backup or a copied directory, with the old services and keys but new ids, certificates and nodes.
+"""Creates a cluster from a backup or a copied directory: the old services and keys, with new IDs and certificates.
 
-    kept        services, secrets, configs and keys as they were, with their versions
-                (secrets have their values only if their key came along)
-    made anew   the cluster's id and record, the node records, the authority; as the cluster file says, else as in the backup
-    stopped     tasks, as by `down`: finished ones stay finished, and jobs and updates resume
-    gone        client sessions, leases and the keys that vanish with these, such as locks
-                (their holders had the old cluster's certificates)
+   kept       services, secrets, configs and keys, with their versions (secret values only if their key is included)
+   recreated  the cluster's ID and record, the node records and the certificate authority; from the cluster file
+              if there is one, otherwise from the backup
+   stopped    tasks, as by `down`: finished ones stay finished, and jobs and updates resume
+   dropped    client sessions, leases and the keys attached to them, such as locks, since their holders had the old
+              cluster's certificates
 
-Indexes go on above those of the backup, with `INDEXES_SKIPPED` left out, and above all that any log can have reached by now
-(`reached_by`): the old cluster may have gone on after it was saved, or another one been made of the same backup, and a version
-that a client read there must not come up here with another content. Every manager is born with the same snapshot and a log
-behind it; terms begin anew with the cluster.
+The new log starts `INDEXES_SKIPPED` above the backup's index, and above any index that a log could have reached by now
+(`reached_by`). The old cluster, or another one restored from the same backup, may have kept running, and a version that
+a client read there must not reappear here with different content. Every manager starts with the same snapshot, and
+terms start over.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ from swarmtui.store.snapshot import read_snapshot
 
 @attrs.frozen
 class Backup:
-    """A state that was read whole and found good. `path` is a backup's file, or the directory of a copied cluster."""
+    """A complete, validated state. `path` is a backup file or the directory of a copied cluster."""
 
     path: Path
     head: Head
@@ -57,12 +57,12 @@ class Backup:
 
     @property
     def lost_secrets(self) -> list[str]:
-        """The names of those that cannot be decrypted."""
+        """The names of the secrets that cannot be decrypted."""
         secrets = () if self.head.secrets_key else self.state.tables.get(Secret.TABLE, {}).values()
         return sorted({secret.name for secret in secrets})
 
     def with_held(self, names: Collection[str]) -> Backup:
-        """The same state, in which these services wait for `up` to apply the project's file."""
+        """Return a copy in which the named services do not start until `up` has applied the project's file."""
         services = {
             id: attrs.evolve(one, held=one.name in names) for id, one in self.state.tables[Service.TABLE].items()
         }
@@ -70,8 +70,8 @@ class Backup:
 
 
 def read_backup(path: Path) -> Backup:
-    """Everything in the file, checked. Raises CreationFailed with one sentence."""
-    if path.is_fifo():  # as of `<(zstd -dc …)`
+    """Read and validate a backup file. Raises CreationFailed."""
+    if path.is_fifo():  # for example from `<(zstd -dc …)`
         raise CreationFailed(f"{path} is a pipe, which can only be read once; save the backup to a file first")
     try:
         head = check_backup(path)
@@ -88,8 +88,10 @@ def read_backup(path: Path) -> Backup:
 
 
 def read_copy(directory: Path) -> Backup:
-    """What the most advanced manager in this copy of a `.swarmtui/` holds, all that is in its log: each was copied at another
-    moment, and together they are no cluster. Raises CreationFailed."""
+    """Read the state of the most advanced manager in a copied `.swarmtui/`. Raises CreationFailed.
+
+    The managers were copied at different moments, so they cannot simply be started together.
+    """
     layout = Layout(directory)
     try:
         if not holds_manifest(directory):
@@ -100,14 +102,14 @@ def read_copy(directory: Path) -> Backup:
     known = [one for one in survey(directory) if one.last_index]
     for one in sorted(known, key=lambda one: one.rank, reverse=True):
         node = manifest.node(one.name)
-        assert node is not None  # it was found by the manifest
+        assert node is not None  # the survey used the same manifest
         try:
             storage = RaftStorage.open(layout.node(node.name).raft_of(node), node.member_id)
             storage.close()
             state = replayed(storage)
             key = find_key(layout, manifest)
         except (StorageError, MalformedSnapshot, OSError):
-            continue  # the next one knows nearly as much
+            continue  # fall back to the next most advanced manager
         head = Head(
             cluster=manifest.id,
             index=state.index,
@@ -124,7 +126,7 @@ def read_copy(directory: Path) -> Backup:
 
 
 def cluster_file_of(head: Head) -> ClusterFile:
-    """The nodes and settings as they were, where there is no cluster file; addresses are chosen anew."""
+    """Build a cluster file from a backup's nodes and settings. Addresses are left out, so new ones are chosen."""
     manifest = head.manifest
     return ClusterFile(
         name=manifest.name,
@@ -146,7 +148,7 @@ def cluster_file_of(head: Head) -> ClusterFile:
 
 
 def in_new_cluster(state: Frozen, manifest: Manifest, before: Manifest) -> Frozen:
-    """The state with which this new cluster begins. `before` is the old one's manifest."""
+    """Return the new cluster's initial state. `before` is the old cluster's manifest."""
     born = manifest.created_at
     index = state.index + INDEXES_SKIPPED
     index = max(index, reached_by(born)[0])
@@ -170,7 +172,7 @@ def in_new_cluster(state: Frozen, manifest: Manifest, before: Manifest) -> Froze
 
 
 def _restored_task(task: Task, node_ids: Mapping[str, str], now: float) -> Task:
-    """The task as history of the new node with the same name. None of the old cluster's processes runs in the new one."""
+    """Return the task as stopped, and assigned to the new node that has its old node's name."""
     status = task.status
     if not status.state.is_terminal:
         status = attrs.evolve(status, state=TaskState.SHUTDOWN, timestamp=now, message="restored", error="", pid=0)
@@ -178,8 +180,10 @@ def _restored_task(task: Task, node_ids: Mapping[str, str], now: float) -> Task:
 
 
 def _node_record(entry: NodeEntry, before: Manifest, state: Frozen) -> Node:
-    """The record of a new node. What was changed of the old one of its name since it was made, as by `drain`, stays, unless
-    the file says something new of it."""
+    """Build a new node's record, keeping the availability and labels that were set on the old node of that name.
+
+    If the cluster file has changed these settings since, the file wins.
+    """
     record, old = node_record(entry), before.node(entry.name)
     known = state.tables.get(Node.TABLE, {}).get(old.id) if old is not None else None
     if old is None or known is None or (old.availability, old.labels) != (entry.availability, entry.labels):
@@ -195,7 +199,7 @@ def _without_key(state: Frozen) -> Frozen:
 
 @attrs.define
 class Planter:
-    """Gives the managers of a cluster that is being created the state of the backup in place of an empty one."""
+    """Writes the backup's state into each manager's directory while a cluster is being created."""
 
     backup: Backup
     _state: Frozen | None = None
@@ -209,6 +213,6 @@ class Planter:
         state, raft = self._state, layout.raft_of(node)
         try:
             SnapshotFiles(raft).save(state.index, state.term, genesis(manifest), state.chunks())
-            RaftStorage.open(raft, node.member_id).close()  # puts the log behind the snapshot
+            RaftStorage.open(raft, node.member_id).close()  # opening moves the log past the snapshot
         except StorageError as error:
             raise CreationFailed(f"cannot restore the backup: {error}") from None

@@ -1,6 +1,6 @@
 """The result of inspecting one manager's directory (see `recovery`), as plain data.
 
-The commands decide by it and are imported at every start of the command line, so nothing that takes long is imported here.
+Commands import this module at startup, so it must not import anything slow.
 """
 
 from __future__ import annotations
@@ -11,19 +11,21 @@ import attrs
 
 
 class Condition(enum.StrEnum):
-    """What can be said of a manager's directory without running it."""
+    """The state of a manager's directory, as far as it can be determined without starting the manager."""
 
     INTACT = "intact"
-    RUNNING = "running"  # a process holds it: ask that
+    RUNNING = "running"  # a running process holds the directory's lock
     DAMAGED = "damaged"
     LOST = "lost"  # the directory or its log is gone
-    OLDER = "older"  # a copy was put back: it forgot what others rely on, and is not started as what it was
-    OUT = "out"  # it is no member any more
+    OLDER = "older"  # replaced by an older copy, which may lack votes and entries that others rely on
+    OUT = "out"  # removed from the cluster
 
 
 @attrs.frozen(kw_only=True)
 class Survey:
-    """One manager. `voters` and `outgoing` are ids as its own log has them; figures are 0 where nothing could be read."""
+    """One manager's data. `voters` and `outgoing` are member IDs from its own log. Numbers are 0 if it is
+    unreadable.
+    """
 
     name: str
     id: str
@@ -38,5 +40,5 @@ class Survey:
 
     @property
     def rank(self) -> tuple[int, int]:
-        """Which of two logs is more advanced."""
+        """A sort key that is greater for a more up-to-date log."""
         return (self.last_term, self.last_index)
