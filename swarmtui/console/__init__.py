@@ -1,11 +1,12 @@
 """The terminal console, for watching a cluster and injecting faults.
 
-Data flows one way. A backend (`live/`) produces observations, which `feed` buffers until the next repaint. `model/` folds
-them into an immutable picture, and `panes/` draw it with the functions in `drawing/`, in the places that `arrangement` gives
-them. `history/` rebuilds earlier pictures. Keys (`keys/`) and the `:` line
-change the cluster only by running the same commands as the command line (`actions/`).
+Data flows one way. A backend (`live/`) produces observations, which `feed` buffers until the next repaint. `model/`
+folds them into an immutable picture. `panes/` draw the picture with the functions in `drawing/`, at the positions that
+`arrangement` computes. `history/` rebuilds earlier pictures. Keys (`keys/`) and the `:` line change the cluster only by
+running the same commands as the command line (`actions/`).
 
-`cluster_app` runs the display and `app` binds the keys. `modals/` has the dialogs, `terminal/` the low-level terminal code.
+`app` is the Textual application and `cluster_screen` its main screen. `modals/` has the dialogs, `share/` shows the
+screen in browsers, and `terminal/` has the low-level terminal code.
 
 Throughout the console:
 - every state has a symbol, a label and a colour, and all colours come from the theme;

@@ -35,7 +35,7 @@ from swarmtui.console.terminal.screen_files import free_names, save_screen
 from swarmtui.console.terminal.textual_internals import has_notifications, rebind, wait_until_mounted
 from swarmtui.objects.manifest import Manifest
 
-DETAIL_LINES = 10  # of output, on the page of a task
+DETAIL_LINES = 10  # output lines on a task's detail page
 
 
 class ConsoleApp(ClusterApp):
@@ -44,8 +44,8 @@ class ConsoleApp(ClusterApp):
     IS_REPLAY: ClassVar[bool] = False
     IS_LESSON: ClassVar[bool] = False
     BINDINGS: ClassVar[list[BindingType]] = [
-        # With priority a key is acted upon before the next one is looked at. Without, keys that come fast all wait at the
-        # widget that has the focus now: what is typed behind a colon would be taken for orders.
+        # A priority binding is handled before the next key is routed. Without priority, a burst of keys would all go to
+        # the widget that has the focus now, and text typed after `:` would trigger actions.
         *(
             Binding(key.key, key.action, key.help, id=key.id, show=False, priority=True)
             for key in KEYS
@@ -83,19 +83,19 @@ class ConsoleApp(ClusterApp):
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in _CLUSTER_ACTIONS and (self.screen is not self.cluster or isinstance(self.focused, Input)):
-            return False  # a question is open, or something is typed: keys are theirs
+            return False  # an open dialog or the input line gets the key instead
         return super().check_action(action, parameters)
 
     async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
-        """Every key comes through here, including aliases and custom keys."""
-        await wait_until_mounted(self.cluster)  # which sets the focus
+        """Run a key's action unless this kind of cluster lacks it. Aliases and custom keys pass through here too."""
+        await wait_until_mounted(self.cluster)  # mounting sets the focus
         if action in unavailable_actions(self.model.can) and self.check_action("order", ()):
             self.notify("this key is not available on a Docker swarm; ? lists the keys")
             return True
         return await super().run_action(action, *args, **options)
 
     def action_order(self, action: str) -> None:
-        """A change key was pressed."""
+        """Run the command that a change key, such as K or R, stands for."""
         if self.orders.is_read_only(action):
             return
         target = self.cluster.target
@@ -107,7 +107,7 @@ class ConsoleApp(ClusterApp):
             return
         self.orders.carry_out(order)
         task = self.live_picture().task(target.id) if target is not None and target == self.cluster.listened else None
-        if action == "restart" and task is not None:  # the output continues in another task
+        if action == "restart" and task is not None:  # a new task will replace this one, so follow the service
             self.open_output(Target("service", task.service))
 
     def action_work(self, name: str) -> None:
@@ -141,11 +141,11 @@ class ConsoleApp(ClusterApp):
     # ---------------------------------------------------------------------------------------------------- looking
 
     def action_pane(self, number: int) -> None:
-        self.paint()  # what is chosen there is chosen from what is known now
+        self.paint()  # the pane's selection must be based on current data
         self.cluster.pick(number)
 
     def action_output(self) -> None:
-        """Show what the target prints."""
+        """Show the output of the selected node, service or task."""
         self.listen_to(self.cluster.target)
 
     def listen_to(self, target: Target | None, *more: Target) -> None:
@@ -156,7 +156,7 @@ class ConsoleApp(ClusterApp):
         self.cluster.pick(OUTPUT)
 
     def open_output(self, target: Target, *more: Target) -> None:
-        self.cluster.listened = None if more or target == EVERYTHING else target  # keys act on one thing
+        self.cluster.listened = None if more or target == EVERYTHING else target  # keys can act on a single target only
         self.listener.begin(target, self.view().picture if self.held else self.live_picture(), *more)
         self.cluster.output_view.following = True
         self.travel.output = self.model.output
@@ -170,7 +170,7 @@ class ConsoleApp(ClusterApp):
             self.notify(str(error), severity="error")
 
     def action_detail(self) -> None:
-        """All that is known of what the cursor is on."""
+        """Open the detail page of the selected node, service or task."""
         from swarmtui.console.details import detail_lines
 
         target = self.cluster.target
@@ -232,7 +232,7 @@ class ConsoleApp(ClusterApp):
             self.notify("only the tables of services and tasks can be sorted; f shows the services as a table")
 
     def action_save(self, name: str = "") -> None:
-        """Save the screen under this name, or as both picture and text under the cluster's."""
+        """Save the screen to `name`, or by default to an SVG file and a text file named after the cluster."""
         try:
             paths = [Path(os.path.expanduser(name))] if name else free_names(self.model.manifest.name, self.view().now)
             for path in paths:
@@ -274,7 +274,9 @@ class ConsoleApp(ClusterApp):
         self.notify("press q to quit; the cluster keeps running")
 
     def action_step_back(self) -> None:
-        """Esc: put away the answer with the filter or the full screen; without these, the banner. Where keys act stays as it is."""
+        """Handle Esc: clear the notification, and the selection, search, filter, full screen or banner, whichever comes
+        first.
+        """
         pane = self.cluster.active_pane
         if pane.selection_start is not None:
             pane.selection_start = None
@@ -331,7 +333,7 @@ class ConsoleApp(ClusterApp):
         self.cluster.command_line.open("/", self.cluster.active_pane.filter, f"filter by {PATTERN_HINT}")
 
     def on_descendant_focus(self) -> None:
-        """After a click on a pane, keys are orders again, so the input line must not look as if it took them."""
+        """Close the input line after a click on a pane, because keys now trigger actions again."""
         if isinstance(self.cluster.focused, ListPane | NodeStrip) and self.cluster.command_line.display:
             self._typed_from = self.cluster.focused
             self.cluster.command_line.close()
@@ -345,9 +347,9 @@ class ConsoleApp(ClusterApp):
 
     def on_command_line_left(self, message: CommandLine.Left) -> None:
         self.cluster.menu.narrow_to(None)
-        if message.sign == "/" and message.done:  # to the rows that were looked for
+        if message.sign == "/" and message.done:  # focus the filtered rows
             self.cluster.set_focus(self.cluster.panes[self.cluster.active])
-        elif not isinstance(self.cluster.focused, ListPane):  # unless the command led to a pane, back to where one was
+        elif not isinstance(self.cluster.focused, ListPane):  # restore the focus unless the command moved it
             self.cluster.set_focus(self._typed_from)
         self.paint()
 
@@ -368,12 +370,12 @@ class ConsoleApp(ClusterApp):
         self.run_words(words)
 
     def run_words(self, words: list[str]) -> None:
-        """Do what these words say after `:`."""
+        """Run a command that was typed after `:`."""
         if words and not self._own_words(words):
             self.orders.carry_out(Order(in_full(words)), typed=True)
 
     def _own_words(self, words: list[str]) -> bool:
-        """The few words that concern the console alone; True if these were some."""
+        """Run the command if the console implements it itself, and return whether it did."""
         match words:
             case ["q" | "quit" | "exit" | "leave"]:
                 self.action_leave()
@@ -382,7 +384,7 @@ class ConsoleApp(ClusterApp):
             case ["theme"]:
                 self.action_theme()
             case ["save" | "sd", *names] if len(names) <= 1:
-                self.call_after_refresh(self.action_save, *names)  # once the typed line is off the screen
+                self.call_after_refresh(self.action_save, *names)  # wait until the input line is gone
             case ["record", *names] if len(names) <= 1 and not "".join(names).startswith("-"):
                 self.action_record(*names)
             case ["help"]:

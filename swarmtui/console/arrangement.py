@@ -1,4 +1,4 @@
-"""Decides which panes are shown and where. Pure."""
+"""Decides which panes are shown and where. These are pure functions."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from textual.geometry import Region
 
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TALL, TASKS, Layout
 
-NODES, WRITES, STORY = 0, 6, 7  # beside the numbers of the five list panes
+NODES, WRITES, STORY = 0, 6, 7  # pane numbers; the list panes are 1 to 5
 
-WIDE = 116  # columns from which panes stand side by side
-SPACIOUS = 42  # rows from which the log's rows are spaced
-TABLE_EDGES = 3  # rows: a frame and a header
+WIDE = 116  # minimum width for panes side by side
+SPACIOUS = 42  # minimum height for blank lines between the log's rows
+TABLE_EDGES = 3  # rows for the frame and the header
 LIST_ROWS_MIN = 8
 STORY_ROWS_MIN, STORY_ROWS = 2, 5
 
@@ -22,8 +22,12 @@ Regions = dict[int, Region]
 
 @attrs.frozen
 class Needs:
-    """`active` is the pane that was chosen last, `lower` which of output and events was. `nodes` has the heights that
-    suit them, and `notice` the rows of what is to be said now. `services` is None if they are of no interest."""
+    """Everything that the placement of the panes depends on.
+
+    `active` is the pane selected last, and `lower` is Output or Events, whichever was selected last. `nodes` is the
+    range of heights that suit the node strip, and `notice` the height of the current notice. `services` is the number
+    of services, or None to hide their pane.
+    """
 
     layout: Layout
     width: int
@@ -54,7 +58,7 @@ def arrange(needs: Needs) -> Regions:
 
 
 def stacked(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regions, Region]:
-    """Places panes from the top down, without those of no height. Also returns the area that is left."""
+    """Stack the panes from the top, skipping those with no height. Return their regions and the remaining area."""
     regions = {}
     for pane, height in heights:
         if min(height, area.height) > 0:
@@ -63,7 +67,9 @@ def stacked(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regions, 
 
 
 def _narrow_raft(needs: Needs, area: Region) -> Regions:
-    """The nodes, one pane and what happened. The graph gives way first, then the tasks on the cards, then the cards."""
+    """Place the nodes, one pane and the story. If space is short, drop the graph, then the cards' tasks, then the
+    cards.
+    """
     is_figure = needs.active == RAFT and not needs.lists_entries
     pane = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
     nodes = min(needs.nodes[-1], area.height - pane - STORY_ROWS_MIN)
@@ -75,16 +81,16 @@ def _narrow_raft(needs: Needs, area: Region) -> Regions:
         return stacked(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
     writes = 5 if spare >= 2 * STORY_ROWS + 1 else int(spare > STORY_ROWS)
     if needs.height + 2 < TALL and nodes == needs.nodes[-1] and spare - writes > max(STORY_ROWS - 1, needs.notice):
-        nodes, spare = nodes + 1, spare - 1  # a margin below the header, which tall screens have anyway
+        nodes, spare = nodes + 1, spare - 1  # add the margin below the header that tall screens always have
     if spare - writes >= 2 * STORY_ROWS + needs.managers:
         pane += needs.managers - 1
     return stacked(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
 
 
 def _wide_raft(needs: Needs, area: Region) -> Regions:
-    """From the top: the nodes, the log, writes, what happened beside the services, and one more pane.
+    """Stack the nodes, the log, the write graph, the story beside the services, and one more pane.
 
-    The graph gives way to a pane that the user has chosen.
+    The graph is dropped if the user has selected Tasks, Output or Events.
     """
     is_spacious = area.height >= SPACIOUS
     log = needs.managers + TABLE_EDGES + (needs.managers - 1) * is_spacious
@@ -103,7 +109,7 @@ def _wide_raft(needs: Needs, area: Region) -> Regions:
 
 
 def _services(needs: Needs, area: Region) -> Regions:
-    """Programs on the left, and their output or the chosen pane on the right."""
+    """Place the services on the left, and their output or the selected pane on the right."""
     regions, area = stacked(area, [(NODES, int(needs.shows_nodes or needs.is_at_nodes)), (STORY, needs.notice)])
     if needs.active in (RAFT, TASKS) and area.width < WIDE:
         return regions | {needs.active: area}
@@ -112,7 +118,7 @@ def _services(needs: Needs, area: Region) -> Regions:
 
 
 def _swarm(needs: Needs, area: Region) -> Regions:
-    """Tables one above the other."""
+    """Stack the tables of a Docker swarm."""
     services = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
     nodes = needs.nodes[-1] if area.height - needs.nodes[-1] - services - needs.notice > TABLE_EDGES + 1 else 1
     regions, area = stacked(area, [(NODES, nodes), (STORY, needs.notice), (SERVICES, services)])

@@ -1,7 +1,7 @@
 """Defines the console's interface to its data source: a live cluster, a test double, or none in a replay.
 
-All calls are made from Textual's loop and return at once, or are awaited there. Observations
-come through the sink given to `start`, in the same thread, at any time.
+All methods are called on Textual's event loop and must not block it. The backend passes observations to the sink given
+to `start`, in the same thread, at any time.
 """
 
 from __future__ import annotations
@@ -17,41 +17,46 @@ Sink = Callable[[Observation], None]
 
 
 class Backend(Protocol):
-    """The far side of the console."""
+    """The source of the console's observations, which also runs its commands."""
 
     def start(self, sink: Sink) -> None:
-        """Begin to observe."""
+        """Start passing observations to `sink`."""
 
     async def stop(self) -> None:
-        """End everything that was begun, within a bounded time."""
+        """Stop all background work within a bounded time."""
 
     def ask_log(self, node: str, first: int, last: int) -> None:
-        """Ask this node for entries of its log; the answer comes as LogSeen. Asking again while an answer is awaited does
-        nothing."""
+        """Request a range of a node's Raft log, which arrives as `LogSeen`. This is cheap enough to repeat every
+        frame.
+        """
 
     def listen(self, tasks: Sequence[tuple[str, str]], *, anew: bool = True) -> None:
-        """Follow the output of these tasks, as (node name, task id), and of no others any more. `anew`: tell again what
-        they printed before; else those that are followed already just go on."""
+        """Follow the output of exactly these tasks, given as (node name, task ID).
+
+        With `anew`, tasks that are already followed send their earlier output again.
+        """
 
     async def run(self, words: Sequence[str]) -> Answer:
-        """Run one command of the registry."""
+        """Run a swarmtui command and return its captured output."""
 
     async def journals(self) -> Mapping[str, Journal]:
-        """What the nodes and ("") the host have kept of the last minutes; none if the host does not answer."""
+        """Fetch the recent journal of each node and of the host (key ""). Empty if the host does not respond."""
 
     async def names(self, kind: str, begun: str) -> Sequence[str]:
-        """For completion: what the cluster has of a kind that the screen does not show, as keys."""
+        """Fetch completion candidates of a kind that the picture lacks, such as kv keys."""
 
     def suggestions(self) -> Sequence[str]:
-        """The words of every command there is, for completion."""
+        """Return the names of all commands, for completion."""
 
 
 NOT_YET = "not connected yet"
 
 
 class LazyBackend:
-    """A Backend that `make` makes when it is first needed, behind the first frame: what it imports, no frame waits for.
-    With None nothing stands behind it."""
+    """A Backend that calls `make` only in `start`, so that the real backend's imports do not delay the first frame.
+
+    If `make` is None, there is never any data.
+    """
 
     def __init__(self, make: Callable[[], Backend] | None) -> None:
         self._make = make

@@ -1,7 +1,7 @@
 """Provides a monotonic clock in seconds since the epoch, so that displayed durations are correct.
 
-It runs with the monotonic clock and is set by the wall clock once; when both have drifted apart by more than a second (the
-machine slept, or its time was set), it is set anew.
+The clock is set from the wall clock once. It is set again only if the two drift apart by more than a second, because
+the machine slept or its time was changed.
 """
 
 from __future__ import annotations
@@ -13,8 +13,6 @@ DRIFT_MAX_S = 1.0
 
 
 class Clock:
-    """`now()` in seconds since the epoch."""
-
     def __init__(self, wall: Callable[[], float] = time.time, monotonic: Callable[[], float] = time.monotonic) -> None:
         self._wall = wall
         self._monotonic = monotonic

@@ -34,10 +34,10 @@ from swarmtui.console.view import HeldView, View, output_until
 from swarmtui.objects.manifest import Manifest
 
 PAINT_INTERVAL_S = 0.1
-FIRST_FRAME_S = 0.5  # after mounting; by then the first frame is on the screen
-MODAL_TICKS = 10  # under an open dialog only every so many ticks are painted
-LISTEN_TICKS = 5  # as often it is looked whether a service that is listened to has other tasks now
-FLOOD = 50  # observations in one tick; nobody reads so fast, and only every fifth tick is painted
+FIRST_FRAME_S = 0.5  # the first frame is assumed to be on screen this long after mounting
+MODAL_TICKS = 10  # ticks between repaints while a dialog is open
+LISTEN_TICKS = 5  # ticks between checks for new tasks whose output should be followed
+FLOOD = 50  # observations per tick above which only every FLOOD_TICKS-th tick is painted
 FLOOD_TICKS = 5
 LOG_END_TICKS = 3
 ECHO_SECONDS = 8.0
@@ -45,7 +45,8 @@ TOAST_TITLE_LETTERS_MAX, TOAST_LETTERS_MAX = 70, 400
 
 
 class ClusterApp(ShareableApp):
-    """The display without its keys. Handlers in `actions/` depend on this class, so `ConsoleApp` can import them without a cycle.
+    """The display without its keys. Handlers in `actions/` depend on this class, so `ConsoleApp` can import them
+    without a cycle.
 
     If `paint_interval_s` is None, only an explicit `paint()` repaints.
     """
@@ -80,7 +81,7 @@ class ClusterApp(ShareableApp):
         self.buffer = Buffer()
         self.listener = Listener(backend, self.model.output)
         self.cluster = ClusterScreen(first_layout(manifest, directory) if self.model.can.shows_raft else Layout.SWARM)
-        self.directory = directory  # its `.swarmtui/`; None where no living cluster is shown
+        self.directory = directory  # the cluster's `.swarmtui/`; None for a replay or a Docker swarm
         self._paint_interval_s = paint_interval_s
         self._on_first_frame = on_first_frame
         self.travel = Travel(self.model, self.now, utc=utc)
@@ -89,7 +90,7 @@ class ClusterApp(ShareableApp):
         self._tick = 0
         self._flooded_ticks = 0
         self.screen_diff = ScreenDiff()
-        self.under_way: set[Order] = set()  # orders that are asked about or run
+        self.under_way: set[Order] = set()  # commands that are running or awaiting confirmation
         self._forget_signals: Callable[[], None] = lambda: None
 
     # ------------------------------------------------------------------------------------------------ coming, going
@@ -116,13 +117,13 @@ class ClusterApp(ShareableApp):
             self.set_interval(self._paint_interval_s, self._paint_unless_flooded)
 
     def action_redraw(self) -> None:
-        """After `fg` the terminal is empty, and on a shared server `wall` writes across it."""
+        """Repaint everything, for example after `fg` has cleared the terminal or `wall` has written over it."""
         self.screen_diff.forget()
         if self.screen_stack:
             self.screen.refresh()
 
     def on_resize(self) -> None:
-        """Textual does nothing if the size is the old one by now, but the terminal may have been smaller in between."""
+        """Always redraw. Textual ignores a resize that ends at the old size, but the terminal may have been cropped."""
         self.action_redraw()
 
     def _leave_on_signal(self, number: int) -> None:
@@ -130,7 +131,7 @@ class ClusterApp(ShareableApp):
 
     async def on_unmount(self) -> None:
         self.drain()
-        with contextlib.suppress(RecordingError):  # it can be read without its end
+        with contextlib.suppress(RecordingError):  # a recording is readable even if its end is missing
             self.recorder.stop()
         await self.backend.stop()
         self._forget_signals()
@@ -149,7 +150,7 @@ class ClusterApp(ShareableApp):
             self.backend.ask_log(node, first, last)
 
     def observe(self, observation: Observation) -> None:
-        """The backend's sink: keep it until the next tick."""
+        """Buffer an observation until the next tick. This is the backend's sink."""
         self.buffer.put(observation, self.now())
         if self.held is not None and isinstance(observation, LogSeen):
             self.held.fill_in(observation.node, observation.lines)
@@ -157,17 +158,17 @@ class ClusterApp(ShareableApp):
     def _paint_unless_flooded(self) -> None:
         if len(self.buffer) > FLOOD:
             self._flooded_ticks += 1
-        else:  # one thin tick, as after a key, is painted and is not yet the end of a flood
+        else:  # a single quiet tick, as after a key press, is painted but does not end a flood
             self._flooded_ticks = FLOOD_TICKS if self._flooded_ticks > FLOOD_TICKS else 0
-        if self._flooded_ticks > FLOOD_TICKS and self._flooded_ticks % FLOOD_TICKS:  # a short burst is shown at once
+        if self._flooded_ticks > FLOOD_TICKS and self._flooded_ticks % FLOOD_TICKS:  # a short burst is not throttled
             self.drain()
         else:
             self.paint()
 
     def paint(self) -> None:
-        """One tick: fold what has come, picture it, show it, ask for what is missing on the screen."""
+        """Run one tick: fold the buffered observations, update the screen and request the log rows that it lacks."""
         if not self.cluster.is_mounted or not self.screen_stack:
-            return  # not there yet, or not any more: the timer may tick once more as we leave
+            return  # the timer may fire before mounting and during shutdown
         self.drain()
         self.travel.tick()
         self._tick += 1
@@ -176,18 +177,19 @@ class ClusterApp(ShareableApp):
         except RecordingError as error:
             self.notify(str(error), severity="error", title="Recording stopped")
         if self._tick % LOG_END_TICKS == 0:
-            self.call_later(self._ask_log_ends)  # behind what the screen asks for: a node's last question counts
+            # Deferred so that it replaces the request below: only the latest per node is sent.
+            self.call_later(self._ask_log_ends)
         self.choose_output()
         if self._tick % LISTEN_TICKS == 0 and self.listener.target is not None:
             self.listener.go_on(self.held.picture if self.held else self.live_picture())
         if self.screen.is_modal and self._tick % MODAL_TICKS:
-            return  # what lies under a dialog is mixed with its shade, cell by cell: dear, and not read
+            return  # dimming the screen below a dialog is expensive, and it is not being read
         self.cluster.show(self.view())
         for node, first, last in self.cluster.log_grid.missing() if self.cluster.log_grid.display else ():
             self.backend.ask_log(node, first, last)
 
     def choose_output(self) -> None:
-        """Decides what the Output pane shows until the user chooses."""
+        """Choose what the Output pane shows until the user selects something."""
         if self.listener.target is None and self.cluster.output_view.display:
             self.listener.begin(EVERYTHING, self.live_picture())
             self.travel.output = self.model.output
@@ -196,11 +198,11 @@ class ClusterApp(ShareableApp):
         return self.screen_diff.reduce(update)
 
     def view(self) -> View:
-        """The moment to show: now, or the one that is held."""
+        """Return the view to draw: the live state or the held one."""
         now = self.now()
         held = self.held
         echo, ink, since = self._echo
-        if now - since > ECHO_SECONDS:  # an order that still runs, as one that a stopped host is to carry out, stays
+        if now - since > ECHO_SECONDS:  # keep the echo while a command is still running
             echo = f"{echo} …" if echo and self.under_way else ""
         if held is not None:
             picture, log, events, output = held.picture, held.log, held.model.events.events, self.travel.output
@@ -232,12 +234,14 @@ class ClusterApp(ShareableApp):
         )
 
     def live_picture(self) -> Picture:
-        """How the cluster stands now, whatever is held: what every order is judged by."""
+        """Return the current picture even if the view is held. Commands are always checked against this one."""
         self.drain()
         return self.model.picture(self.now())
 
     def notify(self, message: str, **options: Any) -> None:
-        """An answer, in place of the last one: text, never markup, whatever a command or a theme file says, and no larger than can be read."""
+        """Replace the current notification. The text is shortened and never parsed as markup, as it may come from
+        anywhere.
+        """
         title = shorten(options.get("title", ""), TOAST_TITLE_LETTERS_MAX)
         text = "\n".join(map(one_line, shorten(message, TOAST_LETTERS_MAX).splitlines()))
         if self.speaks_ascii:
@@ -246,6 +250,6 @@ class ClusterApp(ShareableApp):
         super().notify(text, **{**options, "title": title, "markup": False})
 
     def echo(self, line: str, ink: str = "echo") -> None:
-        """Show the command line that was run."""
+        """Show a command line in the frame of the bottom pane."""
         self._echo = (line, ink, self.now())
         self.paint()

@@ -1,4 +1,4 @@
-"""Holds the main screen: the header, the panes and the key bar, and knows where keys act."""
+"""Defines the main screen, with the header, the panes and the key bar, and tracks the focus and the selection."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ MOVES = frozenset(("move", "page", "across", "home", "end", "next_pane", "previo
 
 
 class _Body(Container):
-    """The room for the panes, which shrinks when a lesson or the bar of `--share` is mounted beside it."""
+    """The container of the panes. It shrinks when a lesson panel or the `--share` bar is mounted."""
 
     BLANK = True
 
@@ -58,11 +58,11 @@ class _Body(Container):
 
 
 class ClusterScreen(Screen[None]):
-    """Knows where everything stands; what anything means is said elsewhere."""
+    """Lays out the widgets and passes each view on to them."""
 
     AUTO_FOCUS: ClassVar[str | None] = ""
     BINDINGS: ClassVar[list[BindingType]] = [
-        # With priority, as the orders: K behind an arrow key is meant for the row that the arrow leads to.
+        # Like the change keys, these need priority, so that K typed right after an arrow acts on the new row.
         *(Binding(key, action, show=False, priority=True) for key, action in MOVE_KEYS),
     ]
 
@@ -70,12 +70,12 @@ class ClusterScreen(Screen[None]):
         super().__init__()
         self.pane_layout = layout
         self.is_swarm = layout is Layout.SWARM
-        self.is_full = False  # the active pane has the whole screen
-        self.hides_services = False  # in the Raft layout, until one of their panes is chosen
+        self.is_full = False  # whether the active pane fills the screen
+        self.hides_services = False  # in the Raft layout, until the user opens the Services pane
         self._place_panes: Callable[[Needs], Regions] = arrange
         self._offers_panes = True
         self.active = RAFT
-        self._turned_to = ""  # the service whose tasks were brought into sight
+        self._turned_to = ""  # the service that the task list was last scrolled to
         self._banner_since = 0.0
         self.gives_hint = False
         self.status = StatusLine(id="status")
@@ -100,12 +100,12 @@ class ClusterScreen(Screen[None]):
             OUTPUT: self.output_view,
             EVENTS: self.event_stream,
         }
-        self.listened: Target | None = None  # whose output is shown
+        self.listened: Target | None = None  # the target whose output is shown
         self._place: ListPane | NodeStrip = self.nodes
-        self._lower = EVENTS  # which of output and events is shown below other panes
+        self._lower = EVENTS  # the pane at the bottom: OUTPUT or EVENTS
         self._view: View | None = None
         self._is_show_due = False
-        self._wants_nodes = False  # the user went to them
+        self._wants_nodes = False  # whether the user moved the focus to the nodes
         self._arranged: Needs | None = None
         self._placed: dict[int, FramedPane] = {NODES: self.nodes, **self.panes, WRITES: self.writes, STORY: self.story}
         self._body = _Body(*self._placed.values(), id="panes")
@@ -116,7 +116,7 @@ class ClusterScreen(Screen[None]):
     # ------------------------------------------------------------------------------------------------------ showing
 
     def show(self, view: View) -> None:
-        """Paint this view: every widget in sight once, and of it only the lines that changed."""
+        """Pass the view to every widget. Each one repaints only its changed lines."""
         self._view, picture = view, view.picture
         self.set_class(picture.connection is Connection.STALE, "-stale")
         place = self.place
@@ -139,7 +139,7 @@ class ClusterScreen(Screen[None]):
         self.story.show(view)
         self._tidy_answers(view)
         self.key_bar.is_output = place is self.output_view
-        self.key_bar.target = self.target  # what is chosen now that the panes have seen what there is
+        self.key_bar.target = self.target  # read only now, because showing the view can change the selection
         self.key_bar.is_searching = bool(self.active_pane.search)
         self.key_bar.shows_raft = self.status.shows_raft
         self.key_bar.has_choice = self._has_choice
@@ -147,7 +147,7 @@ class ClusterScreen(Screen[None]):
         self._show_time(view)
 
     def _hint(self, picture: Picture) -> Line:
-        """An invitation to the first fault."""
+        """Return the hint that suggests killing the leader, which is shown until the first fault."""
         key = shown_key(KEY_BY_ID["target.kill"], self.key_bar.own_keys)
         if picture.faults or picture.earlier or not picture.quorum.held or not picture.quorum.may_fail or not key:
             return ()
@@ -160,7 +160,7 @@ class ClusterScreen(Screen[None]):
         )
 
     def _tidy_answers(self, view: View) -> None:
-        """Answers give way to the news of a fault."""
+        """Clear the notifications when a new banner appears, so that they do not cover it."""
         if (banner := view.picture.banner) is not None and banner.since > self._banner_since:
             self._banner_since = banner.since
             self.app.clear_notifications()
@@ -174,12 +174,12 @@ class ClusterScreen(Screen[None]):
             self._frame_title, self.border_title = title, Content(title)
 
     def show_again(self) -> None:
-        """Paint the last view once more: something about how it is shown has changed."""
+        """Show the last view again, after a change to the selection or the layout."""
         if self._view is not None:
             self.show(self._view)
 
     def _show_soon(self) -> None:
-        """Paint again after the next layout, once for all who ask until then."""
+        """Schedule one repaint after the next refresh, however often this is called before then."""
         if not self._is_show_due:
             self._is_show_due = self.call_after_refresh(self._show_if_due)
 
@@ -196,13 +196,15 @@ class ClusterScreen(Screen[None]):
         self.show_again()
 
     def use_layout(self, layout: Layout) -> None:
-        """Show it as it begins."""
+        """Switch to a layout, with its default panes and focus."""
         self.pane_layout, self.is_full = layout, False
         self.active, self._lower = (RAFT, EVENTS) if layout is Layout.RAFT else (SERVICES, OUTPUT)
         self.pick(0 if layout is Layout.RAFT else SERVICES)
 
     def use_arrangement(self, place_panes: Callable[[Needs], Regions], *, offers_panes: bool) -> None:
-        """Place the panes by another function than `arrange`, as a lesson does. `offers_panes` names those out of sight."""
+        """Replace `arrange` with another placement function, as a lesson does. `offers_panes` shows tabs for hidden
+        panes.
+        """
         self._place_panes, self._offers_panes, self._arranged = place_panes, offers_panes, None
 
     def on_resize(self, event: events.Resize) -> None:
@@ -211,7 +213,7 @@ class ClusterScreen(Screen[None]):
         self._show_soon()
 
     def _arrange(self) -> None:
-        """Shows the panes that belong on a screen of this size, each in its place."""
+        """Show, hide and position the panes for the current screen size."""
         if self.active in (OUTPUT, EVENTS):
             self._lower = self.active
         if self._view is None or (needs := self._needs(self._view)) == self._arranged:
@@ -249,7 +251,7 @@ class ClusterScreen(Screen[None]):
         )
 
     def pick(self, number: int, *, focus: bool = True) -> None:
-        """Show this pane and go there; 0 is the node strip."""
+        """Show a pane and, by default, focus it. Pane 0 is the node strip."""
         if number:
             self.active = number
         else:
@@ -257,30 +259,32 @@ class ClusterScreen(Screen[None]):
         if focus:
             self._wants_nodes = not number
         self._arrange()
-        self._placed[number].display = True  # before the first view too, so that it can take the focus
+        self._placed[number].display = True  # even before the first view, so that it can take the focus
         if number and self._view is not None:
             self.panes[number].take(self._view)
-        if focus:  # now, not soon: the next key may be an order for what is chosen there
+        if focus:  # immediately, because the next key may act on this pane's selection
             self.set_focus(self.panes[number] if number else self.nodes)
         self._show_soon()
 
     @property
     def place(self) -> ListPane | NodeStrip:
-        """Where keys act: what has the focus or, while something is typed or the terminal itself has none, had it last."""
-        focused = self.focused  # `has_focus` would still be that of a moment ago
+        """The pane that keys act on: the focused one, or the last focused one while no pane has the focus."""
+        focused = self.focused  # a pane's own `has_focus` is updated later
         if isinstance(focused, ListPane | NodeStrip):
             self._place = focused
         return self._place if self._place.display else self.nodes
 
     @property
     def active_pane(self) -> ListPane:
-        """The pane where keys act, else the one shown."""
+        """The list pane that keys act on or, if they act on the nodes, the one selected last."""
         place = self.place
         return place if isinstance(place, ListPane) else self.panes[self.active]
 
     @property
     def target(self) -> Target | None:
-        """What a change key acts upon: what is chosen in the place where keys act, or whose output is shown there."""
+        """The node, service or task that a change key acts on: the current pane's selection, or the source of the
+        output.
+        """
         place = self.place
         if place is self.nodes:
             return Target("node", self.nodes.chosen) if self.nodes.chosen else None
@@ -292,8 +296,10 @@ class ClusterScreen(Screen[None]):
 
     @property
     def why_no_target(self) -> str:
-        """Why a key found nothing to act upon, and what to do. It stays in sight for a while, so it tells of the key, not of
-        what is chosen: that may be something else by then."""
+        """The message for a key press that found no target.
+
+        It describes the key press and not the selection, which may change while the message is still shown.
+        """
         if self._has_choice:
             return "key ignored: the selection no longer exists; select with ↑ ↓"
         if isinstance(place := self.place, ListPane) and self._view is not None and place.is_unknown(self._view):
@@ -302,13 +308,13 @@ class ClusterScreen(Screen[None]):
 
     @property
     def _has_choice(self) -> bool:
-        """Whether the place where keys act has rows to choose from."""
+        """Whether the current pane has rows to select."""
         place = self.place
         return isinstance(place, NodeStrip) or (place.HAS_CURSOR and place.count > 0)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in MOVES and isinstance(self.focused, Input):
-            return False  # something is typed: keys are its own
+            return False  # the input line gets the key instead
         return super().check_action(action, parameters)
 
     def action_move(self, rows: int) -> None:
@@ -322,7 +328,7 @@ class ClusterScreen(Screen[None]):
             self.nodes.action_move(steps)
             return
         self.active_pane.action_across(steps)
-        self.show_again()  # how far is told in the frame
+        self.show_again()  # the frame shows the scroll offset
 
     def action_home(self) -> None:
         self.place.action_home()

@@ -15,11 +15,11 @@ from swarmtui.console.panes.task_list import task_look
 from swarmtui.objects.records import Service
 from swarmtui.util.durations import clock_text, elapsed
 
-LINE_WIDTH = 70  # characters; longer texts are broken
+LINE_WIDTH = 70  # in characters; longer text is wrapped
 
 
 def detail_lines(target: Target, picture: Picture, *, utc: bool = False, is_shared: bool = False) -> list[str]:
-    """The page of this target, after all that the network faults miss. A shared screen shows no environment values."""
+    """Return the target's detail page, preceded by any fault warnings. A shared screen hides environment values."""
     warnings = [("warning", f"{fault.text}: {warning}") for fault in picture.faults for warning in fault.warnings]
     return [*_fields(warnings), *[""] * bool(warnings), *_target(target, picture, utc, is_shared)]
 
@@ -60,7 +60,7 @@ def _node(node: NodeRow, picture: Picture) -> list[str]:
         if (standing := picture.facts.standings.get(node.name)) is not None:
             fields.append(("voted for", standing.vote or "nobody in this term"))
             fields.append(("follows", "" if standing.follows == node.name else standing.follows or "nobody"))
-        if node.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED):  # a follower talks with its leader only
+        if node.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED):  # a follower only contacts its leader
             fields.append(("reaches", f"{len(node.reached)}/{picture.quorum.voters} managers, including itself"))
     lines = [*_fields(fields), "", "tasks"]
     return lines + ([f"  {_task_line(task)}" for task in node.tasks] or ["  none"])
@@ -94,7 +94,7 @@ def _service(service: ServiceRow, picture: Picture, hides_values: bool) -> list[
 
 
 def _spec(service: Service, hides_values: bool) -> list[str]:
-    from swarmtui.console.spec_text import change_lines, spec_lines  # imported after the first frame
+    from swarmtui.console.spec_text import change_lines, spec_lines  # keeps start-up fast
 
     sections = {}
     if service.previous_spec is not None:
@@ -137,7 +137,7 @@ def _task_line(task: TaskRow) -> str:
 
 
 def _fields(fields: Iterable[tuple[str, str]]) -> list[str]:
-    """`name   text`, the text broken under itself; fields without text are left out."""
+    """Format (name, text) pairs as two columns, wrapping the text and skipping empty fields."""
     lines: list[str] = []
     for name, text in fields:
         for position, part in enumerate(_broken(text, LINE_WIDTH - 14)):

@@ -18,12 +18,15 @@ from swarmtui.explain.tasks import explain_task
 from swarmtui.objects.events import Event
 
 Subject = Target | Event | int | None
-"""A number is an entry of the log; None is the banner, and the cluster as a whole."""
+"""Something to explain. An int is a log index, and None stands for the banner and the cluster as a whole."""
 
 
 def subjects(screen: ClusterScreen, view: View) -> list[Subject]:
-    """What `e` may mean, the likeliest first; pressed again it goes on to the next. Some node is always chosen, so the event
-    that was stepped to comes before it, and so does a banner that is about this node."""
+    """Return the subjects that `e` steps through, the most likely first.
+
+    A node is always selected, even by default, so it ranks below the event that the user stepped to and below a banner
+    about that node.
+    """
     place, banner = screen.place, view.picture.banner
     rows: dict[object, Subject] = {
         screen.log_grid: screen.log_grid.chosen,
@@ -40,7 +43,8 @@ def subjects(screen: ClusterScreen, view: View) -> list[Subject]:
 
 
 def explanation_of(subject: Subject, view: View) -> Explanation:
-    events = sorted(view.events, key=lambda event: event.time)  # what nodes held as we came arrived node by node
+    # The events from before the console opened arrive node by node.
+    events = sorted(view.events, key=lambda event: event.time)
     facts = attrs.evolve(view.picture.facts, events=events, utc=view.utc)
     if subject is None:
         return explain_cluster(facts)

@@ -1,7 +1,7 @@
 """Buffers observations from the network until the next repaint.
 
-Bounded. Past the bound the marks that a later mark of the same node has overtaken are shed first, then whatever is oldest;
-how many were shed is said, never hidden.
+When the buffer is full, it first drops marks that a newer mark from the same node supersedes, then the oldest
+observations. The header shows how many were dropped.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import MarkSeen, Observation
 
 BUFFERED_MAX = 20_000
-FOLDED_MAX = 4_000  # in one tick, so that a flood never holds up the keys
+FOLDED_MAX = 4_000  # per tick, so that a flood never delays key handling
 
 
 class Buffer:
-    """Observations with the time at which each arrived."""
+    """A queue of observations with their arrival times."""
 
     def __init__(self) -> None:
         self._waiting: deque[tuple[float, Observation]] = deque()
@@ -27,7 +27,6 @@ class Buffer:
         return len(self._waiting)
 
     def put(self, observation: Observation, now: float) -> None:
-        """Keep this until the next tick."""
         if len(self._waiting) >= BUFFERED_MAX:
             self._shed()
         self._waiting.append((now, observation))
@@ -47,7 +46,7 @@ class Buffer:
         self.shed += before - len(self._waiting)
 
     def drain(self, model: Model, *others: Callable[[Observation, float], None]) -> int:
-        """Fold what has come, at most FOLDED_MAX, and give it to the others too; how many that were."""
+        """Fold up to FOLDED_MAX observations into the model, pass them to the `others` too, and return their number."""
         count = min(len(self._waiting), FOLDED_MAX)
         for _ in range(count):
             now, observation = self._waiting.popleft()

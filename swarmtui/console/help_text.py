@@ -77,7 +77,7 @@ def help_lines(
     shows_raft: bool = True,
     own_keys: Sequence[OwnKey] = (),
 ) -> list[str]:
-    """The legend of what is on the screen, then the keys."""
+    """Return the lines of the help page: the legend of the symbols, then the keys."""
     swarm = not can.is_local
     lines = [*(SWARM_SYMBOLS if swarm else LEGEND if shows_raft else ()), *SERVICE_LEGEND]
     reworded = {"app.leave": "quit and delete the lesson's cluster" if lesson else "quit"} if lesson or replay else {}

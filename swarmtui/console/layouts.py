@@ -10,18 +10,20 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.parsing.user_files import read_user_file
 
 RAFT, SERVICES, TASKS, OUTPUT, EVENTS = PANES = (1, 2, 3, 4, 5)
-TALL = 30  # rows from which there is room for more panes
+TALL = 30  # minimum screen height for additional panes
 FILE_NAME = "console-layout"
 
 
 class Layout(enum.StrEnum):
     SERVICES = "services"
     RAFT = "raft"
-    SWARM = "swarm"  # for Docker: the services layout with a row per node
+    SWARM = "swarm"  # for a Docker swarm: stacked tables
 
 
 def first_layout(manifest: Manifest, directory: Path | None) -> Layout:
-    """As it was left; else for services where there is one manager, or the project is a Compose file or a Procfile."""
+    """Return the saved layout. The default is SERVICES for a single manager, a Compose file or a Procfile, else
+    RAFT.
+    """
     if directory is not None:
         with suppress(OSError, ValueError):
             return Layout(read_user_file(directory / FILE_NAME).decode().strip())
@@ -30,6 +32,6 @@ def first_layout(manifest: Manifest, directory: Path | None) -> Layout:
 
 
 def remember_layout(layout: Layout, directory: Path) -> None:
-    with suppress(OSError):  # a choice that cannot be kept still holds now
+    with suppress(OSError):  # the choice still applies to this run if it cannot be saved
         (directory / FILE_NAME).touch(mode=0o600)
         (directory / FILE_NAME).write_text(f"{layout}\n", encoding="utf-8")

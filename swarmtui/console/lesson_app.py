@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 
 class LessonApp(ConsoleApp):
-    """`play` has the player carry out a step, and raises CommandFailed."""
+    """The console with a lesson's pages. `play` runs one step on the cluster, and raises CommandFailed."""
 
     IS_LESSON: ClassVar[bool] = True
     CSS_PATH = ["console.tcss", "lesson.tcss"]  # type: ignore[assignment]  # noqa: RUF012
@@ -59,7 +59,7 @@ class LessonApp(ConsoleApp):
         self.course = Course(lesson, player.figures)
         self.panel = LessonPanel(self.course, player, notes=notes)
         self.wants_restart = False
-        self._pane = RAFT  # the last one that the lesson chose
+        self._pane = RAFT  # the pane that the lesson selected last
         self._is_filtered = False
         self.cluster.hides_services = not lesson.cluster.services
         self._player, self._play = player, play
@@ -87,7 +87,7 @@ class LessonApp(ConsoleApp):
         return view if self.cluster.status.tells_health else attrs.evolve(view, picture=without_alarms(view.picture))
 
     def _reduce_screen(self) -> None:
-        """Leave out what is not the lesson's subject, until its last page invites the student to experiment."""
+        """Hide what is irrelevant to the lesson, until its last page invites the student to experiment."""
         is_over = self.course.page.is_last
         alarms = self.cluster.status.tells_health = self.course.lesson.alarms or is_over
         self.cluster.use_arrangement(partial(arrange_lesson, tells_story=alarms), offers_panes=is_over)
@@ -118,7 +118,7 @@ class LessonApp(ConsoleApp):
 
     def action_leaf(self, pages: int) -> None:
         course, panel = self.course, self.panel
-        if self.held is not None:  # the past has the lesson's room
+        if self.held is not None:  # a held view hides the lesson, so return to live first
             self.action_hold()
         elif pages < 0 or not course.is_at_newest:
             course.leaf(pages)
@@ -176,9 +176,9 @@ class LessonApp(ConsoleApp):
 
 
 def show_lesson(app: LessonApp, share: Share | None) -> int | None:
-    """Return the exit code, or None if the lesson is to be restarted."""
+    """Run the application and return its exit code, or None if the lesson should restart."""
     app.share = share
     hang_up_with_the_terminal()
     app.run()
-    signal.alarm(0)  # the console has left in time; the cluster is still to be deleted
+    signal.alarm(0)  # cancel the forced exit, because the cluster must still be deleted
     return None if app.wants_restart else app.return_code or 0

@@ -23,7 +23,7 @@ from swarmtui.console.model.picture import Leadership, Picture
 
 
 def arrange_lesson(needs: Needs, *, tells_story: bool) -> Regions:
-    """The cards and the lesson's pane. The log and what happened are added if there is room; the graph never is."""
+    """Place the cards and the lesson's pane, plus the log and the story if they fit. The write graph is never shown."""
     if needs.is_full or needs.layout is not Layout.RAFT:
         return arrange(needs)
     log = needs.managers + TABLE_EDGES
@@ -43,7 +43,7 @@ def arrange_lesson(needs: Needs, *, tells_story: bool) -> Regions:
 
 
 def without_alarms(picture: Picture) -> Picture:
-    """Each manager in the role that it reports, with no verdict on the cluster's health."""
+    """Return the picture with each manager in the role that it reports and the cluster's health unknown."""
     nodes = tuple(
         attrs.evolve(node, condition=NodeCondition.LEADER) if node.condition is NodeCondition.DOUBTED else node
         for node in picture.nodes

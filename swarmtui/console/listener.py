@@ -17,24 +17,24 @@ EVERYTHING = Target("all", "all services")
 
 
 class Listener:
-    """Keeps the backend listening to the tasks that the target has now."""
+    """Keeps the backend following the output of the target's current tasks."""
 
     def __init__(self, backend: Backend, book: OutputBook) -> None:
         self.target: Target | None = None
         self._more: tuple[Target, ...] = ()
         self._backend = backend
         self._book = book
-        self._wanted: list[tuple[str, str]] = []  # node name, task id
+        self._wanted: list[tuple[str, str]] = []  # (node name, task ID)
         self._tasks: Sequence[TaskRow] = ()
 
     def begin(self, target: Target, picture: Picture, *more: Target) -> None:
-        """Forget what was heard and listen to these targets."""
+        """Clear the output and start following these targets."""
         self.target, self._more = target, more
         self._book.begin(" ".join(one.name for one in (target, *more)))
         self._listen(target, picture, anew=True)
 
     def go_on(self, picture: Picture) -> None:
-        """Its tasks may have been replaced: listen to the new ones as well."""
+        """Update the followed tasks, because some may have been replaced."""
         if self.target is not None and picture.tasks is not self._tasks:
             self._listen(self.target, picture, anew=False)
 
@@ -56,15 +56,17 @@ class Listener:
 
 
 def _label(task: TaskRow, picture: Picture) -> str:
-    """Leaves out the slot and node where there is only one."""
+    """Return the label for a task's output lines, omitting the slot or the node if there is only one."""
     if len(picture.nodes) > 1:
         return task.name if task.name.endswith(f".{task.node}") else f"{task.name}@{task.node}"
     return task.name if len({one.name for one in picture.tasks_by_service[task.service]}) > 1 else task.service
 
 
 def tasks_of(targets: Sequence[Target], picture: Picture) -> list[TaskRow]:
-    """The tasks whose output is meant, the living ones first. Attempts that ended are among them: one that crashes at once is
-    over before it is seen, and its last words are what is looked for."""
+    """Return the targets' started tasks, current ones first.
+
+    Past attempts are included: a task can crash before it is seen running, and then its output matters most.
+    """
 
     def means(target: Target, task: TaskRow) -> bool:
         if target.kind == "task":
@@ -76,6 +78,8 @@ def tasks_of(targets: Sequence[Target], picture: Picture) -> list[TaskRow]:
 
 
 def last_ended(target: Target, picture: Picture) -> TaskRow | None:
-    """The target's attempt that failed last or, where none has, that ended last; of a task, in its slot."""
+    """Return the target's last failed task, or else its last exited one. For a task, search the attempts in its
+    slot.
+    """
     ended = [task for task in tasks_of([Target(target.kind, target.name)], picture) if task.state.is_terminal]
     return max(ended, key=lambda task: (task.state is TaskState.FAILED, task.since), default=None)

@@ -24,7 +24,7 @@ _DONE = {
 
 
 def sentences(words: Sequence[str], lines: Sequence[str]) -> list[str]:
-    """The lines that the command of these words printed, with its bare names and numbers as one sentence."""
+    """Return a command's output lines, with the one-word lines (names, numbers) merged into one sentence."""
     if tuple(words[:2]) == ("kv", "get") and len(words) == 3 and len(lines) == 1:
         return [f"{words[2]} is {lines[0] or 'empty'}"]
     form = next((_DONE[word] for word in words[:2] if word in _DONE), "")

@@ -24,7 +24,7 @@ OWN_SUMMARIES = {
 
 
 def described(commands: Iterable[str], *, is_read_only: bool) -> dict[str, str]:
-    """The summary of each command by its words, with the most used ones first."""
+    """Map each command's name to its summary, the most common commands first."""
     entries = {entry.words: entry for entry in INDEX.values() if entry.risk == "read" or not is_read_only}
     summaries = {words: entry.summary for words, entry in entries.items()} | OWN_SUMMARIES
     ordered = sorted(commands, key=lambda words: FIRST.index(words) if words in FIRST else len(FIRST))
@@ -32,7 +32,7 @@ def described(commands: Iterable[str], *, is_read_only: bool) -> dict[str, str]:
 
 
 class Completer(Suggester):
-    """`own`: first words that the backend does not know, each with what may follow it."""
+    """Suggests completions for the `:` line. `own` maps the console's own commands to their possible arguments."""
 
     def __init__(self, backend: Backend, picture: Picture, own: Mapping[str, Sequence[str]]) -> None:
         super().__init__(use_cache=False, case_sensitive=True)
@@ -43,7 +43,7 @@ class Completer(Suggester):
         self._names = {"node": [*nodes, *ROLES], "service": services, "target": [*nodes, *services, *tasks, *ROLES]}
 
     async def get_suggestion(self, value: str) -> str | None:
-        """The line with its last word completed, None where nothing fits or the word is whole."""
+        """Return the line with its last word completed, or None if nothing matches or the word is already complete."""
         *before, begun = value.split() or [""]
         if not begun or value[-1].isspace():
             return None
@@ -66,7 +66,7 @@ class Completer(Suggester):
             return [Answer(name) for name in known.get(kind, ())]
 
         words = [*in_full(before), begun]
-        answers(words, names)  # finds out what only the cluster knows
+        answers(words, names)  # a first pass finds which kinds of names must be fetched
         for kind, beginning in asked.items():
             known[kind] = list(await self._backend.names(kind, beginning))
         return [answer.word for answer in answers(words, names)]

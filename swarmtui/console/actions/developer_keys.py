@@ -19,11 +19,11 @@ from swarmtui.console.terminal.clipboard import copy_text
 from swarmtui.objects.states import TaskState
 
 HINT_SECONDS = 30.0
-SHELL = ("sh", "-c", 'exec "${SHELL:-$(command -v bash || echo sh)}"')  # in a container $SHELL is mostly unset
+SHELL = ("sh", "-c", 'exec "${SHELL:-$(command -v bash || echo sh)}"')  # containers rarely set $SHELL
 
 
 def variables_of(target: Target | None, picture: Picture) -> dict[str, str]:
-    """What is known of the target, by the names that own keys use."""
+    """Return the variables, such as $NAME and $PID, that keys in `keys.toml` can use for this target."""
     if target is None:
         return {}
     found: dict[str, object] = {}
@@ -55,13 +55,13 @@ class DeveloperKeys:
         self._run_words = run_words
         self._listen_to = listen_to
         self._screen = app.cluster
-        self.up_words: tuple[str, ...] = ()  # which project was meant by the `up` that opened the console
+        self.up_words: tuple[str, ...] = ()  # the project arguments of the `up` that opened the console
 
     def _variables(self) -> dict[str, str]:
         return variables_of(self._screen.target, self._app.live_picture())
 
     def _service(self) -> ServiceRow | None:
-        """The chosen service, or that of the chosen task; else that is said."""
+        """Return the selected service or the selected task's service. Notify the user if there is none."""
         service = self._app.live_picture().service(self._variables().get("SERVICE", ""))
         if service is None:
             self._app.notify("select a service or task first (pane 2 or 3)")

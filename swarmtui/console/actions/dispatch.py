@@ -12,37 +12,37 @@ from swarmtui.interpreter.answer import Answer
 from swarmtui.util.durations import clock_text
 
 ON_TERMINAL = ("exec", "run", "attach")
-# These end seconds later, when a page would take the keys from whatever the user does by then.
+# These commands finish seconds later. Their output must not open a page, which would steal the focus by then.
 DEPLOYMENTS = tuple(("service", verb) for verb in ("create", "update", "rollback", "scale"))
-# The first words of the commands that write through the leader, unless they only read.
+# Commands that start with one of these words need a leader, unless they are read-only.
 THROUGH_LEADER = ("kv", "service", "secret", "config", "stack", "node", "swarm", "drain", "activate")
-WAITING_SECONDS = 3600.0  # the answer replaces the notice
+WAITING_SECONDS = 3600.0  # the result replaces the notification earlier
 ERROR_SECONDS = 10.0
-ANSWER_EDGES = 3  # cells
-LAST_LINES = 3  # of what a command printed, where it failed without a word
+ANSWER_EDGES = 3  # cells of border and padding around a notification
+LAST_LINES = 3  # output lines shown for a command that failed without an error message
 
 
 class OrderDispatch:
-    """Carries out orders for one application."""
+    """Runs commands on behalf of one application."""
 
     def __init__(self, app: ClusterApp) -> None:
         self._app = app
 
     def carry_out(self, order: Order, *, typed: bool = False) -> None:
-        """Ask if it must be asked, show the command line, run it, and say how it ended."""
+        """Run the command in a background worker: confirm it if necessary, echo it, run it and show the result."""
         if order.words[0] == "up" and "--watch" in order.words:
             self._app.notify("up --watch keeps running: run it in another terminal")
-        elif order not in self._app.under_way:  # else the key was pressed twice
+        elif order not in self._app.under_way:  # a second key press while the command runs is ignored
             self._app.under_way.add(order)
             self._app.run_worker(self._carry_out(order, typed), group="orders", exit_on_error=False)
 
     async def complete(self, order: Order) -> None:
-        """Like `carry_out`, for a worker that waits until the command has ended."""
+        """Run the command and wait until it has finished. The caller must be a Textual worker."""
         self._app.under_way.add(order)
         await self._carry_out(order, typed=False)
 
     async def _carry_out(self, order: Order, typed: bool) -> None:
-        from swarmtui.interpreter.captured_run import refusal_of_other_cluster  # imported after the first frame
+        from swarmtui.interpreter.captured_run import refusal_of_other_cluster  # keeps start-up fast
 
         try:
             if refused := refusal_of_other_cluster(order.words, self._app.directory):
@@ -59,7 +59,7 @@ class OrderDispatch:
             answer = await self._run(order, typed)
             if waits:
                 self._app.clear_notifications()
-        except Exception as error:  # a defect must neither end the console nor go unnoticed
+        except Exception as error:  # a bug must be reported without crashing the console
             answer = Answer(1, error=f"internal error: {type(error).__name__}: {error}; try it in a shell")
             began = self._app.now()
         finally:
@@ -67,7 +67,7 @@ class OrderDispatch:
         self._tell(order, answer, typed, began)
 
     def _waits_for_leader(self, order: Order) -> bool:
-        from swarmtui.console.actions.risk import judge  # imported after the first frame
+        from swarmtui.console.actions.risk import judge  # keeps start-up fast
 
         picture = self._app.live_picture()
         if order.words[0] not in THROUGH_LEADER or (picture.leadership.name and picture.quorum.held):
@@ -76,7 +76,7 @@ class OrderDispatch:
         return judged is not None and judged.changes
 
     async def _run(self, order: Order, typed: bool) -> Answer:
-        """What needs the terminal is a process of its own, and so is `up`, whose builds would write on it."""
+        """Run the command. Interactive commands get their own process, and so does `up`, whose builds print output."""
         app, (verb, *rest) = self._app, order.words
         if app.directory is not None and verb == "up":
             return await run_behind(swarmtui_argv(app.directory, ("up", "--detach", *rest)))
@@ -86,15 +86,18 @@ class OrderDispatch:
         return await app.backend.run(order.words)
 
     def is_read_only(self, what: str) -> bool:
-        """Whether this certificate may only look; then it is said."""
+        """Whether the console is read-only. If so, notify the user that `what` is refused."""
         if self._app.watch_only:
             self._app.notify(f"read-only: {what} changes the cluster; open the console without --watch")
         return self._app.watch_only
 
     async def _may_be_done(self, order: Order) -> bool:
-        """Whether no question is needed, or the user has said yes. Who thinks it over may answer another question than the one that
-        it is by then, and is asked again. A view that is held goes on: it would show what was there before."""
-        from swarmtui.console.actions.risk import judge  # no frame waits for the arithmetic of commands
+        """Return whether the command may run, asking for confirmation if it is risky.
+
+        If the question has changed by the time the user answers, the new one is asked. A held view returns to live, so
+        that it shows the command's effect.
+        """
+        from swarmtui.console.actions.risk import judge  # keeps start-up fast
 
         app, answered = self._app, None
         while True:
@@ -132,15 +135,17 @@ class OrderDispatch:
         is_help = "--help" in order.words
         if typed and len(lines) > 1 and (is_help or not is_deployment):
             app.push_screen(TextPage(order.line, [*lines, *answer.error.splitlines()], ascii_only=app.speaks_ascii))
-        elif answer.error and (typed or order.words[0] != "partition"):  # What happened shows what it misses
+        elif answer.error and (typed or order.words[0] != "partition"):  # the story pane shows a partition's warnings
             self._say(order, " · ".join([*lines, *answer.error.splitlines()]), "warning")
         elif lines and (typed or is_deployment):
             banner = app.live_picture().banner
-            if is_deployment or banner is None or banner.since < began:  # else the banner tells what came of it
+            if is_deployment or banner is None or banner.since < began:  # a newer banner already shows the result
                 self._say(order, " · ".join(lines), "information")
 
     def _say(self, order: Order, text: str, severity: str) -> None:
-        """An answer has two rows: a long one gets that of the command line too, which is echoed elsewhere."""
+        """Show a result in a two-row notification. A long text also takes the title's row, as the command is echoed
+        anyway.
+        """
         title = order.line if len(text) + ANSWER_EDGES <= self._app.size.width else ""
         self._app.notify(
             text, severity=severity, title=title, timeout=None if severity == "information" else ERROR_SECONDS

@@ -15,7 +15,7 @@ from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.model.observations import EventSeen
 from swarmtui.console.terminal.screen_files import free_names
 
-GO_TO, MARK = "@", "m"  # the signs before what is typed
+GO_TO, MARK = "@", "m"  # the prompt characters
 RECORDING_SUFFIX = ".rec"
 
 
@@ -48,11 +48,12 @@ class HistoryKeys:
 
     def marker(self) -> None:
         app = self._app
-        self._marked_at = app.travel.ends if app.held is None else app.held.moment  # not when the title is done
+        # The time of the key press, not of the enter.
+        self._marked_at = app.travel.ends if app.held is None else app.held.moment
         self._prompt(MARK, "marker title")
 
     def entered(self, sign: str, text: str) -> None:
-        """Handles the text typed after `@` or `m`."""
+        """Handle the text typed after `@` or `m`."""
         app = self._app
         if sign == MARK:
             app.observe(EventSeen(app.travel.mark(text, self._marked_at)))
@@ -62,7 +63,7 @@ class HistoryKeys:
             self._move(partial(app.travel.go_to, self._last_typed))
 
     def record(self, name: str = "") -> None:
-        """Start a recording, or end the one that runs."""
+        """Start a recording, or stop the current one."""
         app = self._app
         app.drain()
         try:
@@ -90,7 +91,7 @@ class HistoryKeys:
             self._waiting_move = move if self._reads_journals else None
             app.notify("reading the nodes' journals …" if self._reads_journals else str(error))
         else:
-            app.clear_notifications()  # they would hide what the banner said then
+            app.clear_notifications()  # they would cover the banner of the time shown
         app.paint()
 
     async def _read_journals(self) -> None:
@@ -98,6 +99,6 @@ class HistoryKeys:
         journals = await app.backend.journals()
         for _ in read_into(app.travel.timeline, app.model.manifest, journals, app.now()):
             await asyncio.sleep(0.001)
-        self._reads_journals, self._wants_journals = False, not journals  # a silent host is asked again next time
+        self._reads_journals, self._wants_journals = False, not journals  # retry next time if the host did not respond
         if self._waiting_move is not None and app.held is not None:
             self._move(self._waiting_move)

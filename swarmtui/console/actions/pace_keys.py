@@ -8,7 +8,7 @@ from swarmtui.console.keys.commands import Order
 from swarmtui.console.model.faults import pace_of
 from swarmtui.objects.slow_motion import stepped
 
-REPORT_DELAY_S = 2.0  # after its answer, until the host's report shows the new pace
+REPORT_DELAY_S = 2.0  # from the command's completion until the host's report shows the new pace
 
 
 class PaceKeys:
@@ -21,7 +21,7 @@ class PaceKeys:
         self._answered_at = 0.0
 
     def step(self, steps: int) -> None:
-        """Goes this many steps slower, or faster if negative."""
+        """Slow down by this many steps, or speed up if `steps` is negative."""
         app = self._app
         if self._orders.is_read_only("pace"):
             return

@@ -19,10 +19,10 @@ from swarmtui.platforms import IS_MACOS
 from swarmtui.program import command
 
 POLL_S = 0.05
-OUTPUT_BYTES_MAX = 64 * 1024  # of what a program behind the console printed, the end is kept
-BROWSER_PATIENCE_S = 3.0  # a browser that has not failed by then has opened
+OUTPUT_BYTES_MAX = 64 * 1024  # only the end of a background program's output is kept
+BROWSER_PATIENCE_S = 3.0  # a browser that has not failed by then is assumed to have opened
 _WAIT = 'printf "\\nenter returns to the console "; read -r _'
-# The lines of `PlainProgress` that report no trouble. They say how far a command was at some time.
+# Matches the routine progress lines of `PlainProgress`, which are outdated once the command has ended.
 _PROGRESS = re.compile(
     r"(cluster )?\S+: (\d+ of \d+ |(starting|ready|waiting|pulling|updating|running|healthy|completed|no tasks)( \(|$))"
 )
@@ -30,7 +30,7 @@ _OPEN = "import sys, webbrowser; sys.exit(not webbrowser.open(sys.argv[1]))"
 
 
 def swarmtui_argv(directory: Path, words: Sequence[str]) -> list[str]:
-    """This very swarmtui, on the cluster of this `.swarmtui/`, unless `up` is given a file, which names its own."""
+    """Return the argv that runs this swarmtui on the cluster in `directory`. `up --file` selects its own cluster."""
     if words[0] == "up" and any(word.startswith(("-f", "--file")) for word in words):
         return command("swarmtui", *words)
     return command("swarmtui", "--cluster", str(directory.parent), *words)
@@ -39,9 +39,11 @@ def swarmtui_argv(directory: Path, words: Sequence[str]) -> list[str]:
 async def run_on_terminal(
     app: ClusterApp, title: str, argv: Sequence[str], variables: Mapping[str, str], *, waits: bool = True
 ) -> Answer:
-    """Lend the terminal to a program until it ends. The console goes on observing, and paints nothing. `waits`: for
-    enter at the end, so that what it printed can be read; after a failure it always does."""
-    # Ctrl-C is the program's. A handler, unlike SIG_IGN, is not inherited.
+    """Run a program on the console's terminal. Meanwhile the console keeps observing but does not paint.
+
+    If `waits` is set or the program fails, wait for enter afterwards so that its output can be read.
+    """
+    # Ctrl-C must stop only the program. Use a no-op handler, because the program would inherit SIG_IGN.
     before = {number: signal.signal(number, lambda *_: None) for number in (signal.SIGINT, signal.SIGQUIT)}
     try:
         with app.batch_update(), app.suspend():
@@ -64,12 +66,12 @@ async def _lend(argv: Sequence[str], variables: Mapping[str, str]) -> int:
     try:
         return await _ended(process)
     finally:
-        process.send_signal(signal.SIGHUP)  # if the console is ended first
+        process.send_signal(signal.SIGHUP)  # in case the console exits first
         terminal.take_back()
 
 
 async def run_behind(argv: Sequence[str]) -> Answer:
-    """Run a program without a terminal. It writes into files, so it goes on to its end if the console is left."""
+    """Run a program without a terminal. Its output goes to files, so it can finish even if the console exits."""
     try:
         with tempfile.TemporaryFile() as out, tempfile.TemporaryFile() as errors:
             process = subprocess.Popen(  # noqa: ASYNC220
@@ -87,7 +89,7 @@ async def run_behind(argv: Sequence[str]) -> Answer:
 
 
 async def open_in_browser(url: str) -> bool:
-    """Whether a browser took it. Without a desktop none is tried: one for terminals would draw over the console."""
+    """Open the URL and return whether that worked. Requires a desktop: a text browser would draw over the console."""
     if not IS_MACOS and not any(map(os.environ.get, ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"))):
         return False
     try:
@@ -98,7 +100,7 @@ async def open_in_browser(url: str) -> bool:
 
 
 async def _ended(process: subprocess.Popen[bytes]) -> int:
-    """Polled, for asyncio kills its own children when its loop closes."""
+    """Poll until the process exits. An asyncio subprocess would be killed when the event loop closes."""
     while (code := process.poll()) is None:  # noqa: ASYNC110
         await asyncio.sleep(POLL_S)
     return code

@@ -1,7 +1,6 @@
 """Predicts a command's effect before it runs, with the same rules as the command line.
 
-The registry wants to see the cluster as `status` tells it; here it is made from what is on the screen, so that a key is
-answered at once.
+The rules need the cluster's status. It is built from the console's picture, so a key press needs no request.
 """
 
 from __future__ import annotations
@@ -37,7 +36,7 @@ _STATES = {
 
 @attrs.frozen
 class Judged:
-    """The command that an order asks for, and what it would do now."""
+    """A parsed command and the effect that it would have now."""
 
     command: Command
     effect: Effect
@@ -48,7 +47,7 @@ class Judged:
 
 
 def judge(order: Order, model: Model, picture: Picture) -> Judged | None:
-    """None for words that are no order: running them says why."""
+    """Predict the command's effect. Return None for a help request or an invalid command, which is harmless to run."""
     try:
         parsed = parse(order.words)
     except UsageProblem:
@@ -60,22 +59,23 @@ def judge(order: Order, model: Model, picture: Picture) -> Judged | None:
 
 
 def outputs_named(words: Sequence[str], model: Model, picture: Picture) -> list[Target]:
-    """What these words mean after `logs`, where a stack stands for its services. Raises CommandFailed."""
+    """Resolve the arguments of `logs` to targets, expanding each stack to its services. Raises CommandFailed."""
     view = view_of(model, picture)
     found = (resolve(word, view) for word in with_stacks_expanded(words, view))
     return [Target(str(one.kind), one.name, one.id) for one in found]
 
 
 def view_of(model: Model, picture: Picture) -> View:
-    """The cluster as the commands' arithmetic wants to see it."""
-    from swarmtui.client.status import ClusterStatus, NodeStatus, Quorum  # behind the first frame, as all of the client
+    """Convert the console's state to the `View` that the commands use to predict their effect."""
+    from swarmtui.client.status import ClusterStatus, NodeStatus, Quorum  # keeps start-up fast
 
     quorum, leadership = picture.quorum, picture.leadership
 
     def row(node: NodeRow) -> NodeStatus:
         state = _STATES.get(node.condition, "down" if node.condition.is_dead else "unknown")
         if node.name in picture.voters and node.name not in picture.reachable:
-            state = state if not node.condition.answers else "unknown"  # parted from the others, it is no loss to them
+            # It is partitioned off, so losing it does not affect the quorum.
+            state = state if not node.condition.answers else "unknown"
         role = "manager" if node.is_manager else "worker"
         return NodeStatus(
             name=node.name,

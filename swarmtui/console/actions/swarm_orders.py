@@ -11,7 +11,9 @@ from swarmtui.docker_swarm.errors import ReadOnly
 
 
 class SwarmOrders(OrderDispatch):
-    """Never starts a process, which could find a local cluster."""
+    """Runs commands through the swarm link. It never starts a process, which could act on a local cluster by
+    mistake.
+    """
 
     def __init__(self, app: ClusterApp, link: SwarmLink) -> None:
         super().__init__(app)
@@ -32,7 +34,7 @@ class SwarmOrders(OrderDispatch):
             app.clear_notifications()
             app.echo(shown.line)
             answer = await self._link.run(order.words)
-            while answer.question:  # asked again if the swarm has changed in the meantime
+            while answer.question:  # there is a new question if the swarm has changed in the meantime
                 held = ["The view is paused; this acts on the current swarm."] if app.held else []
                 lines = (*held, *answer.question.splitlines())
                 if not await app.push_screen_wait(

@@ -14,7 +14,7 @@ from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.terminal.clipboard import copy_text
 
-SEARCH = "?"  # the prompt
+SEARCH = "?"  # the prompt character
 PATTERN_HINT = "words or patterns such as error|warn; !word excludes"
 
 
@@ -31,7 +31,8 @@ class TextKeys:
     def entered(self, text: str) -> None:
         pane = self._screen.panes[self._screen.active]
         pane.search = text or pane.search
-        self._jump(pane, -1 if isinstance(pane, StreamPane) else 1, may_stay=True)  # in a stream, the newest first
+        # A stream is searched from its newest row.
+        self._jump(pane, -1 if isinstance(pane, StreamPane) else 1, may_stay=True)
 
     def next(self) -> None:
         self._jump(self._focused_pane(), 1)

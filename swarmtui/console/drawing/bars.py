@@ -11,14 +11,14 @@ KEYS_MAX = 8
 ROOMY_WIDTH = 100
 
 Clause = Sequence[Sequence[Span]]
-"""The ways to say one thing, the longest first."""
+"""Alternative wordings of one statement, the longest first."""
 
 KeyHint = tuple[str, str]
-"""A key as it is shown, and its word."""
+"""A key as it is displayed, and its label."""
 
 
 def header_row(start: Sequence[Span], clauses: Sequence[Clause], corner: Sequence[Span], width: int) -> Line:
-    """Returns the start, as many clauses as fit, and the corner at the right edge."""
+    """Return the start, as many clauses as fit, and the corner at the right edge."""
     pen = Pen(width).spans(start)
     for position, forms in enumerate(clauses):
         gap = (" · " if position else "  "), "quiet"
@@ -30,7 +30,7 @@ def header_row(start: Sequence[Span], clauses: Sequence[Clause], corner: Sequenc
 
 
 def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advised: KeyHint | None = None) -> Line:
-    """Returns the first of the `hints` that fit, and all of `last` at the right edge: at most `KEYS_MAX` together."""
+    """Return as many `hints` as fit, then all of `last` at the right edge. At most `KEYS_MAX` keys are shown."""
     hints = list(hints[: KEYS_MAX - len(last)])
 
     def fits(gap: int) -> bool:
@@ -51,7 +51,7 @@ def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advis
 
 
 def clicked_key(line_to_click: Line) -> str:
-    """Returns the key that was clicked in a `key_row`, given its spans up to the click, or ""."""
+    """Return the key that was clicked in a `key_row`, given its spans up to the click, or ""."""
     return next((text.strip() for text, ink in line_to_click[-2:] if ink in ("key", "key-fill")), "")
 
 

@@ -14,7 +14,7 @@ LABEL_WIDTH = 6
 
 
 def paragraph(text: str, width: int, ink: str = PLAIN, lead: Span = ("", PLAIN)) -> list[Line]:
-    """Wraps text for a caption of this width. The `lead` comes before it, in its own ink."""
+    """Wrap text for a caption of this width. `lead` is a prefix with its own ink."""
     lines, left, room = [], len(lead[0]), max(1, min(width - FRAME_CELLS - 2, TEXT_WIDTH_MAX))
     for row in textwrap.wrap(one_line(" ".join(f"{lead[0]} {text}".split())), room, break_on_hyphens=False):
         lines.append(Pen(width).skip().write(row[:left], lead[1]).write(row[left:], ink).line())
@@ -39,7 +39,7 @@ def labelled(label: str, width: int) -> Pen:
 
 
 def client_row(requests: Sequence[Line], width: int) -> Line:
-    """The newest request, preceded by as many earlier ones as fit."""
+    """Return a row with the newest request, preceded by as many earlier ones as fit."""
     pen, spans = labelled("client", width), requests[-1]
     for request in reversed(requests[:-1]):
         longer = (*request, (" · ", "quiet"), *spans)

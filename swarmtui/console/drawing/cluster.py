@@ -16,8 +16,10 @@ Sides = Sequence[Sequence[Card]]
 
 
 def card_places(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
-    """Returns the width of a card and the column of each, for sides with these numbers of cards. If the width is below
-    `CARD_WIDTH_MIN`, they do not fit."""
+    """Return the card width and each card's column, given the number of cards on each side of a partition.
+
+    A width below `CARD_WIDTH_MIN` means that the cards do not fit.
+    """
     count, walls = max(1, sum(sides)), len(sides) - 1
     for gap, wall, least in ((2, 6, ROOMY_CARD_WIDTH), (1, 3, CARD_WIDTH_MIN + 1), (0, 1, 0)):
         between = gap * (count - 1 - walls) + wall * walls
@@ -32,8 +34,7 @@ def card_places(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
 
 
 def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequence[str] = ()) -> list[Line]:
-    """Returns `CARD_ROWS + task_rows + 1` lines: the cards and a row for their links. A side without links shows its
-    caption there."""
+    """Draw the cards and, below them, one row with each side's links or, if it has none, its caption."""
     card_width, columns = card_places([len(side) for side in sides], width)
     pens = [Pen(width) for _ in range(CARD_ROWS + task_rows + 1)]
     first = 0
@@ -57,7 +58,7 @@ def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequenc
 
 
 def _links(cards: Sequence[Card], columns: Sequence[int], card_width: int) -> Line:
-    """Arrows point the way that entries and vote requests go."""
+    """Draw the links between cards. The arrows point in the direction of AppendEntries and RequestVote."""
     cells: list[Span] = [(" ", "")] * (columns[-1] + card_width)
     middles = {card.name: column + card_width // 2 for card, column in zip(cards, columns, strict=True)}
     for source in sorted(cards, key=lambda card: card.standing is Standing.LEADER):

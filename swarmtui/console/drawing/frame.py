@@ -9,7 +9,7 @@ from swarmtui.console.drawing.ink import Line, Pen, Span, fit, length_of
 ROUND, HEAVY, DOUBLE, DASHED = "╭╮╰╯─│", "┏┓┗┛━┃", "╔╗╚╝═║", "╭╮╰╯╌╎"
 """The four corners, the horizontal stroke and the vertical stroke."""
 
-FRAME_CELLS = 2  # that a frame takes in each direction
+FRAME_CELLS = 2  # cells that a frame adds to the width and to the height
 
 
 def framed(
@@ -24,7 +24,7 @@ def framed(
     strokes: str = ROUND,
     ink: str = "frame",
 ) -> list[Line]:
-    """Returns exactly `height` lines of `width` cells. Details stand at the right and are cut to fit."""
+    """Return exactly `height` lines of `width` cells. The details are right-aligned and truncated to fit."""
     top_left, top_right, bottom_left, bottom_right, across, down = tuple(strokes)
     inner, side = max(0, width - FRAME_CELLS), (down, ink)
     lines = [((top_left, ink), *_edge(title, detail, inner, across, ink), (top_right, ink))]
@@ -35,7 +35,7 @@ def framed(
 
 
 def padded(line: Line, width: int) -> Line:
-    """Returns the line in exactly `width` cells."""
+    """Pad or truncate the line to exactly `width` cells."""
     spare = width - length_of(line)
     if spare < 0:
         return Pen(width).spans(line).line()

@@ -21,11 +21,11 @@ Line = tuple[Span, ...]
 TERM_INKS = 6
 PLAIN = ""
 CHANGED = "changed"
-LITERAL_INK = "style:"  # prefix of a Rich style that a program chose for its output; no theme defines it
+LITERAL_INK = "style:"  # prefix for a literal Rich style, such as a colour in task output
 
 
 def term_ink(term: int, *, fill: bool = False, cell: bool = False) -> str:
-    """The colour of a term; its digits are always written as well. `fill` is a chip, `cell` a calmer ground for many."""
+    """Return the ink of a term. `fill` is a solid background, and `cell` a paler one for use in a grid."""
     return f"term-{term % TERM_INKS}{'-fill' if fill else '-cell' if cell else ''}"
 
 
@@ -34,23 +34,23 @@ def service_ink(ink: int) -> str:
 
 
 def length_of(spans: Iterable[Span]) -> int:
-    """The cells that these spans take."""
+    """Return the width of the spans in terminal cells."""
     return sum([len(text) if text.isascii() else cell_len(text) for text, _ in spans])
 
 
 def merged(cells: Iterable[Span]) -> Line:
-    """Joins neighbouring spans of the same ink."""
+    """Join adjacent spans that have the same ink."""
     return tuple(("".join(text for text, _ in run), ink) for ink, run in groupby(cells, itemgetter(1)))
 
 
 def last_digits(number: int, width: int) -> str:
-    """The number, or as much of its end as there is room for."""
+    """Format a number in at most `width` cells, replacing leading digits with an ellipsis."""
     text = str(number)
     return text if len(text) <= width else f"…{text[1 - width :]}"
 
 
 def fit(text: str, width: int) -> str:
-    """The text in exactly `width` cells: cut with an ellipsis, or padded."""
+    """Pad the text, or truncate it with an ellipsis, to exactly `width` cells."""
     if width <= 0:
         return ""
     if text.isascii():
@@ -63,17 +63,17 @@ def fit(text: str, width: int) -> str:
 
 
 def one_line(text: str) -> str:
-    """Text from outside, made safe for one line of the screen: no escape sequences, no control characters, no tabs."""
+    """Make untrusted text safe for one screen line: no escape sequences, control characters or tabs."""
     return text if text.isprintable() else screen_text.one_line(text.replace("\t", "    "))
 
 
 def shorten(text: str, letters: int) -> str:
-    """The text, cut with an ellipsis if it has more letters."""
+    """Truncate the text with an ellipsis to at most `letters` characters."""
     return text if len(text) <= letters else text[: letters - 1] + "…"
 
 
 def fit_name(name: str, width: int) -> str:
-    """The name of a service or task in exactly `width` cells. A task keeps its slot and node."""
+    """Fit a service or task name into exactly `width` cells. A task name keeps its suffix (slot or node)."""
     service, dot, rest = name.rpartition(".")
     if not dot or cell_len(name) <= width or cell_len(rest) + 4 > width:
         return _fit_ends(name, width)
@@ -81,7 +81,7 @@ def fit_name(name: str, width: int) -> str:
 
 
 def _fit_ends(name: str, width: int) -> str:
-    """Cuts out the middle, because related names differ at the end: `worker-emails`, `worker-reports`."""
+    """Cut out the middle of a long name, because related names differ at the end: `worker-emails`, `worker-reports`."""
     if cell_len(name) <= width:
         return fit(name, width)
     end = set_cell_size(name[::-1], max(0, width - 1) // 2).rstrip()[::-1]
@@ -89,7 +89,7 @@ def _fit_ends(name: str, width: int) -> str:
 
 
 def spans_up_to(line: Line, column: int) -> Line:
-    """The start of the line, ending with the span that covers this column; empty if none does."""
+    """Return the spans up to and including the one at `column`, or () if the line is shorter."""
     for position, (text, _) in enumerate(line):
         column -= cell_len(text)
         if column < 0:
@@ -98,7 +98,7 @@ def spans_up_to(line: Line, column: int) -> Line:
 
 
 class Pen:
-    """Writes one line from left to right and knows where it is."""
+    """Builds one line from left to right, tracking the current column."""
 
     def __init__(self, width: int) -> None:
         self.width = width
@@ -107,7 +107,7 @@ class Pen:
 
     @property
     def room(self) -> int:
-        """Cells left on the line."""
+        """The number of cells left on the line."""
         return max(0, self.width - self.column)
 
     def write(self, text: str, ink: str = PLAIN) -> Pen:
@@ -122,18 +122,18 @@ class Pen:
         return self
 
     def field(self, text: str, width: int, ink: str = PLAIN) -> Pen:
-        """Write the text in a field of exactly this width."""
+        """Write the text, padded or truncated to exactly `width` cells."""
         return self.write(fit(text, width), ink)
 
     def number(self, text: str, width: int, ink: str = PLAIN) -> Pen:
-        """Write the text at the right edge of a field."""
+        """Write the text right-aligned in `width` cells."""
         return self.write(text.rjust(width) if len(text) <= width else fit(text, width), ink)
 
     def skip(self, cells: int = 1) -> Pen:
         return self.write(" " * cells)
 
     def to(self, column: int) -> Pen:
-        """Go on at this column, if it is not passed yet."""
+        """Advance to `column`, unless the pen is already past it."""
         if column > self.column:
             self.write(" " * (column - self.column))
         return self
@@ -144,7 +144,7 @@ class Pen:
         return self
 
     def right(self, spans: Iterable[Span]) -> Pen:
-        """Write these at the right edge, if they still fit behind what stands there, with one cell between."""
+        """Write the spans at the right edge, if they fit with at least one cell of space before them."""
         spans = list(spans)
         length = sum(cell_len(text) for text, _ in spans)
         if length < self.room:
@@ -165,21 +165,21 @@ ASCII_GLYPHS = str.maketrans(
         "╎": ":", "◃": "<", "×": "x", "±": "~", "▁": "_", "▂": ".", "▃": ":", "▄": ":", "▅": "|", "▆": "|",
     }
 )  # fmt: skip
-"""What stands for each glyph where the terminal cannot show it: one cell for one cell."""
+"""The ASCII replacement for each glyph. Every replacement is one cell wide, like the glyph."""
 
 
 def to_ascii(text: str) -> str:
-    """The text for a terminal that speaks ASCII only."""
+    """Replace the glyphs for a terminal that supports only ASCII."""
     if text.isascii():
         return text
     return text.translate(ASCII_GLYPHS).encode("ascii", "replace").decode("ascii")
 
 
 def needs_ascii() -> bool:
-    """Whether the terminal cannot be trusted with more than ASCII."""
+    """Whether the terminal may be unable to display anything but ASCII."""
     if os.environ.get("SWARMTUI_ASCII") or os.environ.get("TERM") in ("linux", "vt100", "vt220"):
         return True
-    # Python speaks UTF-8 in the C locale, and sets LC_CTYPE to say so; the terminal has promised nothing.
+    # Python switches to UTF-8 in the C locale, so the encoding of stdout says nothing about the terminal.
     if sys.flags.utf8_mode and (os.environ.get("LC_ALL") or os.environ.get("LANG")) in ("C", "POSIX"):
         return True
     encoding = (getattr(sys.stdout, "encoding", "") or "").lower().replace("-", "")

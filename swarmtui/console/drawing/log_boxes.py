@@ -12,21 +12,21 @@ import attrs
 
 from swarmtui.console.drawing.ink import CHANGED, Line, Pen, Span, last_digits, length_of, term_ink
 
-TERM_DIGITS_MAX = 4  # in a new epoch terms have many digits, of which the last ones tell them apart
+TERM_DIGITS_MAX = 4  # terms in a new epoch are long, and differ in their last digits
 INDEX_DIGITS_MAX = 9
 ELISION = "… "
 CHANGE_MARK = "*"
 
 
 class Entry(enum.Enum):
-    """What one node has at one index."""
+    """The state of one index in one node's log."""
 
     COMMITTED = enum.auto()
     UNCOMMITTED = enum.auto()
     CONFLICTING = enum.auto()  # another entry is committed at this index, so this one will be overwritten
     MISSING = enum.auto()
     UNKNOWN = enum.auto()  # the node has not reported it
-    COMPACTED = enum.auto()  # in a snapshot
+    COMPACTED = enum.auto()  # replaced by a snapshot
 
 
 SIGNS = {Entry.MISSING: ("·", "frame"), Entry.UNKNOWN: ("?", "quiet"), Entry.COMPACTED: ("▤", "quiet")}
@@ -41,7 +41,9 @@ class Box:
 
 @attrs.frozen
 class BoxRow:
-    """One node's log, with a box for each index that is shown. `is_faded`: the node is down, or the row is not current."""
+    """One node's log, with a box for each index shown. `is_faded` means that the node is down or the row is
+    outdated.
+    """
 
     label: Line
     boxes: tuple[Box, ...]
@@ -51,7 +53,7 @@ class BoxRow:
 
 
 def legend(rows: Sequence[BoxRow]) -> list[Span]:
-    """Explains the boxes by the newest term among them, and `?` if one is drawn."""
+    """Return the legend, with the highest term shown as the example. `?` is explained only if it appears."""
     boxes = [box for row in rows for box in row.boxes]
     term = last_digits(max([1, *(box.term for box in boxes)]), TERM_DIGITS_MAX)
     texts = [f"[{term}] term {term}, committed", f"({term}) uncommitted"]
@@ -61,14 +63,14 @@ def legend(rows: Sequence[BoxRow]) -> list[Span]:
 
 
 def box_width(highest_term: int) -> int:
-    """The cells that a box takes, with the space before it."""
+    """Return the width of a box in cells, including the space before it."""
     return min(TERM_DIGITS_MAX, len(str(highest_term))) + 3
 
 
 def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spaced: bool = False) -> list[Line]:
-    """Returns a line of indexes and a line for each row; `spaced` puts an empty line between the rows.
+    """Draw a line of indexes and a line for each row. `spaced` puts an empty line between the rows.
 
-    `indexes` ascend, and `…` stands where some are left out.
+    `indexes` must be ascending. `…` marks each gap in them.
     """
     cell = box_width(max((box.term for row in rows for box in row.boxes), default=0))
     labels = max([len("index"), *(length_of(row.label) for row in rows)])
@@ -88,7 +90,7 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
 
 
 def _index_row(pen: Pen, indexes: Sequence[int], skips: Sequence[bool], cell: int) -> Line:
-    """Numbers that are wider than a box are written above every second or fourth box."""
+    """Draw the indexes. If they are wider than a box, label only every second or fourth box."""
     digits = min(INDEX_DIGITS_MAX, len(str(max(indexes, default=0))))
     every, column = 1 if digits < cell else 2 if digits < 2 * cell else 4, pen.column
     for index, skip in zip(indexes, skips, strict=True):
@@ -100,7 +102,7 @@ def _index_row(pen: Pen, indexes: Sequence[int], skips: Sequence[bool], cell: in
 
 
 def box_span(box: Box, width: int, *, is_faded: bool = False, is_solid: bool = True) -> Span:
-    """Solid boxes that lie directly on top of each other would merge, so those are only tinted."""
+    """Draw one box. Without `is_solid` it is only tinted, because solid boxes in adjacent rows would merge."""
     if box.entry in SIGNS:
         sign, ink = SIGNS[box.entry]
         return sign.center(width), ink

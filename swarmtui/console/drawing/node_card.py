@@ -14,15 +14,15 @@ from swarmtui.console.drawing.frame import DASHED, DOUBLE, FRAME_CELLS, HEAVY, R
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit, length_of, shorten, term_ink
 
 CARD_WIDTH_MIN = 11
-CARD_ROWS = 4  # without tasks
+CARD_ROWS = 4  # the height without task rows
 PADDED_WIDTH_MIN = 14
 ROOMY_TEXT_WIDTH = 20
 GAUGE_CELLS_MAX = 10
-NEW_ROW: Span = ("\n", "")  # between words, where there is a row left
+NEW_ROW: Span = ("\n", "")  # a line break in a list of words; ignored if no row is left
 
 
 class Standing(enum.Enum):
-    """How a card looks: the strokes and ink of its border, and the ink of its role."""
+    """The style of a card: the strokes and ink of its border, and the ink of its role."""
 
     LEADER = HEAVY, "leader", "leader-fill"
     FOLLOWER = ROUND, "frame", ""
@@ -33,10 +33,12 @@ class Standing(enum.Enum):
 
 @attrs.frozen
 class Card:
-    """`timer` is the share of the election timeout that is left. `votes` has one item per voter, true for a vote
-    received. The second row shows the `note`, or else the votes, or else the timer. `follows` names the node that this
-    one is linked to: its leader, or the candidate that it voted for. `link_label` is written on that link, or its first
-    word if there is little room."""
+    """The contents of one node's card. Its second row shows the `note`, or else the `votes`, or else the `timer`.
+
+    `timer` is the remaining fraction of the election timeout. `votes` has one item per voter, true for a vote received.
+    `follows` names the node to draw a link to: the leader, or the candidate that this node voted for. `link_label` is
+    written on that link, reduced to its first word if space is short.
+    """
 
     name: str
     standing: Standing
@@ -52,7 +54,7 @@ class Card:
 
 
 def node_card(card: Card, width: int, task_rows: int = 0) -> list[Line]:
-    """Returns `CARD_ROWS + task_rows` lines of `width` cells."""
+    """Draw the card as `CARD_ROWS + task_rows` lines of `width` cells."""
     strokes, ink, role_ink = card.standing.value
     room = text_width(width)
     margin = " " * ((width - FRAME_CELLS - room) // 2)
@@ -93,7 +95,7 @@ def _second_row(card: Card, room: int) -> Line:
 
 
 def word_rows(words: Sequence[Span], width: int, rows: int) -> list[Line]:
-    """Wraps words into at most `rows` lines. Those that do not fit are counted at the end, as `+2`."""
+    """Wrap words into at most `rows` lines. A count such as `+2` replaces the words that do not fit."""
     if not rows:
         return []
     lines: list[list[Span]] = [[]]

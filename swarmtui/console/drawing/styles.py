@@ -14,13 +14,15 @@ from textual.color import Color
 from swarmtui.console.drawing.ink import CHANGED, LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_book import SERVICE_INKS
 
-CELL_STRENGTH, TINT_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.8  # of a term's colour
+CELL_STRENGTH, TINT_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.8  # the share of a term's colour in the mix
 
 
 @attrs.frozen
 class Ink:
-    """`text` and `ground` name theme variables. A `strength` below 1 mixes the ground, or else the text, with the
-    background."""
+    """A style whose `text` and `ground` (background) colours are names of theme variables.
+
+    A `strength` below 1 blends the ground, or the text if there is no ground, with the screen's background.
+    """
 
     text: str = ""
     ground: str = ""
@@ -90,7 +92,7 @@ def style_of(name: str, variables: Mapping[str, str], *, has_256_colours: bool =
 
 
 def nearest_of_256(colour: Color) -> Color:
-    """The closest colour of xterm's palette. Rich's own choice turns a dark grey with a trace of blue into navy."""
+    """Return the closest colour in xterm's palette. Rich's own mapping turns a bluish dark grey into navy."""
     cube = [min((0, 95, 135, 175, 215, 255), key=lambda level: abs(level - part)) for part in colour.rgb]
     grey = min(range(8, 239, 10), key=lambda level: abs(level - sum(colour.rgb) / 3))
     red, green, blue = min(

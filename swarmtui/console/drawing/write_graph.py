@@ -15,7 +15,7 @@ SCALE_MIN = 3  # so that a single write does not fill the graph
 
 @attrs.frozen
 class Second:
-    """`writes` is None before the first report."""
+    """The data for one second of the graph. `writes` is None before the first report."""
 
     writes: int | None = None
     leader: str = ""
@@ -42,7 +42,7 @@ def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
 
 
 def leader_row(seconds: Sequence[Second], width: int) -> Line:
-    """Who led when."""
+    """Draw the row that shows which node led at each time."""
     columns = _stretched(seconds, width)
     cells: list[Span] = []
     for (leader, term), run in groupby(columns, _leadership):
@@ -58,11 +58,11 @@ def _leadership(second: Second) -> tuple[str, int]:
 
 
 def seconds_shown(seconds: int, width: int) -> int:
-    """How many of the last `seconds` a graph of this width has room for."""
+    """Return how many of the last `seconds` fit into a graph of this width."""
     return width // -(-width // seconds) if width > 0 else 0
 
 
 def _stretched(seconds: Sequence[Second], width: int) -> list[Second]:
-    """Every second gets the same number of cells, so that the graph moves without changing its shape."""
+    """Repeat each second for the same number of columns, so that the graph keeps its shape as it scrolls."""
     cells = -(-width // len(seconds))
     return [second for second in seconds for _ in range(cells)][-width:] if width > 0 else []

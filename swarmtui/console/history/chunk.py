@@ -11,12 +11,15 @@ from swarmtui.console.model.observations import LogSeen, Observation, RecordsSee
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.objects.events import Event
 
-RECORD_BYTES = 2_000  # about what a task takes in memory
+RECORD_BYTES = 2_000  # the approximate memory size of a task record
 
 
 class Chunk:
-    """Grows until it is sealed. `shift`: by how much its moments are ahead of the clock, which was put back before it.
-    `weight` counts the objects that a jump into it has to unpack."""
+    """A checkpoint of the model and the observations that follow it. A sealed chunk is compressed and read-only.
+
+    `shift` is how far its moments are ahead of the wall clock, after the clock was set back. `weight` estimates the
+    number of objects that a jump into the chunk must unpack.
+    """
 
     def __init__(self, state: Model, start: float, shift: float) -> None:
         self.state = Packed(state)
@@ -38,7 +41,7 @@ class Chunk:
             self.size += RECORD_BYTES * len(observation.change.records)
 
     def index(self, moment: float, event: Event) -> None:
-        """One can step to this event and search for it."""
+        """Add an event to the index used for stepping and searching."""
         self._moments.append(moment)
         self._texts.append(f"{event.node}\n{event.kind}\n{event.text}")
 
@@ -51,7 +54,7 @@ class Chunk:
         return self._items if self._sealed is None else self._sealed[0].unpack()
 
     def event_moments(self, words: str) -> list[float]:
-        """Of the events that match this filter."""
+        """Return the moments of the events that match the filter `words`."""
         places = [place for place, moment in enumerate(self._moments) if moment >= self.start]
         if words:
             texts = self._texts if self._sealed is None else self._sealed[1].unpack()

@@ -1,7 +1,7 @@
 """Orders observations by the time they happened.
 
-Each node is heard over a connection of its own, so a vote may arrive before the candidacy that asked for it. Live nobody can
-tell; step by step everybody would.
+Each node has its own connection, so a vote can arrive before the candidacy that caused it. That is invisible in the
+live view but confusing when stepping through events.
 """
 
 from __future__ import annotations
@@ -12,13 +12,13 @@ from itertools import count
 
 from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, Observation, OpeningSeen
 
-LATE_MAX_S = 1.0  # what arrives later than this counts from its arrival
+LATE_MAX_S = 1.0  # an observation that is delayed longer gets its arrival time
 
 Dated = tuple[float, Observation]
 
 
 class Dating:
-    """Holds observations back until no earlier one is to be expected."""
+    """A reorder buffer that holds each observation until no earlier one can still arrive."""
 
     def __init__(self) -> None:
         self._waiting: list[tuple[float, int, Observation]] = []
@@ -32,21 +32,22 @@ class Dating:
         match observation:
             case MarkSeen(_, mark):
                 happened = mark.time
-            case EventSeen(event) if not event.data.get("derived"):  # those must follow the records that they describe
+            case EventSeen(event) if not event.data.get("derived"):  # derived events must stay after their records
                 happened = event.time
                 if event.kind == "fault":
                     self._fault_at = event.time
             case HostSeen(report) if report is not None and report.faults != self._faults:
-                happened, self._faults = self._fault_at, report.faults  # it was asked for because of that event
+                happened, self._faults = self._fault_at, report.faults  # the fault event triggered this report
             case OpeningSeen():
                 self._opened_at = now
-        was_on_its_way = happened <= self._opened_at <= now  # the opening of a recording must not overwrite it
+        # It must follow a recording's opening, which would overwrite it.
+        was_on_its_way = happened <= self._opened_at <= now
         if was_on_its_way or not 0 <= now - happened <= LATE_MAX_S:
             happened = now
         heapq.heappush(self._waiting, (happened, next(self._numbers), observation))
 
     def take(self, now: float) -> Iterator[Dated]:
-        """Those that have waited long enough."""
+        """Remove and yield the observations that are older than LATE_MAX_S, oldest first."""
         while self._waiting and self._waiting[0][0] < now - LATE_MAX_S:
             happened, _, observation = heapq.heappop(self._waiting)
             yield happened, observation

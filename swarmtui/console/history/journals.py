@@ -23,13 +23,13 @@ from swarmtui.wire.host_calls import RECORDS_NOT_KEPT, HostReport
 from swarmtui.wire.node_calls import LogLines, Mark, NodeReport, RecordsChanged
 
 Journal = Iterable[tuple[float, object]]
-READ_AT_ONCE = 200  # observations; keys are answered in between
+READ_AT_ONCE = 200  # observations per step; keys are handled between steps
 
 
 def read_into(timeline: Timeline, manifest: Manifest, journals: Mapping[str, Journal], now: float) -> Iterator[None]:
-    """Put what the journals hold in front of the timeline, a little with each step. They are named by node, "" is the host."""
+    """Prepend the journals' contents to the timeline, yielding between batches. The key "" is the host's journal."""
     earlier = Timeline(manifest)
-    earlier.is_whole = True  # a cluster's very first election is worth seeing
+    earlier.is_whole = True  # include the start, so that a cluster's first election is shown
     sources = (_observations(node, journal) for node, journal in journals.items())
     latest = 0.0
     for number, (moment, observation) in enumerate(heapq.merge(*sources, key=itemgetter(0))):
@@ -41,7 +41,7 @@ def read_into(timeline: Timeline, manifest: Manifest, journals: Mapping[str, Jou
             earlier.forget()
             yield
     if latest:
-        # A journal that reaches back further than it must may have lost its beginning: before that, its node would be missing.
+        # A journal older than KEPT_S may have been truncated. Start after its first item, or its node would be missing.
         firsts = (next(iter(journal), (now, None))[0] for journal in journals.values())
         earlier.begins = max(earlier.begins, now - 2 * KEPT_S, *(first for first in firsts if first < now - KEPT_S))
         timeline.prepend(earlier)
@@ -49,7 +49,7 @@ def read_into(timeline: Timeline, manifest: Manifest, journals: Mapping[str, Jou
 
 def _observations(node: str, journal: Journal) -> Iterator[Dated]:
     not_kept_at = 0.0 if node else max((moment for moment, item in journal if item == RECORDS_NOT_KEPT), default=0.0)
-    has_records = False  # changes alone would look like all there is
+    has_records = False  # changes before the first full set would look like the whole state
     for moment, item in journal:
         match item:
             case Event():
@@ -61,7 +61,8 @@ def _observations(node: str, journal: Journal) -> Iterator[Dated]:
             case LogLines():
                 yield moment, LogSeen(node, item)
             case HostReport():
-                # The first may be dated back to its fault, before the last words of a node that is dead by the second.
+                # Yield it twice: the first is backdated to its fault, so a killed node's last marks follow it and
+                # revive the node.
                 yield from [(moment, HostSeen(item))] * 2
             case Manifest():
                 yield moment, NodesSeen(item.nodes)

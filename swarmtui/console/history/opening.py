@@ -26,8 +26,8 @@ from swarmtui.console.model.observations import (
 from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.wire.node_calls import LogLine, LogLines, Mark, NodeReport, RecordsChanged
 
-OPENING_ROWS = 200  # of events and of each log, from before the recording began
-UNSETTLED_BANNER_S = 1.0  # its figures were still changing, and a replay cannot measure them any further
+OPENING_ROWS = 200  # earlier events, and earlier entries of each log, that are included
+UNSETTLED_BANNER_S = 1.0  # an unsettled banner is shown only briefly, because a replay cannot update its figures
 MARK_FIELDS = attrs.fields_dict(Mark).keys() & attrs.fields_dict(NodeReport).keys()
 
 Latest = Mapping[tuple[type, str], Dated]
@@ -62,7 +62,7 @@ def _nodes_and_host(model: Model, latest: Latest) -> Iterator[Dated]:
         if not isinstance(seen, NodeLinked):
             yield 0.0 if isinstance(seen, NodesSeen) else moment, seen
         elif (node := model.nodes.get(seen.node)) is not None and node.mark is not None:
-            # The report is as old as the connection; marks have carried the news since.
+            # The report dates from when the connection opened, so update it from the latest mark.
             news = {field: getattr(node.mark, field) for field in MARK_FIELDS}
             report = attrs.evolve(seen.report, leader_since=node.leader_since, **news)
             yield node.mark_at, NodeLinked(node.name, report)

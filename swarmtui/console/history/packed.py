@@ -21,18 +21,18 @@ from swarmtui.wire.node_calls import LogLine, Mark
 T = TypeVar("T")
 
 POINTER_BYTES = 8
-SHARED = (Task, Service)  # frozen, large, and mostly the same from one state to the next
+SHARED = (Task, Service)  # not copied: they are frozen, large and rarely change
 NUMEROUS = {
     cls: attrgetter(*attrs.fields_dict(cls)) for cls in (Event, Mark, LogLine, MarkSeen)
-}  # twice as fast as tuples
+}  # pickled as tuples, which is twice as fast
 
 
 class _Shared:
-    """Stands in the bytes for the list of objects that are not copied."""
+    """A placeholder in the pickle. Unpickling replaces it with a lookup in the list of shared objects."""
 
 
 class Packed(Generic[T]):
-    """`size` in bytes."""
+    """A value that is pickled and compressed. `size` is its memory use in bytes."""
 
     def __init__(self, value: T) -> None:
         self._shared: list[object] = []
@@ -61,7 +61,7 @@ class Packed(Generic[T]):
 
 @contextlib.contextmanager
 def uncollected() -> Iterator[None]:
-    """Thousands of objects are made and none is garbage; looking through them would take as long as making them."""
+    """Suspend garbage collection. Scanning thousands of new, live objects takes as long as creating them."""
     was_enabled = gc.isenabled()
     gc.disable()
     try:

@@ -1,6 +1,6 @@
 """Writes observations to a recording and reads them back.
 
-A recording is handed to others, so it holds what an observer's certificate is shown, whoever records, and nothing that tasks print.
+Recordings get shared, so they never contain task output, and records are redacted as for a read-only observer.
 """
 
 from __future__ import annotations
@@ -31,22 +31,25 @@ from swarmtui.wire.rights import shown
 
 RECORDED = {cls.__name__: cls for cls in (Event, *get_args(Observation))}
 LOG_END_ROWS = 20
-LINE_RECORDS_MAX = 500  # the reader limits the length of a line
+LINE_RECORDS_MAX = 500  # records per line, because the reader limits the line length
 
 
 class Recorder:
-    """Is given every observation, recording or not: a recording that starts later opens with how things stand. `start`, `flush`
-    and `stop` raise RecordingError, which ends the recording."""
+    """Writes a recording. It must receive every observation even while idle, to open a recording with the current
+    state.
+
+    `start`, `flush` and `stop` raise RecordingError, which ends the recording.
+    """
 
     def __init__(self, model: Model) -> None:
-        self.events = 0  # in the recording
+        self.events = 0  # the number of events recorded
         self._model = model
         self._writer: RecordingWriter | None = None
         self._latest: dict[tuple[type, str], Dated] = {}
 
     @property
     def path(self) -> Path | None:
-        """What is being written."""
+        """The file being written, or None while not recording."""
         return None if self._writer is None else self._writer.path
 
     def add(self, observation: Observation, now: float) -> None:
@@ -98,11 +101,13 @@ def _parts(change: RecordsChanged) -> Iterator[RecordsChanged]:
 
 
 def log_ends(model: Model, now: float) -> list[tuple[str, int, int]]:
-    """What to ask of which node so that the newest entries are known, in sight or not: afterwards they may be overwritten."""
+    """Return the (node, first, last) requests for the newest log entries, which must be read before they are
+    overwritten.
+    """
     return model.log.newest(sorted(model.situation(now).answering), LOG_END_ROWS)
 
 
 def recorded(reader: RecordingReader) -> Iterator[Dated]:
-    """The observations of a recording, each with the time at which it arrived."""
+    """Yield a recording's observations with their arrival times."""
     for moment, item in reader.items(RECORDED):
         yield moment, EventSeen(item) if isinstance(item, Event) else item

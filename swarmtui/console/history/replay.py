@@ -1,7 +1,7 @@
 """Plays a recording and seeks within it.
 
-The file is read a little with each tick, so that a long one opens at once. One that does not fit into the timeline is read on as the
-view moves forward, and its beginning is dropped.
+The file is read in small steps, so that a long recording opens at once. If it does not fit into the timeline, reading
+continues as the view advances, and the beginning is dropped.
 """
 
 from __future__ import annotations
@@ -22,11 +22,15 @@ from swarmtui.console.view import TimeView
 
 SPEEDS = (0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 64.0)
 READ_AT_ONCE = 100  # observations
-READ_S = 0.05  # of each tick
+READ_S = 0.05  # the time spent reading in each tick
 
 
 class Replay(Travel):
-    """Always held: first at the first whole picture, or `at` a time or some words. Raises NoSuchMoment for that."""
+    """A view of a recording, which is always held.
+
+    It starts at the first complete picture, or at the time or event text given in `at`. Raises NoSuchMoment if `at` is
+    not found.
+    """
 
     def __init__(self, reader: RecordingReader, now: Callable[[], float], *, at: str = "", utc: bool = False) -> None:
         super().__init__(Model(reader.manifest), now, utc=utc)
@@ -58,7 +62,7 @@ class Replay(Travel):
             self.is_read = True
 
     def _read_up_to(self, text: str) -> None:
-        with contextlib.suppress(ValueError):  # going there will say what is wrong
+        with contextlib.suppress(ValueError):  # `go_to` reports the invalid time later
             looked = start = self.hold().moment
             seconds = seconds_to(text, start, utc=self._utc)
             while not self.is_read:
@@ -69,7 +73,7 @@ class Replay(Travel):
                 self.timeline.forget()
 
     def read_on(self, seconds: float) -> None:
-        """For so long at most."""
+        """Continue reading the file for at most `seconds`."""
         until = time.monotonic() + seconds
         self.timeline.forget(keep_from=self.hold().moment)
         while not self.is_read and not self.timeline.is_full and time.monotonic() < until:
@@ -84,7 +88,7 @@ class Replay(Travel):
             self._played_at = None if self.is_read and moment == self.ends else now
 
     def toggle(self) -> None:
-        """Play or pause; at the end, play again."""
+        """Play or pause. At the end of the recording, restart from the beginning."""
         self._played_at = self._now() if self._played_at is None else None
         if self.is_read and self.hold().moment >= self.ends and self.timeline.is_whole:
             self.show(self.timeline.begins)

@@ -1,6 +1,7 @@
 """Stores observations and rebuilds the state at any time from the nearest earlier checkpoint.
 
-A *moment* is seconds since the epoch that never fall: where the clock was put back they run on, and `clock` gives the time of day.
+A *moment* is a time in seconds since the epoch that never decreases, even if the clock is set back. `Timeline.clock`
+converts it to wall-clock time.
 """
 
 from __future__ import annotations
@@ -23,17 +24,17 @@ from swarmtui.objects.manifest import Manifest
 
 TIMELINE_BYTES_MAX = 12_000_000  # the process grows by two to three times as much
 CHUNK_WEIGHT = 2_000
-CHUNK_FOLD_S = 0.03  # a chunk ends early when it is this slow to fold: a jump has a tenth of a second
-WHOLE_AFTER_S = 5.0  # who has not answered by then is part of the picture as silent
+CHUNK_FOLD_S = 0.03  # a chunk that takes this long to fold is sealed early, so that a jump takes under 0.1 s
+WHOLE_AFTER_S = 5.0  # the picture counts as complete after this long, even if some nodes have not responded
 LANDMARKS_MAX = 5_000
-MARKER = "marker"  # the kind of the events that people add
+MARKER = "marker"  # the event kind of the user's markers
 
 _MOMENT, _START = attrgetter("moment"), attrgetter("start")
 
 
 @attrs.frozen
 class Landmark:
-    """A fault or its end, a leader that is elected or steps down, a marker."""
+    """An event that `{` and `}` jump to: a fault or its end, a change of leader, or a marker."""
 
     moment: float
     event: Event
@@ -41,7 +42,7 @@ class Landmark:
 
 @attrs.define
 class _Cursor:
-    """Where the last jump led: going on from there costs only what lies between."""
+    """The state after the last jump. Moving forward from it folds only the observations in between."""
 
     chunk: Chunk
     items: list[Dated]
@@ -52,7 +53,7 @@ class _Cursor:
 
 
 class Timeline:
-    """It can be shown from `begins`, the first whole picture once `is_whole`, to `ends`."""
+    """The recorded history from `begins` to `ends`. Once `is_whole` is set, `begins` is the first complete picture."""
 
     def __init__(self, manifest: Manifest, chunk_weight: int | None = None) -> None:
         self.begins = self.ends = 0.0
@@ -73,7 +74,9 @@ class Timeline:
     # ------------------------------------------------------------------------------------------------------- growing
 
     def add(self, observation: Observation, now: float) -> None:
-        """This arrived at `now`. What tasks print is not kept: it has its times, and its nodes keep it."""
+        """Add an observation that arrived at `now`. Task output is skipped: it has timestamps, and the nodes store
+        it.
+        """
         if isinstance(observation, OutputSeen):
             return
         if self._first == math.inf:
@@ -86,7 +89,7 @@ class Timeline:
         self.flush(now)
 
     def flush(self, now: float = math.inf) -> None:
-        """Take in what was held back to be put in order."""
+        """Append the observations that the reorder buffer releases by `now`; by default all of them."""
         for happened, observation in self._dating.take(now):
             self.ends = max(self.ends, happened + self._shift)
             self._append(self.ends, observation)
@@ -114,9 +117,9 @@ class Timeline:
             leads = event.data["role"] == "leader"
             is_landmark = leads or event.node in self._leading
             (self._leading.add if leads else self._leading.discard)(event.node)
-        if event.kind == MARKER:  # it may be set on an earlier moment
+        if event.kind == MARKER:  # a marker can be set in the past
             self.add_landmark(event.time + self._shift, event)
-        elif event.time + self._shift >= self._first:  # else it is told to a newcomer, and did not happen now
+        elif event.time + self._shift >= self._first:  # skip older events that a node sent on connecting
             chunk.index(moment, event)
             if is_landmark:
                 self.add_landmark(moment, event)
@@ -127,7 +130,7 @@ class Timeline:
             del self.landmarks[:-LANDMARKS_MAX]
 
     def prepend(self, earlier: Timeline) -> None:
-        """Put a timeline in front that ends where this one begins."""
+        """Prepend a timeline that ends where this one begins."""
         earlier.flush()
         if self.has_forgotten or not 0 < earlier.begins < self.begins:
             return
@@ -143,7 +146,7 @@ class Timeline:
         return sum(chunk.size for chunk in self._chunks) > TIMELINE_BYTES_MAX
 
     def forget(self, *, before: float = 0.0, keep_from: float = math.inf) -> None:
-        """Drop what is older than `before`, and more while it is full, but nothing from `keep_from` on."""
+        """Drop the chunks older than `before`, and more while the timeline is full, but nothing from `keep_from` on."""
         while len(self._chunks) > 1 and (start := self._chunks[1].start) <= keep_from:
             if start > before and not self.is_full:
                 return
@@ -153,15 +156,15 @@ class Timeline:
     # ------------------------------------------------------------------------------------------------------- looking
 
     def moment_of(self, now: float) -> float:
-        """The present as a moment."""
+        """Convert the current wall-clock time to a moment."""
         return now + self._shift
 
     def clock(self, moment: float) -> float:
-        """What the clock showed at this moment."""
+        """Convert a moment to the wall-clock time that was shown then."""
         return moment - self._chunks[self._place(moment)].shift
 
     def at(self, moment: float) -> tuple[Model, Event | None]:
-        """The state after all that had happened by then, good until the next call, and the last event of it."""
+        """Return the model at this moment and the last event up to it. The model is valid only until the next call."""
         chunk, cursor = self._chunks[self._place(moment)], self._cursor
         if cursor is None or cursor.chunk is not chunk or cursor.moment > moment:
             items = cursor.items if cursor is not None and cursor.chunk is chunk else chunk.items()
@@ -178,7 +181,7 @@ class Timeline:
         return cursor.model, here[-1] if here else cursor.event
 
     def next_event(self, moment: float, direction: int, words: str = "") -> float | None:
-        """The nearest later (1) or earlier (-1) moment of an event that matches this filter."""
+        """Return the moment of the next (1) or previous (-1) event that matches the filter `words`."""
         markers = (mark for mark in self.landmarks if mark.event.kind == MARKER)
         found = [mark.moment for mark in row_filter(words).select(markers, lambda mark: (MARKER, mark.event.text))]
         for chunk in self._chunks[self._place(moment) :: direction]:
@@ -199,7 +202,7 @@ class Timeline:
 
 
 def _is_whole(model: Model, now: float) -> bool:
-    """Whether the host, the records, every node and the end of every log were heard of, and of the leader nothing outdated."""
+    """Whether the model has the host's report, the records, every node, every log's end and a current leader's mark."""
     if model.swarm is not None:
         return bool(model.records.index or model.swarm.failure)
     if model.host is None or not model.records.index:

@@ -18,18 +18,20 @@ MARKER_LETTERS_MAX = 200
 
 
 class NoSuchMoment(Exception):
-    """The view stays where it is; one sentence says why."""
+    """The requested moment is not in the timeline. The view is unchanged, and the message says why."""
 
 
 class Travel:
-    """Through the timeline of a living cluster. `held` is None while the present is shown. Every move holds the view first, and
-    may raise NoSuchMoment."""
+    """Moves the view through the timeline of a live cluster.
+
+    `held` is None while the view is live. Every move holds the view first, and may raise NoSuchMoment.
+    """
 
     def __init__(self, live: Model, now: Callable[[], float], *, utc: bool = False) -> None:
         self.timeline = Timeline(live.manifest)
         self.held: HeldView | None = None
-        self.output = live.output  # as it was when the view was held
-        self.count = 0  # of events by then
+        self.output = live.output  # the task output when the view was held
+        self.count = 0  # the number of events when the view was held
         self._live = live
         self._now = now
         self._utc = utc
@@ -44,7 +46,7 @@ class Travel:
         self.timeline.forget(before=min(shown, self.ends - REMEMBERED_S))
 
     def toggle(self) -> None:
-        """The space bar."""
+        """Switch between the live view and a held one."""
         if self.held is None:
             self.hold()
         else:
@@ -58,7 +60,7 @@ class Travel:
         return self.show(self.ends, is_past=False)
 
     def show(self, moment: float, *, is_past: bool = True) -> HeldView:
-        with uncollected():  # until the state that was shown is dropped, which makes up for the new one
+        with uncollected():  # freeing the old model offsets allocating the new one, so no collection is due afterwards
             model, event = self.timeline.at(moment)
             model.reuse_rows_of(self.held.model if self.held else self._live)
             self.held = HeldView(
@@ -67,7 +69,7 @@ class Travel:
         return self.held
 
     def step(self, direction: int, words: str = "") -> None:
-        """To the next event (1) or the one before (-1), of those that hold these words."""
+        """Move to the next (1) or previous (-1) event that matches the filter `words`."""
         found = self.timeline.next_event(self.hold().moment, direction, words)
         self._show_found(found, direction, f"event matching {words!r}" if words else "event")
 
@@ -81,7 +83,7 @@ class Travel:
         self.show(moment)
 
     def go_to(self, text: str) -> None:
-        """To a time, or to the next event with these words."""
+        """Move to a typed time, or else to the nearest event that matches the text."""
         held = self.hold()
         try:
             seconds = seconds_to(text, held.picture.now, utc=self._utc)
@@ -89,13 +91,14 @@ class Travel:
             raise NoSuchMoment(str(error)) from error
         if seconds is None:
             self._search(text, held.moment)
-        elif self.timeline.begins - 1 <= held.moment + seconds <= self.ends + 1:  # the ends are shown in whole seconds
+        # The bar shows both ends in whole seconds.
+        elif self.timeline.begins - 1 <= held.moment + seconds <= self.ends + 1:
             self.show(min(max(held.moment + seconds, self.timeline.begins), self.ends))
         else:
             raise NoSuchMoment(f"{text} is not {self._span()}")
 
     def _search(self, words: str, moment: float, direction: int = -1) -> None:
-        """On from the other end, as editors do."""
+        """Move to the nearest matching event in this direction, wrapping around at the end."""
         for start in (moment, -direction * math.inf):
             if (found := self.timeline.next_event(start, direction, words)) is not None:
                 self.show(found)
@@ -107,7 +110,7 @@ class Travel:
         return f"between {clock_text(view.begins, utc=self._utc)} and {clock_text(view.ends, utc=self._utc)}"
 
     def mark(self, title: str, moment: float) -> Event:
-        """Set a marker; its event."""
+        """Set a marker and return its event."""
         event = Event(self.timeline.clock(moment), "you", 0, MARKER, title[:MARKER_LETTERS_MAX] or "here")
         self.timeline.add_landmark(moment, event)
         return event

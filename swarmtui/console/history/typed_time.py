@@ -11,15 +11,17 @@ _TIME_OF_DAY = re.compile(r"(\d\d?):(\d\d)(?::(\d\d)(?:\.(\d{1,6}))?)?")
 
 
 def seconds_to(text: str, shown: float, *, utc: bool = False) -> float | None:
-    """From the time that is shown to the one that was typed; a time of day is the nearest such. None if the text is no time but
-    words. Raises ValueError for a wrong one."""
+    """Return the seconds from `shown` to the typed time, or None if the text does not look like a time.
+
+    A time of day means its nearest occurrence. Raises ValueError for an invalid time.
+    """
     if re.match(r"[-+]\d", text):
         return parse_duration_s(text[1:]) * (-1 if text[0] == "-" else 1)
     found = _TIME_OF_DAY.fullmatch(text)
     if found is None:
         return None
     hour, minute, second, fraction = found.groups("")
-    # The screen cuts off behind the milliseconds: a time copied from an event shall lead behind that event.
+    # Event times are displayed truncated to milliseconds. Round up, so that a copied time includes its event.
     microsecond = int(fraction.ljust(6, "9" if len(fraction) == 3 else "0"))
     try:
         typed = datetime.fromtimestamp(shown, UTC if utc else None).replace(

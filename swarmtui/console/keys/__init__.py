@@ -1,1 +1,4 @@
-"""Defines the keys: the built-in table, the user's `keys.toml`, and the command for each key. Handlers are in `actions/`."""
+"""Defines the keys: the built-in `table`, the `user_keys` from `keys.toml`, and the `commands` that keys stand for.
+
+The handlers are in `actions/`.
+"""

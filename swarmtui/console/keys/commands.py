@@ -1,6 +1,6 @@
 """Translates a key and its target into a command, and builds the confirmation question.
 
-Pure. A key never does anything of its own: it writes a command, shows it, and runs it through the one registry.
+These are pure functions. A key changes the cluster only through a command that the user could also type.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ from swarmtui.objects.states import Availability
 if TYPE_CHECKING:
     from swarmtui.commands.framework.effects import Effect
 
-SHORT_FORMS = ("scale", "rollback")  # of the commands of `service`
+SHORT_FORMS = ("scale", "rollback")  # `service` subcommands that can be typed without `service`
 PARTITION_SEPARATOR = "/"
-LAST_REPLICAS_TOLD_MAX = 4  # services named in a question; the question itself must stay in sight
+LAST_REPLICAS_TOLD_MAX = 4  # services named in a question, so that the dialog fits on the screen
 
 
 @attrs.frozen
 class Target:
-    """What a change key acts upon. `kind` is node, task or service; `name` what commands call it."""
+    """The node, task or service that a key acts on. `name` is its name on the command line."""
 
     kind: str
     name: str
@@ -36,10 +36,10 @@ class Target:
 
 @attrs.frozen
 class Order:
-    """A command as words; as a line it reads `swarmtui kill n1`."""
+    """The arguments of a swarmtui command, such as `("kill", "n1")`."""
 
     words: tuple[str, ...]
-    shown: str = ""  # in place of words that nobody wants to read
+    shown: str = ""  # displayed instead of `words` if they are unwieldy
 
     @property
     def line(self) -> str:
@@ -48,15 +48,16 @@ class Order:
 
 @attrs.frozen
 class NoOrder:
-    """Why a key does nothing here, and which one would; "" where there is nothing to act upon."""
+    """The result for a key that does not apply. `reason` explains why, and is empty if nothing is selected."""
 
     reason: str
 
 
 @attrs.frozen
 class Question:
-    """What is asked before a risky step: the title, the arithmetic line by line, and how it is undone. `verb` is the word
-    of the button that does it."""
+    """The contents of a confirmation dialog. `verb` labels its Yes button, and `undo` says how to revert the
+    command.
+    """
 
     title: str
     verb: str
@@ -66,12 +67,12 @@ class Question:
 
 
 def in_full(words: Sequence[str]) -> tuple[str, ...]:
-    """`service scale web=3` for `scale web=3`."""
+    """Expand a short form: `scale web=3` becomes `service scale web=3`."""
     return ("service", *words) if words and words[0] in SHORT_FORMS else tuple(words)
 
 
 def order_for(action: str, target: Target | None, picture: Picture) -> Order | NoOrder:
-    """The command of a change key for this target, as the cluster stands."""
+    """Return the command that a change key stands for, given the target's current state."""
     if action in ("undo", "heal"):
         if not picture.faults and picture.host_answers:
             return NoOrder("no faults to heal")
@@ -84,7 +85,7 @@ def order_for(action: str, target: Target | None, picture: Picture) -> Order | N
     if not picture.can.injects_faults:
         if action == "restart" and target.kind != "service":
             return NoOrder("on a Docker swarm, only a service can be restarted")
-        word = target.name  # each command there takes one kind of target
+        word = target.name  # Docker commands take one kind of target each, so need no prefix
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
         return _node_order(action, node, word)
     if action == "drain":
@@ -110,8 +111,10 @@ def _exited_task_order(action: str, task: TaskRow, picture: Picture) -> Order | 
 
 
 def word_for(target: Target, picture: Picture) -> str | None:
-    """What commands call this very target: its name; with its kind before it where something else is called so too; its id
-    where a slot's name means the attempt that took its place. None if it is gone."""
+    """Return an unambiguous command-line argument for the target, or None if it no longer exists.
+
+    That is its name, `kind/name` if the name is ambiguous, or the ID for a task that has been replaced.
+    """
     node, service = picture.node(target.name), picture.service(target.name)
     task = picture.task(target.id) if target.kind == "task" else None
     found = {"node": node, "service": service, "task": task}[target.kind]
@@ -141,7 +144,7 @@ def _node_order(action: str, node: NodeRow, word: str) -> Order | NoOrder:
 
 
 def parse_sides(words: Sequence[str]) -> tuple[tuple[str, ...], ...]:
-    """The groups of `A B / C D`; options are passed over."""
+    """Split `A B / C D` into its groups, stopping at the first option."""
     groups: list[list[str]] = [[]]
     for word in words:
         if word == PARTITION_SEPARATOR:
@@ -156,8 +159,11 @@ def parse_sides(words: Sequence[str]) -> tuple[tuple[str, ...], ...]:
 def question_for(
     order: Order, effect: Effect, picture: Picture, *, verb: str = "", undo: str = "", held_at: str = ""
 ) -> Question | None:
-    """The question before a step that would lose the quorum or a last replica, or that acts on a cluster which is not the
-    one in sight (`held_at`: the time of day that the view shows); None where nothing is to be asked."""
+    """Return the confirmation question for a command, or None if it needs none.
+
+    A command needs confirmation if it would lose the quorum or a last replica, or if the view is held. `held_at` is the
+    time of day that a held view shows.
+    """
     if not effect.needs_confirmation and not held_at:
         return None
     verb = verb or order.words[0]
@@ -193,7 +199,7 @@ def question_for(
 
 
 def _ending_lines(effect: Effect) -> Iterator[str]:
-    """Which services would not run any more, and whether they come back."""
+    """Describe the services that would lose their last replica, and whether they will restart."""
     endings = effect.endings
     for ending in endings[:LAST_REPLICAS_TOLD_MAX]:
         yield f"{ending.service}: {ending.running} of {ending.wanted} running becomes 0."
@@ -219,7 +225,7 @@ UNDO = {
 
 
 def side_sentence(side: Sequence[str], picture: Picture) -> str:
-    """What one side of a cut can do: `n1 n2: 2 of 5 managers, 3 needed: no writes`."""
+    """Describe one side of a partition: `n1 n2: 2 of 5 managers, 3 needed: no writes`."""
     managers = [node.name for node in picture.managers]
     up = [node.name for node in picture.managers if node.condition.answers]
     here = [name for name in side if name in up]

@@ -1,6 +1,7 @@
 """Lists every built-in key. The bindings, the key bar and the help are generated from this table.
 
-Lower case looks, upper case changes (except `u`). A key means the same in every pane, but for `s`, which is k9s's.
+Lower-case keys only affect the view, and upper-case keys (and `u`) change the cluster. A key means the same in every
+pane, except `s`, which behaves as in k9s.
 """
 
 from __future__ import annotations
@@ -14,8 +15,11 @@ from swarmtui.console.model.capabilities import Capabilities
 
 @attrs.frozen
 class Key:
-    """`id` names it for remapping, `action` is the application's. `bar`: its word in the key bar, "" for none.
-    `changes`: hidden where the console may only watch."""
+    """A built-in key. `id` names it in `keys.toml`, and `action` is its Textual action.
+
+    `bar` is its label in the key bar, or "" for none. A key that `changes` the cluster is hidden in a read-only
+    console.
+    """
 
     id: str
     key: str
@@ -26,7 +30,7 @@ class Key:
     changes: bool = False
 
     def is_offered(self, *, watch: bool, can: Capabilities) -> bool:
-        """Whether the key bar and the help list it."""
+        """Whether the key bar and the help list this key."""
         return not (watch and self.changes) and self.action not in unavailable_actions(can)
 
 
@@ -155,7 +159,7 @@ QUIET_KEYS: tuple[Key, ...] = (
     Key("view.save", "ctrl+s", "ctrl+s", "save", "", "save the screen as SVG and text; :save FILE names the file"),
     Key("view.back", "escape", "esc", "step_back", "", "close a message, selection, search, filter or full screen"),
 )
-MOVE_KEYS = (  # as Textual writes them, with the action
+MOVE_KEYS = (  # (Textual key names, action)
     ("up,k", "move(-1)"),
     ("down,j", "move(1)"),
     ("left", "across(-1)"),
@@ -190,7 +194,7 @@ KEY_BY_ID = {key.id: key for key in KEYS}
 
 @cache
 def unavailable_actions(can: Capabilities) -> frozenset[str]:
-    """The actions that are hidden and refused."""
+    """Return the actions that this kind of cluster does not support. Their keys are hidden and refused."""
     ids: list[str] = []
     if not can.injects_faults:
         ids += ("target.kill", "target.stop", "target.pause", "node.partition")
@@ -202,7 +206,7 @@ def unavailable_actions(can: Capabilities) -> frozenset[str]:
     return frozenset(KEY_BY_ID[id].action for id in ids)
 
 
-ALIASES = {  # second keys, for those who come from k9s and process-compose
+ALIASES = {  # alternative keys for users of k9s and process-compose
     "ctrl+k": "target.kill",
     "f2": "service.scale",
     "f4": "view.full",

@@ -21,15 +21,18 @@ from swarmtui.util.screen_text import one_line
 
 FILE_NAME = "keys.toml"
 VARIABLES = ("NAME", "SERVICE", "NODE", "PID", "ADDRESS")
-RESERVED = ("colon", "escape", "tab", "ctrl+c")  # whatever else is taken, `:q` leaves
-_NAMED = {key.value for key in Keys} - {"<any>", "<ignore>", "ctrl-at"}  # no key press has these names
+RESERVED = ("colon", "escape", "tab", "ctrl+c")  # cannot be rebound, so that `:q` always works
+_NAMED = {key.value for key in Keys} - {"<any>", "<ignore>", "ctrl-at"}  # no key press produces these names
 _SENT_AS = {"ctrl+h": "backspace", "ctrl+i": "tab", "ctrl+m": "enter", "return": "enter"}
 
 
 @attrs.frozen
 class OwnKey:
-    """`key` as Textual names it. It does what a `built_in` key does, or runs a `command` of swarmtui, or a line of the
-    `shell`; with none of them it is switched off."""
+    """A binding from `keys.toml`. `key` is Textual's name for the key.
+
+    It runs the action of a `built_in` key, a swarmtui `command` or a `shell` line. With none of them, the key is
+    disabled.
+    """
 
     key: str
     shown: str
@@ -44,12 +47,12 @@ class OwnKey:
 
     @property
     def variables(self) -> list[str]:
-        """Those of ours that it needs."""
+        """The names from VARIABLES that its command or shell line uses."""
         return [name for name in Template(self.shell or " ".join(self.command)).get_identifiers() if name in VARIABLES]
 
 
 def shown_key(key: Key, own_keys: Iterable[OwnKey]) -> str:
-    """What to press for it; "" where its key was taken and it was given no other."""
+    """Return the key to display for a built-in action, or "" if the user has rebound that key and assigned no other."""
     shown = key.shown
     for own in own_keys:
         if own.built_in == key:
@@ -60,7 +63,7 @@ def shown_key(key: Key, own_keys: Iterable[OwnKey]) -> str:
 
 
 def load_own_keys() -> tuple[list[OwnKey], list[str]]:
-    """The keys, and what is wrong with the file."""
+    """Load `keys.toml` and return its valid bindings and its error messages."""
     try:
         return parse_own_keys(read_user_file(platformdirs.user_config_path("swarmtui") / FILE_NAME).decode("utf-8-sig"))
     except (FileNotFoundError, NotADirectoryError):
@@ -70,7 +73,7 @@ def load_own_keys() -> tuple[list[OwnKey], list[str]]:
 
 
 def parse_own_keys(text: str) -> tuple[list[OwnKey], list[str]]:
-    """Raises ValueError for what is no TOML."""
+    """Return the valid bindings and a message for each invalid one. Raises ValueError for invalid TOML."""
     keys, problems = [], []
     for name, value in tomllib.loads(text).items():
         try:

@@ -1,13 +1,13 @@
-"""Connects the console to a running cluster and observes all nodes concurrently, in trio.
+"""Connects the console to a running cluster. One trio task observes each of these sources:
 
-    each node   its report, then its marks and events for ever; lost, it is dialled again; nodes come and go
-    records     from the most advanced manager that answers, another one when that falls behind or silent
-    the host    what it powers and what is broken, on every event of its own and twice a second
-    the log     the ranges that the screen asks for, one question a node at a time
-    output      of the tasks that are listened to
-    usage       of the running tasks, every two seconds
+    each node   its status report, then a stream of marks (brief status updates) and events
+    records     a stream from the most up-to-date manager, switching if it falls behind or goes silent
+    the host    its events, and its report of processes and faults after each event and twice a second
+    the log     the ranges that the screen needs, one request per node at a time
+    output      a stream for each followed task
+    usage       CPU and memory of the running tasks, every two seconds
 
-What fails is told to the screen as silence or as its reason and tried again; nothing here ends but by `stop`.
+Failures are reported as observations and retried until `stop` is called.
 """
 
 from __future__ import annotations
@@ -57,18 +57,21 @@ STARTING_RETRY_S = 0.1
 RETRY_MAX_S = 1.0
 REPORT_TIMEOUT_S = 2.0
 HOST_POLL_S = 0.5
-NODES_LOOK_S = 0.25  # how soon a node that joined is shown
+NODES_LOOK_S = 0.25  # how often the manifest is checked for nodes that joined or left
 
-HOST_POLL_MAX_S = 3.0  # while it does not answer
-SOURCE_LOOK_S = 0.25  # how often it is judged whether records come from the right manager
+HOST_POLL_MAX_S = 3.0  # the longest backoff while the host does not respond
+SOURCE_LOOK_S = 0.25  # how often to check for a better source of records
 SOURCE_SILENT_S = 2.5
 
 Failure = (ClientError, CallFailed)
 
 
 class ClusterLink:
-    """A Backend. `role` is whose certificate is shown: `admin`, or `observer` who may only look. `starting` is
-    run beside the observers and brings the cluster up: until it has ended, who does not answer yet is not lost."""
+    """The Backend for a local cluster. `role` selects the client certificate: `admin` or the read-only `observer`.
+
+    `starting` brings the cluster up while it is being observed. Until it returns, unreachable nodes are not reported as
+    lost.
+    """
 
     def __init__(
         self, directory: Path, *, role: str = "admin", starting: Callable[[], Awaitable[None]] | None = None
@@ -85,7 +88,7 @@ class ClusterLink:
         self._questions: LogQuestions | None = None
         self._outputs: OutputStreams | None = None
         self._host_moved = trio.Event()
-        self._marked = trio.Event()  # by any node: there may be a source of records now
+        self._marked = trio.Event()  # set by any node's mark, which may provide a source of records
 
     # ---------------------------------------------------------------------------------------------- from the screen
 
@@ -146,7 +149,7 @@ class ClusterLink:
             self._sink(observation)
 
     def _over(self, error: BaseException | None) -> None:
-        """trio has ended. Not asked for: the screen goes on with what it knows, and says why no more comes."""
+        """Handle the end of the trio run. After a crash, report every node as lost with the error as the reason."""
         self._cluster = None
         if error is not None:
             self._failure = f"the console's connection failed: {_named(leading_error(error))}"
@@ -154,7 +157,7 @@ class ClusterLink:
                 self._say(NodeLost(node, self._failure))
 
     async def observe(self, sink: Sink) -> None:
-        """Until cancelled; by itself where there is no screen."""
+        """Pass observations to `sink` until cancelled. `swarmtui record` calls this directly, without Textual."""
         self._sink = sink
         async with connect(self._directory, role=self._role) as cluster, trio.open_nursery() as nursery:
             await self._connected(cluster, nursery)
@@ -173,7 +176,7 @@ class ClusterLink:
         self._cluster = cluster
 
     async def _follow_nodes(self, cluster: Cluster, nursery: trio.Nursery) -> None:
-        """An observer for each node that there is. One that is gone leaves nothing behind but its name in the log."""
+        """Keep one observer task running for each node in the manifest."""
         seen: tuple[NodeEntry, ...] = ()
         scopes: dict[str, trio.CancelScope] = {}
         while True:
@@ -202,13 +205,13 @@ class ClusterLink:
         return None
 
     async def _observe(self, cluster: Cluster, node: str) -> None:
-        """One node, whatever happens to it."""
+        """Stream one node's marks and events, reconnecting with backoff."""
         seq, started, pause = -1, 0.0, RETRY_S
         while True:
             try:
                 report = await self._report(cluster, node)
                 if report is not None:
-                    if report.started_at != started:  # another process counts its events from 1 again
+                    if report.started_at != started:  # a restarted node numbers its events from 1 again
                         seq, started = -1, report.started_at
                     pause = RETRY_S
                 async for item in cluster.stream(node, Observe(seq, marks=True)):
@@ -220,7 +223,7 @@ class ClusterLink:
                         seq = item.seq
                         self._say(EventSeen(item))
                         if what_of(item) == "members":
-                            await self._report(cluster, node)  # who votes is in its report
+                            await self._report(cluster, node)  # only the report lists the voters
                 self._say(NodeLost(node, "connection closed"))
             except Failure as error:
                 if self._starting is not None and not started:
@@ -235,7 +238,7 @@ class ClusterLink:
     # ------------------------------------------------------------------------------------------------------ records
 
     async def _follow_records(self, cluster: Cluster) -> None:
-        """The records of the best manager; begun again whenever another is better."""
+        """Stream the records from the best manager, switching whenever another becomes better."""
         while True:
             source = best_source(self._fresh_marks())
             if not source:
@@ -255,7 +258,7 @@ class ClusterLink:
                     self._records.take(change)
                     self._say(RecordsSeen(source, change))
         except Failure:
-            return  # its own observer tells the screen
+            return  # the node's observer task reports the failure
 
     async def _leave_when_worse(self, source: str, scope: trio.CancelScope) -> None:
         while True:
@@ -267,14 +270,14 @@ class ClusterLink:
                 return
 
     def _fresh_marks(self) -> dict[str, Mark]:
-        """Of every node that was heard lately."""
+        """Return the latest mark of each node that sent one recently."""
         now = time.monotonic()
         return {node: mark for node, (mark, heard) in self._marks.items() if now - heard < SOURCE_SILENT_S}
 
     # --------------------------------------------------------------------------------------------------------- host
 
     async def _follow_host(self, cluster: Cluster) -> None:
-        """The host's own events: faults come and go by them."""
+        """Stream the host's events. Each one triggers a poll of its report, because the faults may have changed."""
         seq, pause = -1, RETRY_S
         while True:
             try:
@@ -284,7 +287,7 @@ class ClusterLink:
                         self._say(EventSeen(item))
                         self._host_moved.set()
             except Failure:
-                seq = -1  # by the time it answers it is another process, and tells what it has done since it began
+                seq = -1  # the host may have restarted, so request all of its events again
             await trio.sleep(pause)
             pause = min(HOST_POLL_MAX_S, pause * 1.5)
 
@@ -307,7 +310,7 @@ class ClusterLink:
 
     @staticmethod
     def _gone(cluster: Cluster) -> str:
-        """Why this cluster will never answer again, "" while it may."""
+        """Return why this cluster is permanently gone, or "" if it may come back."""
         try:
             now_here = read_manifest(cluster.directory)
         except NoCluster:

@@ -11,23 +11,23 @@ from swarmtui.console.model.observations import LogSeen
 from swarmtui.wire.node_calls import LogLines, LogRange
 from swarmtui.wire.rpc import CallFailed
 
-QUESTION_INTERVAL_S = 0.1  # of one node
+QUESTION_INTERVAL_S = 0.1  # between two requests to the same node
 ANSWER_TIMEOUT_S = 2.0
 
 
 class LogQuestions:
-    """`ask` keeps only the last request of each node; a task for each node puts it as soon as the one before is answered."""
+    """Keeps the latest requested range for each node. One task per node sends it once the previous request is done."""
 
     def __init__(self, cluster: Cluster, sink: Sink, nursery: trio.Nursery) -> None:
         self._cluster = cluster
         self._sink = sink
         self._requests: dict[str, tuple[int, int]] = {}
         self._wakeups: dict[str, trio.Event] = {}
-        self._new = trio.Event()  # a node is asked for the first time
+        self._new = trio.Event()  # set when a node needs its first task
         nursery.start_soon(self._run)
 
     def ask(self, node: str, first: int, last: int) -> None:
-        """Ask for these entries of this node's log."""
+        """Request a range of a node's log, replacing any request that has not been sent yet."""
         self._requests[node] = (first, last)
         if node in self._wakeups:
             self._wakeups[node].set()
@@ -54,5 +54,5 @@ class LogQuestions:
                 if isinstance(answer, LogLines):
                     self._sink(LogSeen(node, answer))
             except (ClientError, CallFailed):
-                pass  # the screen asks again as long as it shows these rows
+                pass  # the screen repeats the request while it lacks these rows
             await trio.sleep(QUESTION_INTERVAL_S)

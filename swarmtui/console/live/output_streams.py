@@ -15,12 +15,12 @@ from swarmtui.console.model.observations import OutputSeen
 from swarmtui.wire.rpc import CallFailed
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLines, TaskOutput
 
-OUTPUT_TAIL = 200  # lines of each task
+OUTPUT_TAIL = 200  # earlier lines to fetch per task
 RETRY_S = 1.0
 
 
 class OutputStreams:
-    """`follow` says of which tasks, as (node name, task id); those that were followed before go on undisturbed."""
+    """Runs one output stream for each followed (node name, task ID)."""
 
     def __init__(self, cluster: Cluster, sink: Sink, nursery: trio.Nursery) -> None:
         self._cluster = cluster
@@ -31,7 +31,7 @@ class OutputStreams:
         nursery.start_soon(self._run)
 
     def follow(self, tasks: Sequence[tuple[str, str]], *, anew: bool) -> None:
-        """Follow these and no others; `anew`: also those that are followed already begin again."""
+        """Follow exactly these tasks. Streams that are already open continue, unless `anew` restarts them."""
         if anew:
             self._stop(set(self._streams))
         self._wanted = tuple(tasks)
@@ -65,7 +65,7 @@ class OutputStreams:
                             fresh = tuple(place.pass_over(lines.lines))
                             if fresh or lines.missing:
                                 self._sink(OutputSeen(node, attrs.evolve(lines, lines=fresh)))
-                    return  # the task has ended, and all is read
+                    return  # the task has exited and all of its output was read
                 except (ClientError, CallFailed) as error:
                     self._sink(OutputSeen(node, OutputLines(task_id, (), missing=str(error))))
                 place.begin_again()

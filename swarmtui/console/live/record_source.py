@@ -8,14 +8,16 @@ from swarmtui.wire.node_calls import Mark
 
 
 def best_source(marks: Mapping[str, Mark]) -> str:
-    """The manager to read from, "" while there is none. `marks` are the latest of those that are heard."""
+    """Return the manager to read records from, given each responding node's latest mark, or "" if there is none."""
     managers = {node: mark for node, mark in marks.items() if mark.last}
     return max(managers, key=lambda node: (managers[node].holds_quorum, managers[node].applied, node), default="")
 
 
 def is_worth_leaving(mine: Mark | None, best: Mark | None) -> bool:
-    """Whether to switch to the best one: mine is silent, behind, or on the wrong side of a partition.
-    One entry behind is enough, because a quiet cluster may write no more."""
+    """Whether to switch sources because the current one is silent, behind or on the minority side of a partition.
+
+    Being one entry behind is enough, because an idle cluster may never write another.
+    """
     if mine is None or best is None:
         return mine is None
     is_on_the_wrong_side = best.holds_quorum and best.term > mine.term

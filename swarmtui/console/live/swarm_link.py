@@ -25,7 +25,7 @@ from swarmtui.wire.node_calls import RecordsChanged
 
 
 class SwarmLink:
-    """A Backend. The caller opens and closes `swarm`."""
+    """The Backend for a Docker swarm. The caller opens and closes `swarm`."""
 
     def __init__(self, swarm: DockerSwarm) -> None:
         self.swarm = swarm
@@ -42,16 +42,18 @@ class SwarmLink:
         await self._trio.stop()
 
     def ask_log(self, node: str, first: int, last: int) -> None:
-        """Docker does not expose its log."""
+        """Do nothing, because Docker does not expose its Raft log."""
 
     def listen(self, tasks: Sequence[tuple[str, str]], *, anew: bool = True) -> None:
         if self._output is not None and self._last.snapshot is not None:
             self._output.follow({id for _, id in tasks}, self._last.snapshot, anew=anew)
 
     async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
-        """A change is only made if `agreed` is the question that it returned before."""
+        """Run a command. A change first returns a question, and is made only when that question is passed as
+        `agreed`.
+        """
         if self._last.state is not Link.LIVE and not {"help", "--help"}.intersection(words):
-            return Answer(4, error=self._last.reason)  # Docker would take 20 s to say so
+            return Answer(4, error=self._last.reason)  # Docker would take 20 s to fail
         try:
             answer = await self._trio.ask(partial(run_docker_order, self.swarm, words, agreed=agreed))
         except TrioStopped as error:
@@ -69,7 +71,7 @@ class SwarmLink:
         return docker_command_words()
 
     async def observe(self, sink: Sink) -> None:
-        """Runs until cancelled."""
+        """Poll the swarm and pass observations to `sink` until cancelled."""
         self._sink = sink
         async with trio.open_nursery() as nursery:
             self._output = SwarmOutput(self.swarm, sink, nursery)
@@ -95,7 +97,7 @@ def _observations(before: Update, update: Update, context: str) -> Iterator[Obse
     if update.changed or update.removed:
         yield RecordsSeen("", RecordsChanged(update.number, False, update.changed, update.removed))
     yield from map(EventSeen, update.events[:EVENTS_MAX])
-    is_first = before.snapshot is None and update.snapshot is not None  # an event, so that `[` can go back this far
+    is_first = before.snapshot is None and update.snapshot is not None  # gets an event, so that `[` can step back to it
     if is_first or update.state is not before.state:
         text = update.reason or ("connected to the swarm" if is_first else "the swarm responds again")
         yield EventSeen(Event(time.time(), context, 0, "gap", text, data={"derived": True}))

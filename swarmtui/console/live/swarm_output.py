@@ -19,7 +19,7 @@ from swarmtui.objects.records import Service
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 
 DELIVER_S = 0.1
-TAIL_MIN = 20  # lines of each task, however many the service has
+TAIL_MIN = 20  # the minimum of earlier lines per task, however many tasks the service has
 GAP_LABEL = "docker"
 
 
@@ -29,12 +29,12 @@ class SwarmOutput:
         self._streams: dict[str, trio.CancelScope] = {}  # by service ID
         self._task_ids: Collection[str] = ()
         self._ready: deque[LogLine] = deque(maxlen=OUTPUT_LINES_MAX)
-        # A new task prints its first lines before a poll has found it.
+        # Lines of tasks that are not followed yet: a new task prints before a poll has found it.
         self._unclaimed: deque[LogLine] = deque(maxlen=OUTPUT_LINES_MAX)
         nursery.start_soon(self._deliver)
 
     def follow(self, task_ids: Collection[str], snapshot: Snapshot, *, anew: bool) -> None:
-        """Follows these tasks and no others. With `anew`, their past lines are read again."""
+        """Follow exactly these tasks. With `anew`, read their earlier lines again."""
         self._task_ids = task_ids
         waiting = [] if anew else [*self._ready, *self._unclaimed]
         self._ready.clear()
@@ -73,7 +73,7 @@ class SwarmOutput:
         (self._ready if line.task_id in self._task_ids else self._unclaimed).append(line)
 
     async def _deliver(self) -> None:
-        """Sends lines in batches, so that a flood cannot push records out of the console's buffer."""
+        """Deliver lines in batches, so that a flood cannot push records out of the console's buffer."""
         while True:
             await trio.sleep(DELIVER_S)
             batches: dict[str, list[OutputLine]] = {}

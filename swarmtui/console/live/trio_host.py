@@ -1,15 +1,11 @@
 """Runs trio in guest mode on Textual's asyncio loop.
 
-Textual runs on asyncio, the client on trio. `trio.lowlevel.start_guest_run` lets trio schedule its tasks through the loop
-of the host, in the same thread, so that a plain function call is all it takes to hand something over:
+Textual uses asyncio and the client uses trio. In guest mode both run in one thread, so no locking is needed:
+- trio calls into Textual synchronously (`sink(observation)`) and never awaits anything of asyncio;
+- Textual calls `ask(function)`, which runs the function in a new trio task and awaits its result in a future.
 
-- trio to Textual: a synchronous call (`sink(observation)`), never an awaitable of Textual;
-- Textual to trio: `ask(function)` puts the function into a channel; a task of its own runs it in trio and fulfils an asyncio
-  future, which the caller awaits.
-
-Rules that were paid for: one guest run at a time in a thread; it is told that the host owns the wakeup descriptor, else the
-signal handlers of both collide; it has to be over before the loop closes, so `stop` cancels and waits, but never longer
-than STOP_SECONDS, lest a badly shielded task should hang the way out.
+A thread can have only one guest run at a time. trio must leave the signal wakeup descriptor to asyncio, or their signal
+handlers conflict. The run must end before the loop closes, so `stop` cancels it and waits.
 """
 
 from __future__ import annotations
@@ -22,29 +18,31 @@ import trio
 from outcome import Error, Outcome
 
 STOP_SECONDS = 2.0
-QUESTIONS_MAX = 100  # asked and not yet begun
+QUESTIONS_MAX = 100  # calls that are queued but not started
 
 T = TypeVar("T")
 Main = Callable[[], Awaitable[None]]
 
 
 class TrioStopped(Exception):
-    """trio is not running (any more): nothing can be asked of it."""
+    """The trio run has not started or has ended, so it cannot accept calls."""
 
 
 class TrioHost:
-    """Runs one trio main on the asyncio loop that is running. `ended(error)` is called once, when it is over: with None
-    after `stop`, else with what it failed of."""
+    """Runs one trio main function on the running asyncio loop.
+
+    `ended` is called once when the run is over, with its exception or with None after `stop`.
+    """
 
     def __init__(self, ended: Callable[[BaseException | None], None]) -> None:
         self._ended = ended
         self._scope: trio.CancelScope | None = None
         self._done: asyncio.Future[None] | None = None
-        self._open: set[asyncio.Future[Any]] = set()  # asked and not answered
+        self._open: set[asyncio.Future[Any]] = set()  # the futures of unfinished calls
         self._send: trio.MemorySendChannel[tuple[Callable[[], Awaitable[Any]], asyncio.Future[Any]]] | None = None
 
     def start(self, main: Main) -> None:
-        """Begin to run `main` in trio. Call it from the loop, once it runs."""
+        """Start running `main` in trio. The asyncio loop must already be running."""
         loop = asyncio.get_running_loop()
         self._done = loop.create_future()
         self._scope = trio.CancelScope()
@@ -70,7 +68,7 @@ class TrioHost:
 
     def _over(self, outcome: Outcome[None]) -> None:
         self._send = None
-        for future in tuple(self._open):  # also those whose question never left the channel
+        for future in tuple(self._open):  # including calls that are still in the channel
             if not future.done():
                 future.set_exception(TrioStopped("the connection to the cluster was closed"))
         assert self._done is not None
@@ -91,10 +89,10 @@ class TrioHost:
     async def _carry_out(function: Callable[[], Awaitable[Any]], future: asyncio.Future[Any]) -> None:
         try:
             value = await function()
-        except Exception as error:  # the asker's to judge; the other tasks go on
+        except Exception as error:  # goes to the caller, and must not cancel the other tasks
             if not future.done():
                 future.set_exception(error)
-        except BaseException:  # cancelled: we are leaving
+        except BaseException:  # cancelled by `stop`
             if not future.done():
                 future.set_exception(TrioStopped("the console is exiting"))
             raise
@@ -103,7 +101,7 @@ class TrioHost:
                 future.set_result(value)
 
     async def ask(self, function: Callable[[], Awaitable[T]]) -> T:
-        """Run an async function in trio and wait, in asyncio, for what it returns or raises."""
+        """Run an async function in trio and await its result or exception in asyncio."""
         if self._send is None:
             raise TrioStopped("not connected to the cluster")
         future: asyncio.Future[T] = asyncio.get_running_loop().create_future()
@@ -117,11 +115,11 @@ class TrioHost:
         return await future
 
     async def stop(self) -> None:
-        """Cancel everything in trio and wait until it is over, at most STOP_SECONDS."""
+        """Cancel the trio run and wait for it to end, for at most STOP_SECONDS."""
         if self._done is None or self._scope is None:
             return
         self._scope.cancel()
         try:
             await asyncio.wait_for(asyncio.shield(self._done), STOP_SECONDS)
         except TimeoutError:
-            return  # left behind by its own fault; the process ends anyway
+            return  # a shielded task is stuck, which must not block the process's exit

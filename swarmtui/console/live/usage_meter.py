@@ -20,11 +20,11 @@ if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine
 
 FIRST_PAUSE_S, PAUSE_S, PAUSE_MAX_S = 0.5, 2.0, 15.0
-PAUSE_FACTOR = 30  # times as long as a look took: with thousands of processes it looks less often
+PAUSE_FACTOR = 30  # the pause is this many times as long as a measurement took, which limits the CPU load
 
 
 async def measure_usage(machine: Machine, cluster: Cluster, records: RecordBook, sink: Sink, may_enter: bool) -> None:
-    """For ever, of the tasks that run by these records. Only who `may_enter` tasks is told where their containers are."""
+    """Report the usage of the running tasks until cancelled. Containers are measured only with `may_enter` (admin)."""
     before: Mapping[str, Usage] = {}
     while True:
         began = trio.current_time()

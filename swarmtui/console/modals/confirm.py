@@ -15,7 +15,7 @@ from swarmtui.console.modals.dialog import Dialog
 
 
 class Confirm(Dialog[bool]):
-    """Answers True only for `y` or the second button."""
+    """A dialog whose result is True only for `y` or the Yes button."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("y", "answer(True)", "yes", show=False, priority=True),
@@ -30,7 +30,7 @@ class Confirm(Dialog[bool]):
     def compose(self) -> ComposeResult:
         question = self.question
         with Vertical(id="confirm", classes="dialog") as dialog:
-            dialog.border_title = escape(question.title)  # titles are read as markup
+            dialog.border_title = escape(question.title)  # Textual parses titles as markup
             for line in question.lines:
                 yield Label(line, markup=False, classes="dialog--line")
             if question.undo:
@@ -41,7 +41,7 @@ class Confirm(Dialog[bool]):
                 yield Button(f"Yes, {question.verb} (y)", id="yes", compact=True)
 
     def on_mount(self) -> None:
-        self.app.clear_notifications()  # an answer would be shown again, over the top lines
+        self.app.clear_notifications()  # a notification would cover part of the dialog
         self.query_one("#no", Button).focus()
 
     def on_button_pressed(self, event: Button.Pressed) -> None:

@@ -19,8 +19,7 @@ T = TypeVar("T")
 
 
 class Dialog(SteadyModalScreen[T]):
-    """Looks as Textual's own, which mixes the colours of every word anew and lays the lines out again: half of the time
-    that a key takes."""
+    """A modal screen that caches the dimmed background. Textual's own dimming takes half of a key press's time."""
 
     def render_lines(self, crop: Region) -> list[Strip]:
         shade, stack = self.styles.background, self.app.screen_stack
@@ -40,6 +39,6 @@ def _shaded_line(line: tuple[Segment, ...], shade: Color, filters: tuple[LineFil
 @lru_cache(maxsize=1024)
 def _shaded(style: Style | None, shade: Color, filters: tuple[LineFilter, ...]) -> Style | None:
     segments = list(BackgroundScreen.process_segments([Segment("", style)], shade))
-    for one in filters:  # as that of NO_COLOR
+    for one in filters:  # for example the NO_COLOR filter
         segments = one.apply(segments, shade)
     return segments[0].style

@@ -45,7 +45,7 @@ class ElectionPage(TextPage):
         self._elections, self._term, self._view = elections, term, view
         terms = list(elections)
         self._neighbours = {position - terms.index(term): other for position, other in enumerate(terms)}
-        keys = ((-1, "\\["), (1, "]"))  # the frame reads them as markup
+        keys = ((-1, "\\["), (1, "]"))  # escaped, because the frame's subtitle is parsed as markup
         self.more_keys = [f"{key} term {self._neighbours[step]}" for step, key in keys if step in self._neighbours]
 
     @on(Mount)

@@ -23,7 +23,7 @@ FOR_TASKS = [
 
 
 class Partition(Dialog[Order | None]):
-    """Names in a row; space moves the marked one to the other side. Enter gives the order, esc none."""
+    """Shows the names in two groups, and space moves the highlighted one. The result is the command, or None on Esc."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("left,h,up,k", "move(-1)", "previous", show=False, priority=True),
@@ -54,12 +54,12 @@ class Partition(Dialog[Order | None]):
             )
 
     def on_mount(self) -> None:
-        self.app.clear_notifications()  # an answer would be shown again, over the top lines
+        self.app.clear_notifications()  # a notification would cover part of the dialog
         self._tell()
 
     @property
     def order(self) -> Order | None:
-        """The command, None while one side is empty."""
+        """The `partition` command, or None while one side is empty."""
         one = [name for name in self.names if name in self.left]
         if not one or len(one) == len(self.names):
             return None
@@ -102,7 +102,7 @@ class Partition(Dialog[Order | None]):
 
 
 def _ends(picture: Picture, kind: str) -> dict[str, End]:
-    """All nodes, services or current tasks, by name."""
+    """Return all nodes, services or current tasks as partition endpoints, by name."""
     if kind == "node":
         return {node.name: End(EndKind.NODE, node.name) for node in picture.nodes}
     if kind == "service":

@@ -16,12 +16,11 @@ from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.terminal.clipboard import copy_text
 
 TEXT_LINES_MAX = 2000
-LOOK_AGAIN_S = 1.0  # how often a page that tells of something living is written anew
+LOOK_AGAIN_S = 1.0  # how often a live page is refreshed
 
 
 class TextPage(Dialog[None]):
-    """Scrolls with the arrows; esc, q, enter or space put it away. Lines that come from a function are asked
-    for again and again while it is open."""
+    """A scrollable page of text. If `lines` is a function, the page calls it periodically to refresh itself."""
 
     AUTO_FOCUS: ClassVar[str | None] = ""  # `on_mount` sets the focus, which saves restyling the page
     BINDINGS: ClassVar[list[BindingType]] = [
@@ -53,16 +52,16 @@ class TextPage(Dialog[None]):
     def _text(self, lines: Sequence[str]) -> str:
         left_out = len(lines) - TEXT_LINES_MAX
         kept = [*lines[:TEXT_LINES_MAX], *([f"… {left_out} more lines"] if left_out > 0 else [])]
-        safe = map(one_line, kept)  # a value of kv may hold anything
+        safe = map(one_line, kept)  # a kv value may contain escape sequences
         return "\n".join(map(to_ascii, safe) if self.ascii_only else safe)
 
     def compose(self) -> ComposeResult:
         with VerticalScroll(id="page", classes="dialog") as page:
-            page.border_title = escape(self._text([self.page_title]))  # titles are read as markup
+            page.border_title = escape(self._text([self.page_title]))  # Textual parses titles as markup
             yield Static(self.text, markup=False)
 
     def on_mount(self) -> None:
-        self.app.clear_notifications()  # an answer would lie over the page
+        self.app.clear_notifications()  # a notification would cover part of the page
         self.query_one("#page").focus()
         if self.source is not None:
             self.set_interval(LOOK_AGAIN_S, self.look_again)
@@ -71,7 +70,7 @@ class TextPage(Dialog[None]):
         self.call_after_refresh(self._say_keys)
 
     def _say_keys(self) -> None:
-        """Which keys are of use on this page: the arrows only where there is more of it."""
+        """List the page's keys in its frame. The arrows appear only if the page can scroll."""
         page = self.query_one("#page", VerticalScroll)
         keys = [
             *(["↑ ↓ more"] if page.max_scroll_y else []),
@@ -98,7 +97,7 @@ class TextPage(Dialog[None]):
         self.query_one("#page", VerticalScroll).scroll_relative(x=columns, animate=False)
 
     async def action_command(self) -> None:
-        """The next command is typed without putting this page away first; else its letters would be taken for keys."""
+        """Close the page and open the `:` line. Otherwise the letters of a typed command would trigger actions."""
         self.dismiss(None)
         await self.app.run_action("app.command")
 

@@ -15,7 +15,7 @@ FRAME = 7  # columns of border, padding and scroll bar
 
 
 class WhyPage(TextPage):
-    """Shows the first explanation; `e` goes on to the next, and after the last one puts the page away."""
+    """Shows the first explanation. `e` moves to the next one, and closes the page after the last."""
 
     BINDINGS: ClassVar[list[BindingType]] = [Binding("e", "next", "next", show=False, priority=True)]
 

@@ -1,4 +1,4 @@
-"""Lists what a source of data can do, so that the display need not ask which source it is."""
+"""Lists the features of each kind of cluster, so that the display need not check which kind it shows."""
 
 from __future__ import annotations
 
@@ -7,9 +7,6 @@ import attrs
 
 @attrs.frozen
 class Capabilities:
-    """`shows_raft`: it reports terms, votes and logs, and each event's node. `injects_faults`: nodes can be killed and
-    links cut. `is_local`: tasks run on this machine, so they can be measured, entered and opened in a browser."""
-
     shows_raft: bool
     injects_faults: bool
     is_local: bool

@@ -19,7 +19,9 @@ TARGETS_NAMED = 4
 
 @attrs.define
 class Drain:
-    """`slots` and `bound` as in an incident. `moved`: by slot, to which node and after how long."""
+    """The progress of a drain. `slots` and `bound` are as in `Incident`; `moved` maps a slot to (new node, seconds
+    taken).
+    """
 
     began: float
     nodes: tuple[str, ...]
@@ -29,13 +31,13 @@ class Drain:
     closed: bool = False
 
     def answered(self, node: str, moment: float) -> None:
-        """A drained node answers as before."""
+        """Do nothing: a drained node keeps responding."""
 
     def led(self, leaderships: Sequence[LeadershipSpan]) -> None:
-        """A drain causes no election."""
+        """Do nothing: a drain causes no election."""
 
     def runs(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
-        """A slot has moved when it runs elsewhere and is no longer wanted here."""
+        """Record the slots that now run on another node and have no current task on the drained ones."""
         staying = {task.name for task in tasks if task.node in self.nodes and not task.past}
         for task in tasks:
             if task.name in self.slots and task.name not in staying and task.is_running and task.node not in self.nodes:

@@ -14,13 +14,13 @@ from swarmtui.objects.events import Event
 from swarmtui.util.screen_text import one_line
 
 EVENTS_MAX = 5000
-FOLDED_MAX = 500  # events that are looked through for repetitions
+FOLDED_MAX = 500  # the number of recent events that are searched for repetitions
 
 T = TypeVar("T")
 
 
 class EventBook:
-    """The last EVENTS_MAX events of all nodes, in the order they came."""
+    """The last EVENTS_MAX events of all nodes, in approximate time order."""
 
     def __init__(self) -> None:
         self.events: deque[Event] = deque(maxlen=EVENTS_MAX)
@@ -29,7 +29,7 @@ class EventBook:
     def add(self, event: Event) -> None:
         self.count += 1
         events = self.events
-        # Nodes are heard over different connections: an event that is a little late is put where it belongs.
+        # Each node has its own connection, so an event can arrive slightly late. Insert it at its position in time.
         if events and event.time < events[-1].time:
             position = len(events)
             while position and events[position - 1].time > event.time and len(events) - position < 200:
@@ -43,7 +43,7 @@ class EventBook:
 
 
 def seen_text(event: Event) -> str:
-    """What the screen says of it beside node and kind, which stand in columns of their own."""
+    """Return an event's text without the leading node and kind, which have their own columns."""
     if event.data.get("derived"):  # from a Docker swarm, whose errors are quoted unchanged
         return one_line(event.text.removeprefix(f"{event.kind} "))
     text = event.text.removeprefix(f"{event.node} ").removeprefix(f"{event.kind} ")
@@ -55,18 +55,18 @@ def event_columns(event: Event) -> tuple[str, ...]:
 
 
 def matching(events: Iterable[Event], words: str, limit: int) -> list[Event]:
-    """The last `limit` events that match the filter, oldest first."""
+    """Return the last `limit` events that match the filter, oldest first."""
     return row_filter(words).select(events, event_columns)[-limit:]
 
 
 def folded(events: Reversible[Event], limit: int) -> tuple[list[Event], dict[int, int]]:
-    """The last `limit` events that are news, oldest first, and how often each occurred, by its `id`.
+    """Return the last `limit` distinct events, oldest first, and the repeat count of each by its `id()`.
 
-    Of a task's steps only the last one is kept, and of a pre-vote only the request and refusals.
+    Only a task's latest state change is kept, and granted pre-votes are dropped.
     """
     kept: dict[tuple[object, ...], Event] = {}
     counts: Counter[int] = Counter()
-    faults = 0  # what happens again after another fault is news
+    faults = 0  # events are never merged across a fault
     for event in islice(reversed(events), FOLDED_MAX):
         faults += event.kind == "fault"
         if event.data.get("what") == "pre-vote granted":
@@ -78,7 +78,7 @@ def folded(events: Reversible[Event], limit: int) -> tuple[list[Event], dict[int
         if not _is_task_step(event):
             counts[id(newest)] += 1
         elif "state" in event.data and newest.data.get("recorded") == event.data["state"]:
-            kept[subject] = event  # the agent's own report, which the leader only repeats
+            kept[subject] = event  # prefer the agent's report to the leader's record of it
     return sorted(kept.values(), key=attrgetter("time"), reverse=True)[::-1], counts
 
 
@@ -87,9 +87,9 @@ def _is_task_step(event: Event) -> bool:
 
 
 def _subject(event: Event) -> tuple[object, ...]:
-    """Events with the same subject share a row."""
+    """Return the key by which events are merged into one row."""
     if _is_task_step(event):
         return (event.object,)
-    if event.kind == "election" and "what" in event.data:  # the reasons for a pre-vote differ in their milliseconds
+    if event.kind == "election" and "what" in event.data:  # ignore the text, whose millisecond figures vary
         return event.node, event.data["what"], event.data.get("to"), event.term
     return event.node, event.text

@@ -13,7 +13,7 @@ _GLYPHS = {"kill": "✗", "pause": "‖", "stop": "■", "partition": "╳", "cu
 
 
 def fault_rows(faults: Iterable[FaultReport]) -> tuple[FaultRow, ...]:
-    """The newest first: that is the one which `u` undoes."""
+    """Return a row for each fault, starting with the newest, which is the one that `u` undoes."""
     return tuple(
         FaultRow(
             fault.id,
@@ -32,7 +32,7 @@ def fault_rows(faults: Iterable[FaultReport]) -> tuple[FaultRow, ...]:
 
 
 def _text(fault: FaultReport) -> str:
-    """What it did, rather than the order that did it: `n1 killed`."""
+    """Describe a fault by its effect (`n1 killed`) instead of its command (`kill n1`)."""
     if fault.kind in _DONE:
         return f"{' '.join(fault.nodes)} {_DONE[fault.kind]}"
     return fault.text
@@ -47,7 +47,7 @@ def pace_of(host: HostReport | None) -> float:
 
 
 def cut_pairs(links: Mapping[str, tuple[LinkFault, ...]], now: float) -> set[frozenset[str]]:
-    """The pairs of node ids between which no round trip is possible: cut in either direction at either end."""
+    """Return the pairs of node IDs whose link is cut in at least one direction."""
     return {
         frozenset((node, fault.peer_id))
         for node, faults in links.items()
@@ -57,8 +57,10 @@ def cut_pairs(links: Mapping[str, tuple[LinkFault, ...]], now: float) -> set[fro
 
 
 def sides_of(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tuple[tuple[str, ...], ...]:
-    """The groups of a partition in full: those that are named nowhere belong to the last group, or, where there is only
-    one, to the other (the rule of `partition`)."""
+    """Complete the groups of a partition as the `partition` command does.
+
+    Nodes that are not named join the last group, or form the second group if only one is given.
+    """
     named = [tuple(group) for group in groups if group]
     if not named:
         return ()
@@ -72,7 +74,7 @@ def sides_of(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tuple[tup
 
 
 def largest_side(alive: Iterable[str], cut_pairs: Collection[frozenset[str]]) -> int:
-    """The most voters that any living one can reach, itself included, where these pairs cannot speak to one another."""
+    """Return the largest number of live voters that any one of them can reach, including itself."""
     living = list(alive)
     return max(
         (sum(1 for other in living if frozenset((one, other)) not in cut_pairs) for one in living),

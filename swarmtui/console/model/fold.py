@@ -1,8 +1,8 @@
 """Folds observations into the model and produces pictures of it.
 
-`Model` holds what was heard and judges nothing until a picture is asked for, but for two things that cannot wait: lanes
-(they are history) and incidents (their figures are taken from the observation that carries them). Only `fold` changes it, and a
-picture never does: the past is folded again without the pictures that were drawn of it.
+Most state is derived only when a picture is requested. Lanes and incidents are updated while folding, because they
+depend on when each observation arrived. Taking a picture must never change the model: the timeline rebuilds the past by
+folding alone.
 """
 
 from __future__ import annotations
@@ -55,18 +55,18 @@ from swarmtui.objects.states import Availability
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Mark, RecordsChanged
 
-QUIET_S = 1.5  # a mark after this long may end a silence
-SETTLE_S = 0.1  # what changes by time alone, as a silence, is noted this often
-PATHS_MAX = 5000  # tasks whose path of states is remembered
+QUIET_S = 1.5  # a mark after a gap this long may end a node's silence
+SETTLE_S = 0.1  # how often to record changes that no observation announces, such as a node going silent
+PATHS_MAX = 5000  # tasks whose sequence of states is remembered
 
 
 class Model:
-    """What the console knows of one cluster."""
+    """Everything that the console knows about one cluster."""
 
     def __init__(self, manifest: Manifest) -> None:
         self.manifest = manifest
         self.nodes: dict[str, NodeKnowledge] = {}
-        self.names: dict[str, str] = {}  # by id, also of nodes that are gone: their tasks are told of for a while
+        self.names: dict[str, str] = {}  # by node ID; includes removed nodes, whose tasks are still listed
         self._meet(manifest.nodes)
         self.log = LogBook()
         self.events = EventBook()
@@ -79,7 +79,7 @@ class Model:
         self.host: HostReport | None = None
         self.host_reason = ""
         self.gone = ""
-        self.down_by = 0  # pid of the host that was told to stop everything
+        self.down_by = 0  # the PID of the host that received `swarmtui down`
         self.records = RecordBook()
         self.usage: dict[str, TaskUsage] = {}
         self._paths: dict[str, str] = {}
@@ -95,20 +95,20 @@ class Model:
         return {**vars(self), "_table": None}
 
     def reuse_rows_of(self, other: Model) -> None:
-        """Speeds up the first picture of a restored model: most services are the same at both times."""
+        """Borrow another model's service rows as a cache. Most are unchanged, so the first picture is faster."""
         if self._table is None:
             self._table, self._is_table_current = other._table, False
 
     # ------------------------------------------------------------------------------------------------------- fold
 
     def fold(self, observation: Observation, now: float) -> None:
-        """Take in one observation that arrived at `now`."""
+        """Apply one observation that arrived at `now`."""
         self._take(observation, now)
         if abs(now - self._settled_at) >= SETTLE_S:
             self._settle(now)
 
     def _settle(self, now: float) -> None:
-        """Note in lanes and incident how things stand."""
+        """Record the current state in the lanes and the current incident."""
         self._settled_at = now
         situation = self.situation(now)
         for name, node in self.nodes.items():
@@ -152,7 +152,7 @@ class Model:
                             known.name, term=report.term, first=report.first, last=report.last, commit=report.commit
                         )
                     self._note_lane(known, now)
-                    if not known.is_manager:  # a manager's events tell more of its past
+                    if not known.is_manager:  # a manager's past comes from its election events
                         known.lane.recall(report.started_at, NodeCondition.WORKER, 0)
                     self._after_mark(known, now)
             case NodeLost(node, reason, refused):
@@ -163,7 +163,7 @@ class Model:
                     if refused and not was_known_dead and self.host is None and known.heard_at is not None:
                         self.incidents.open(
                             now, "ended", (known.name,), True, self.state(now)
-                        )  # with no host to tell us why
+                        )  # no host is there to report the cause
             case SwarmSeen():
                 self.swarm = observation
                 self._settle(now)
@@ -186,7 +186,9 @@ class Model:
                 self._recorded_banner, self.incidents.current = banner, None
 
     def _meet(self, nodes: Iterable[NodeEntry]) -> None:
-        """These are the nodes. A new one under an old name is another node; what is known of the others stays."""
+        """Replace the set of nodes, keeping what is known of existing IDs. A reused name with a new ID is a new
+        node.
+        """
         known = {node.id: node for node in self.nodes.values()}
         self.nodes.clear()
         for entry in nodes:
@@ -239,13 +241,16 @@ class Model:
         for node in self.records.stored(Node):
             if (known := self.nodes.get(self.names.get(node.id, ""))) is not None:
                 known.availability, known.stored = node.spec.availability, node.status.state
-        self.service_inks.inks(self._services())  # colours are given in the order in which services come
+        self.service_inks.inks(self._services())  # assigns colours in the order in which services appear
         self._is_table_current, self._records_at = False, now
         if self.incidents.current is not None and not self.incidents.current.closed:
             self.incidents.runs(self.state(now))
 
     def _note_drains(self, change: RecordsChanged, now: float) -> None:
-        """Before the change is taken in, for it may tell of the tasks' ends as well. What stood so as we came is no news."""
+        """Start tracking the drains in this change. Nodes that were already drained at start-up are ignored.
+
+        Call this before applying the change, which may already shut down the drained node's tasks.
+        """
         if not 0 < self.records.index <= change.index:
             return
         for node in change.records:
@@ -277,18 +282,18 @@ class Model:
                 if power.since and not condition.answers:
                     known.lane.recall(power.since, condition, known.term)
         self.incidents.heard_host(report, self.state(now), is_first=before is None)
-        self.incidents.runs(self.state(now))  # tasks may have moved before the fault was heard of
+        self.incidents.runs(self.state(now))  # tasks may have moved before the fault was reported
 
     # ------------------------------------------------------------------------------------------------------ judge
 
     @property
     def is_down(self) -> bool:
-        """Whether `swarmtui down` was run: the managers noted it or, where they could not, the host said so."""
+        """Whether `swarmtui down` was run, according to the cluster record or the host's event."""
         noted = any(cluster.shutting_down for cluster in self.records.stored(Cluster))
         return noted or bool(self.down_by and (self.host is None or self.host.pid == self.down_by))
 
     def situation(self, now: float) -> Situation:
-        """The cluster judged as of now."""
+        """Return the state of the nodes, the leader and the quorum at `now`."""
         if self.swarm is not None:
             return SwarmSituation(self.nodes, self.records.stored(Node), self.swarm, now)
         return Situation(
@@ -301,7 +306,7 @@ class Model:
         )
 
     def state(self, now: float) -> ClusterState:
-        """The cluster judged as of now, and its tasks."""
+        """Return the situation at `now` together with the task rows."""
         situation = self.situation(now)
         return ClusterState(situation, self._rows(situation).tasks)
 
@@ -309,7 +314,7 @@ class Model:
         return sorted(self.records.stored(Service), key=lambda service: service.name)
 
     def _rows(self, situation: Situation) -> ServiceTable:
-        """Rebuilt when the records or the state of a node have changed."""
+        """Return the service table, rebuilding it if the records or a node's state have changed."""
         outages = situation.outages
         if self._table is None or not self._is_table_current or outages != self._table.around.outages:
             around = Surroundings(self.records.stored(Node), dict(self.names), outages, self.swarm is not None)
@@ -321,7 +326,7 @@ class Model:
     # ---------------------------------------------------------------------------------------------------- picture
 
     def picture(self, now: float) -> Picture:
-        """Everything the panes draw, as of now."""
+        """Return everything that the panes draw, as of `now`."""
         situation = self.situation(now)
         table = self._rows(situation)
         connection, connection_since, connection_reason = situation.connection
@@ -366,7 +371,7 @@ class Model:
         )
 
     def _or_recorded(self, banner: Banner | None, now: float) -> Banner | None:
-        """The banner with which a recording opened stays until something new happens."""
+        """Return the banner from a recording's opening until it expires or something new happens, else `banner`."""
         old = self._recorded_banner
         if old is None or now > old.until or self.incidents.current or (banner and banner.since > old.recorded_at):
             return banner
@@ -374,5 +379,5 @@ class Model:
 
 
 def _condition_may_differ(before: Mark, after: Mark) -> bool:
-    """Whether the node may now be called something else; most marks only say that the log has grown."""
+    """Whether the node's condition may have changed. Most marks only report a longer log."""
     return before.raft_role != after.raft_role or before.term != after.term or before.holds_quorum != after.holds_quorum

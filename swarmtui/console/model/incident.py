@@ -1,9 +1,8 @@
 """Measures the consequences of one fault, for the banner.
 
-An incident opens when something is broken (or breaks) and remembers how the cluster stood. From then on it only compares:
-who leads now and since when, when the first entry of the new term was committed, which wanted tasks of the lost nodes run
-elsewhere and since when. Figures come from the times that the nodes themselves put into events, marks and records, never
-from when the console happened to hear of them; they are taken once and then stand.
+An incident records the state when the fault began. It then measures the time until a new leader is elected, until that
+leader first commits, and until the lost tasks run elsewhere. The times come from the nodes' own timestamps, never from
+when the console received them.
 """
 
 from __future__ import annotations
@@ -25,19 +24,22 @@ SAME_STEP_S = 0.4  # faults closer together than this are one incident
 
 @attrs.define
 class Incident:
-    """`verb` and `nodes` make the head (`n1 killed`). Of the tasks that ran there `slots` are those that will run elsewhere
-    (name to id), `bound` those of global services, which belong to their node. Fields that end in `_after_s` are figures,
-    None until known. `earlier` are the heads of the faults before this one in the same outage, which started at `began`."""
+    """One fault and its measured consequences. `nodes` and `verb` form the heading, such as `n1 killed`.
+
+    `slots` are the affected tasks that will be rescheduled, and `bound` the tasks of global services, which cannot
+    move. The `*_after_s` fields count from `began` and are None until known. `earlier` has the headings of previous
+    faults in the same outage.
+    """
 
     began: float
     verb: str
     nodes: tuple[str, ...]
     leader_before: str
-    slots: dict[str, str]  # lost slot: id of the task that was lost
+    slots: dict[str, str]  # the ID of the lost task, by slot name
     loses_tasks: bool
     bound: tuple[str, ...] = ()
     subject: str = ""
-    order: str = ""  # of the command that caused it, if that named several nodes
+    order: str = ""  # identifies the command, if it affected several nodes
     earlier: tuple[str, ...] = ()
     last_fault_at: float = attrs.Factory(lambda self: self.began, takes_self=True)
     leader_after_s: float | None = None
@@ -45,14 +47,14 @@ class Incident:
     term_after: int = 0
     writes_after_s: float | None = None
     moved: dict[str, float] = attrs.field(factory=dict)
-    closed: bool = False  # no more figures are waited for
+    closed: bool = False  # whether measuring has ended
 
     def is_one_step_with(self, later: Incident) -> bool:
         is_one_command = bool(self.order) and self.order == later.order
         return self.verb == later.verb and (is_one_command or abs(later.began - self.last_fault_at) < SAME_STEP_S)
 
     def followed_by(self, later: Incident) -> Incident:
-        """Both as one incident, whose figures count from the start of this one."""
+        """Merge a later incident into this one. The figures still count from the start of this one."""
         is_alike = later.verb == self.verb
         return attrs.evolve(
             later,
@@ -66,10 +68,10 @@ class Incident:
         )
 
     def answered(self, node: str, moment: float) -> None:
-        """Who answers tells nothing of a fault."""
+        """Do nothing: only a recovery tracks which nodes respond."""
 
     def led(self, leaderships: Sequence[LeadershipSpan]) -> None:
-        """Who led since it began: the first who also wrote counts, else the last who was elected."""
+        """Record the new leader: the first since the fault that committed an entry, or else the latest one."""
         if self.closed or not leaderships:
             return
         span = next((span for span in leaderships if span.wrote_at is not None), leaderships[-1])
@@ -78,7 +80,7 @@ class Incident:
         self.writes_after_s = None if span.wrote_at is None else max(self.leader_after_s, span.wrote_at - self.began)
 
     def runs(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
-        """Look where the slots that were lost run now."""
+        """Record the lost slots that now run on a live node."""
         if self.closed or not self.slots:
             return
         for task in tasks:
@@ -88,7 +90,7 @@ class Incident:
             self.moved.setdefault(task.name, max(0.001, task.since - self.began))
 
     def banner(self, situation: Situation) -> Banner:
-        """What came of it so far."""
+        """Return the banner with the consequences so far."""
         now, quorum = situation.now, situation.quorum
         parts = [f"{self._head()} → {self._who_leads(now, quorum, situation.leadership)}"]
         ink = "good"
@@ -138,7 +140,7 @@ class Incident:
         return "writes continued"
 
     def _tasks(self, quorum: Quorum) -> str:
-        """How many tasks were replaced, and what the others wait for. Those of global services wait for their node."""
+        """Describe how many tasks were replaced and what the others wait for."""
         moved, left = len(self.moved), len(self.slots) - len(self.moved)
         took = f" in {measured(max(self.moved.values()))}" if moved else ""
         if left and quorum.held:
@@ -168,8 +170,7 @@ def _counted(tasks: int) -> str:
 
 
 def tasks_on(tasks: Sequence[TaskRow], nodes: Sequence[str]) -> tuple[dict[str, str], tuple[str, ...]]:
-    """What runs on these nodes: the slots of replicated services, which will move, by name with the id of their task; and
-    the names of the others, which belong to their node."""
+    """Return the tasks on these nodes: task IDs by slot name for replicated services, and the names of global tasks."""
     here = [task for task in tasks if task.node in nodes and (task.lost or not task.past)]
     slots = {task.name: task.id for task in here if not task.name.endswith(f".{task.node}")}
     return slots, tuple(task.name for task in here if task.name not in slots)
@@ -184,4 +185,4 @@ VERBS: Mapping[str, tuple[str, bool]] = {
     "link": ("slowed", False),
     "exit": ("exited unexpectedly", True),
 }
-"""By kind of fault: the word for it, and whether the nodes it hits lose their tasks to others sooner or later."""
+"""For each kind of fault: its verb in the banner, and whether the affected nodes' tasks get rescheduled."""

@@ -1,7 +1,7 @@
 """Tracks the latest fault, recovery or drain, which the banner reports.
 
-Faults that are new in the host's report open an incident, those that have ended a recovery; a node that ends by itself is an
-incident that no command caused.
+A new fault in the host's report opens an incident, and a fault that disappears from it starts a recovery. A node that
+exits unexpectedly also opens an incident.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.wire.host_calls import FaultReport, HostReport, Power
 
-REMEMBERED_MAX = 12  # incidents and outages
-SETTLES_AFTER_S = 30.0  # of writes; a figure that has not come by then never comes
+REMEMBERED_MAX = 12  # past banners, and past outages
+SETTLES_AFTER_S = 30.0  # measuring ends once writes have worked for this long
 
 
 @attrs.frozen
 class ClusterState:
-    """How the cluster stands at this moment."""
+    """The situation and the tasks at one moment."""
 
     situation: Situation
     tasks: Sequence[TaskRow]
@@ -39,35 +39,38 @@ class ClusterState:
 
 
 class Incidents:
-    """One incident or recovery at a time; the next one takes its place."""
+    """Tracks one incident, recovery or drain at a time. Each new one replaces the last."""
 
     def __init__(self, leaderships: Leaderships) -> None:
         self.current: Incident | Recovery | Drain | None = None
         self._leaderships = leaderships
         self._known_faults: dict[int, FaultReport] = {}
         self._ended: set[str] = set()
-        self._without_writes = 0.0  # the last moment without a quorum
-        self._outage: Incident | None = None  # what stopped the writes, until they go on
-        self.outages: dict[float, float | None] = {}  # when writes went on, by when they stopped
-        self._told: dict[float, Banner] = {}  # the last word on each recent incident, by when it began
+        self._without_writes = 0.0  # the last time without a quorum
+        self._outage: Incident | None = None  # the incident that stopped writes, until they resume
+        self.outages: dict[float, float | None] = {}  # end time by start time; None while it lasts
+        self._told: dict[float, Banner] = {}  # the last banner of each recent incident, by start time
 
     def answered(self, node: str, moment: float) -> None:
-        """The node said something at this moment."""
+        """Record that a node responded at `moment`."""
         if self.current is not None:
             self.current.answered(node, moment)
 
     def runs(self, state: ClusterState) -> None:
-        """Records have changed: tasks may have moved."""
+        """Check whether tasks have moved, after a change to the records."""
         if self.current is not None:
             self.current.runs(state.tasks, state.situation.dead)
 
     def heard_host(self, report: HostReport, state: ClusterState, *, is_first: bool) -> None:
-        """What is broken by now; the first report after a silence finds things standing that are no news."""
+        """Open an incident or a recovery for each change in the host's report.
+
+        `is_first` means that there is no previous report to compare with, so old faults are ignored.
+        """
         self._faults(report, state, is_first)
         self._endings(report, state, is_first)
 
     def _faults(self, report: HostReport, state: ClusterState, is_first: bool) -> None:
-        current = {fault.id: fault for fault in report.faults if fault.nodes}  # the others do not disturb the cluster
+        current = {fault.id: fault for fault in report.faults if fault.nodes}  # skip faults that affect no node
         new = [fault for fault_id, fault in current.items() if fault_id not in self._known_faults]
         ended = [fault for fault_id, fault in self._known_faults.items() if fault_id not in current]
         self._known_faults = current
@@ -81,7 +84,7 @@ class Incidents:
                 self.open(fault.since, verb, hit or fault.nodes, loses_tasks, state, subject, fault.order)
 
     def _recover(self, ended: list[FaultReport], report: HostReport, state: ClusterState) -> None:
-        """Faults were healed: by a key, by a command, or by their time."""
+        """Start a recovery for faults that were healed or have expired."""
         powered = [fault for fault in ended if fault.kind in ("kill", "pause", "stop")]
         nodes = tuple(dict.fromkeys(name for fault in powered for name in fault.nodes))
         began = min((power.since for power in report.nodes if power.name in nodes and power.since), default=state.now)
@@ -101,7 +104,7 @@ class Incidents:
         )
 
     def _outage_at(self, moment: float) -> Incident | None:
-        """The incident that stopped the writes, if they had not gone on by this moment."""
+        """Return the incident that stopped writes, or None if they had resumed by `moment`."""
         if self._outage is None:
             return None
         spans = self._leaderships.since(self._outage.began)
@@ -126,12 +129,14 @@ class Incidents:
         subject: str = "",
         order: str = "",
     ) -> None:
-        """Something broke at `began`: from here on figures are measured. The faults of one command are one
-        incident, and so are those close together and all faults of one outage."""
+        """Start measuring a fault that occurred at `began`.
+
+        Faults are merged into one incident if they come from one command, in quick succession or during one outage.
+        """
         current, situation = self.current, state.situation
         slots, bound = incident.tasks_on(state.tasks, nodes) if loses_tasks else ({}, ())
         if len(situation.dead) == len(situation.nodes):
-            subject = "all nodes"  # the last to go tells nothing
+            subject = "all nodes"  # naming only the last node to die would mislead
         leading = self._leaderships.before(began)
         opened = Incident(
             began=began,
@@ -152,7 +157,7 @@ class Incidents:
         self._outage = None if situation.quorum.held else opened
 
     def drained(self, node: str, began: float, state: ClusterState) -> None:
-        """`state` is that before the drain. Nodes that are drained together are told of together."""
+        """Start tracking a drain, given the `state` before it. Nodes that are drained together share a banner."""
         slots, bound = incident.tasks_on([task for task in state.tasks if not task.past], (node,))
         last = self.current
         if isinstance(last, Drain) and node not in last.nodes and began - last.began < incident.SAME_STEP_S:
@@ -161,14 +166,14 @@ class Incidents:
             self.current = Drain(began, (node,), slots, bound)
 
     def settle(self, situation: Situation) -> None:
-        """Take the figures that are known by now; they stand from here on."""
+        """Record the outages and the current incident's figures, and close the incident once it is over."""
         current, now = self.current, situation.now
         if situation.quorum.held:
             self._outage = None
             self.outages = {began: ended or now for began, ended in self.outages.items()}
         elif situation.quorum.health.stops_writes and None not in self.outages.values():
             if self._outage is not None:
-                has_written = self._outage_at(now) is None  # a leader came and went between two faults
+                has_written = self._outage_at(now) is None  # a short-lived leader committed between two faults
                 self.outages[now if has_written else self._outage.began] = None
             elif situation.quorum.health is Health.NO_QUORUM:
                 self.outages[now] = None
@@ -179,7 +184,7 @@ class Incidents:
             return
         banner = self._measured(current, situation)
         self._remember(current, banner)
-        if isinstance(current, Drain):  # a task may take long to be healthy
+        if isinstance(current, Drain):  # a replacement task may take long to become healthy
             current.closed = banner.settled or now - current.began > incident.SHOWN_FOR_S
         elif not situation.quorum.held:
             self._without_writes = now
@@ -188,7 +193,8 @@ class Incidents:
 
     def _remember(self, current: Incident | Recovery | Drain, banner: Banner) -> None:
         told = self._told.get(current.began)
-        # Nodes notice the next fault before the host reports it, and it must not be blamed on this one.
+        # Keep a settled banner: nodes react to the next fault before the host reports it, which would be blamed on this
+        # one.
         if told is None or not told.settled or banner.settled:
             self._told[current.began] = banner
         if isinstance(current, Recovery) and current.outage_began is not None and current.outage_s is not None:
@@ -201,11 +207,11 @@ class Incidents:
             self.outages[current.began] = current.began + current.writes_after_s
 
     def earlier(self, shown: Banner | None) -> tuple[Banner, ...]:
-        """What was told before this banner, the oldest first."""
+        """Return the banners that preceded `shown`, oldest first."""
         return tuple(banner for banner in self._told.values() if shown is None or banner.since < shown.since)
 
     def banner(self, state: ClusterState) -> Banner | None:
-        """What is told now, None where nothing happened lately. Changes nothing."""
+        """Return the current banner, or None if nothing happened recently. This does not change any state."""
         if self.current is None:
             return None
         banner = self._measured(copy.copy(self.current), state.situation)

@@ -10,7 +10,7 @@ from swarmtui.objects.records import Service
 
 
 def job_row(row: ServiceRow, service: Service, run: Run) -> ServiceRow:
-    """The row with the progress of the job's run."""
+    """Return the row with the state and text of the job's current run."""
     state, text = (row.state, row.text) if row.state is ServiceState.STOPPED else _progress(row, service, run)
     return attrs.evolve(row, state=state, text=text)
 
@@ -20,7 +20,7 @@ def _progress(row: ServiceRow, service: Service, run: Run) -> tuple[ServiceState
     if run.is_over:
         return ServiceState.SCHEDULED if service.schedule else ServiceState.COMPLETE, words
     if not row.running and row.state in (ServiceState.STARTING, ServiceState.RESTARTING):
-        is_retry = any(task.restarts for task in run.active)  # else the row tells of an earlier run's failure
+        is_retry = any(task.restarts for task in run.active)  # otherwise the row's text is about an earlier run
         if is_retry or row.state is ServiceState.STARTING:
             return row.state, f"{words}, {row.text}"
     return ServiceState.RUNNING, words

@@ -1,7 +1,7 @@
-"""Records a node's role over the last sixty seconds, for its lane in the node strip.
+"""Records a node's role over the last sixty seconds, for its lane (a small timeline) in the node table.
 
-Only changes are kept. A lane of any width is cut from them into buckets that are aligned to the clock, so that a lane
-moves by whole cells and never flickers between two readings of the same past.
+Only changes are stored. They are drawn in buckets aligned to the clock, so a lane scrolls by whole cells and its past
+never flickers.
 """
 
 from __future__ import annotations
@@ -11,13 +11,13 @@ import attrs
 from swarmtui.console.model.node_condition import NodeCondition
 
 LANE_SECONDS = 60.0
-MARGIN_SECONDS = 10.0  # kept beyond what is shown
-LANE_CHANGES_MAX = 500  # of one node; beyond it the oldest are forgotten early
+MARGIN_SECONDS = 10.0  # history kept in addition to LANE_SECONDS
+LANE_CHANGES_MAX = 500  # per node; the oldest changes are dropped first
 
 
 @attrs.frozen
 class LaneCell:
-    """One bucket: what the node was, and in which term. `begins`: it became so in this bucket. None: unknown."""
+    """One bucket of a lane. `condition` is None if unknown, and `begins` means that it started in this bucket."""
 
     condition: NodeCondition | None
     term: int = 0
@@ -25,7 +25,7 @@ class LaneCell:
 
 
 NOTHING = LaneCell(None)
-# Within one bucket the rarer thing is shown: a death or a candidacy of 80 ms must not vanish between two seconds.
+# A bucket shows its most important change, so that a crash or a candidacy of 80 ms stays visible.
 _WEIGHT = {
     NodeCondition.KILLED: 9,
     NodeCondition.EXITED: 9,
@@ -38,33 +38,33 @@ _WEIGHT = {
 
 
 Changes = tuple[tuple[float, NodeCondition, int], ...]
-"""Since when a node has been what, in which term: the oldest first."""
+"""(start time, condition, term) for each change, oldest first."""
 
 
 class Lane:
-    """The changes of one node's condition and term. `changes` is replaced, never altered, so a picture may keep it."""
+    """The changes of one node's condition and term. `changes` is replaced, never mutated, so a picture can share it."""
 
     def __init__(self) -> None:
         self.changes: Changes = ()
-        self._came = 0.0  # when it was first seen with our own eyes
+        self._came = 0.0  # when the console first observed the node
 
     def recall(self, moment: float, condition: NodeCondition, term: int) -> None:
-        """It was this before we came: told by an event of the past. What was seen since then is not touched."""
+        """Insert a change from before the console first observed the node. Later moments are ignored."""
         if not self.changes or moment >= self._came:
             return
         if (moment, condition, term) in self.changes:
-            return  # the host says it with every report
+            return  # every host report repeats it
         later = next(position for position, change in enumerate(self.changes) if change[0] >= min(moment, self._came))
         self.changes = (*self.changes[:later], (moment, condition, term), *self.changes[later:])
 
     def note(self, now: float, condition: NodeCondition, term: int) -> None:
-        """The node is this from `now` on; the same as before costs nothing. A later finding never rewrites the past."""
+        """Record the node's condition from `now` on, if it has changed. The past is never rewritten."""
         if not self.changes:
             self._came = now
         self.changes = self.as_of(now, condition, term)
 
     def as_of(self, now: float, condition: NodeCondition, term: int) -> Changes:
-        """The changes if that were noted."""
+        """Return the changes with this condition appended, without storing them."""
         if self.changes:
             last = self.changes[-1]
             if last[1] is condition and last[2] == term:
@@ -78,7 +78,7 @@ class Lane:
 
 
 def lane_cells(changes: Changes, now: float, width: int) -> list[LaneCell]:
-    """The LANE_SECONDS up to now in `width` buckets, the newest last."""
+    """Divide the last LANE_SECONDS into `width` buckets, the newest last."""
     if width <= 0:
         return []
     step = LANE_SECONDS / width
@@ -92,7 +92,7 @@ def lane_cells(changes: Changes, now: float, width: int) -> list[LaneCell]:
         while position < len(changes) and changes[position][0] < end:
             moment, condition, term = changes[position]
             if condition is NodeCondition.ASKING and current.condition is not None:
-                position += 1  # asking changes nothing about what a node is
+                position += 1  # keep the previous condition while reconnecting
                 continue
             began_here = moment >= bucket * step and condition is not current.condition
             current = LaneCell(condition, term, began_here)

@@ -1,7 +1,7 @@
 """Records each term's leader, so that an incident reported late can find the leaders before and after it.
 
-The times are those that the nodes themselves gave. A term has one leader; its first commit is when writes went on, since a
-leader commits nothing before an entry of its own term (Raft, 5.4.2).
+Times are the nodes' own timestamps. A leader's first commit marks when writes resumed, because it commits nothing
+before an entry of its own term (Raft, section 5.4.2).
 """
 
 from __future__ import annotations
@@ -13,8 +13,10 @@ LEADERSHIPS_MAX = 50
 
 @attrs.define
 class LeadershipSpan:
-    """`base`: the highest commit that was known when it began. `wrote_at`: when it first committed more than that.
-    `votes`: who is known to have elected it."""
+    """One term's leader, and the `votes` known to have elected it.
+
+    `base` is the highest commit index known when the term began, and `wrote_at` is when the leader first passed it.
+    """
 
     name: str
     term: int
@@ -32,11 +34,11 @@ class Leaderships:
         self._commit = 0
 
     def committed(self, commit: int) -> None:
-        """Some node says that it has committed this far."""
+        """Record a commit index that any node reported."""
         self._commit = max(self._commit, commit)
 
     def led(self, name: str, term: int, moment: float) -> LeadershipSpan:
-        """This node leads this term since `moment`; the earliest telling counts."""
+        """Record that a node has led `term` since `moment`. The earliest reported time wins."""
         span = self._leaderships.get(term)
         if span is None:
             span = self._leaderships[term] = LeadershipSpan(name, term, moment, self._commit)
@@ -47,7 +49,7 @@ class Leaderships:
         return span
 
     def wrote(self, term: int, moment: float, commit: int | None = None) -> None:
-        """The leader of this term has committed (this far, or, None: its first entry)."""
+        """Record that the leader of `term` committed up to `commit`, or its first entry if `commit` is None."""
         span = self._leaderships.get(term)
         if span is None or (commit is not None and commit <= span.base):
             return
@@ -59,12 +61,12 @@ class Leaderships:
         return span.votes if span is not None and span.name == name else ()
 
     def before(self, moment: float) -> LeadershipSpan | None:
-        """Who led last before this moment."""
+        """Return the last leadership that began before `moment`."""
         earlier = [span for span in self._leaderships.values() if span.led_at < moment]
         return max(earlier, key=lambda span: span.term, default=None)
 
     def since(self, moment: float) -> list[LeadershipSpan]:
-        """Who led since, the oldest term first."""
+        """Return the leaderships that began at or after `moment`, in term order."""
         return [
             self._leaderships[term] for term in sorted(self._leaderships) if self._leaderships[term].led_at >= moment
         ]

@@ -1,11 +1,10 @@
 """Tracks each manager's Raft log: the rows to show and the ranges to request next.
 
-Marks say how far each node is; the entries themselves are asked of each node for the rows on the screen, and only those. A
-cell shows the term that this node gave for this index, never one that was inferred from another node: in a partition
-that difference says it all.
+Marks give each log's extent. Entries are fetched from each node, and only for the rows on screen. A cell shows the term
+that its own node reported, never one inferred from another node, because logs differ during a partition.
 
-What a node told of a committed entry is so for ever. An entry that was not yet committed may be overwritten by a leader of a
-later term, and a mark need not say so: it is forgotten when its node comes to a new term, and asked for again.
+A committed entry is cached permanently. An uncommitted one can be overwritten without any mark showing it, so it is
+discarded and fetched again when its node's term changes.
 """
 
 from __future__ import annotations
@@ -17,22 +16,24 @@ import attrs
 
 from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLines
 
-KEPT_LINES_MAX = 4000  # of one node
-READABLE_LAG_MAX = 2000  # entries that the shown end may lie behind the true one
-KEPT_MARGIN = 1000  # lines above the bound before the oldest are dropped, so that dropping is rare
-OLDER_RUN = 4  # entries after an older one that are asked for with it
+KEPT_LINES_MAX = 4000  # per node
+READABLE_LAG_MAX = 2000  # how many entries the displayed end of the log may lag behind the real end
+KEPT_MARGIN = 1000  # extra lines allowed before trimming, so that trimming is rare
+OLDER_RUN = 4  # entries that are fetched along with a single older entry
 TERM_STARTS_MAX = 20
 DELETED_MAX = 200  # overwritten entries that are remembered
 
 Commit = tuple[tuple[str, ...], int, int]
-"""A LogLine's holders, counted index and counted term."""
+"""A LogLine's `holders`, `counted_index` and `counted_term`."""
 NO_COMMIT: Commit = ((), 0, 0)
 
 
 @attrs.define
 class NodeLog:
-    """One node's log: how far it reaches, in which term it is, and the entries that we asked for: index to (term, kind,
-    text). `open` are those of them that were not yet committed when they were told."""
+    """The known part of one node's log. `lines` maps each fetched index to (term, kind, text).
+
+    `open` has the indexes of the lines that were uncommitted when they were fetched.
+    """
 
     first: int = 1
     last: int = 0
@@ -40,15 +41,15 @@ class NodeLog:
     term: int = 0
     lines: dict[int, tuple[int, str, str]] = attrs.field(factory=dict)
     open: set[int] = attrs.field(factory=set)
-    told: int = 0  # the newest entry that it told us
-    commits: dict[int, Commit] = attrs.field(factory=dict)  # of the lines that it committed as the leader
-    follows: bool = True  # another node leads it, and may overwrite its entries
+    told: int = 0  # the highest index fetched
+    commits: dict[int, Commit] = attrs.field(factory=dict)  # for the entries that this node committed as leader
+    follows: bool = True  # whether another node leads, and may overwrite its entries
 
     def copy(self) -> NodeLog:
         return attrs.evolve(self, lines=dict(self.lines), open=set(self.open), commits=dict(self.commits))
 
     def forget(self, indexes: Iterable[int]) -> None:
-        """These entries may be others by now."""
+        """Discard entries that may have been overwritten."""
         for index in indexes:
             self.lines.pop(index, None)
             self.commits.pop(index, None)
@@ -56,19 +57,27 @@ class NodeLog:
             self.told = min(self.told, index - 1)
 
     def is_told(self, index: int) -> bool:
-        """Whether nothing more is to be learnt of this entry: committed, it may say what came of it."""
+        """Whether the cached entry is current. One committed since it was fetched is not: its text now has the
+        result.
+        """
         return index in self.lines and not (index in self.open and index <= self.commit)
 
     def certain(self, index: int) -> tuple[int, str, str] | None:
-        """The committed entry at this index, if this node has told it: one of its own term is what it was."""
+        """Return the entry at `index` if it is certainly the committed one.
+
+        An entry that was fetched before its commit qualifies only if it is from the node's current term.
+        """
         entry = self.lines.get(index) if index <= self.commit else None
         return None if entry is None or (index in self.open and entry[0] != self.term) else entry
 
 
 @attrs.frozen
 class Cell:
-    """One node's part in one row. `term` None: it has the entry, but has not told us yet. `state` is `held`, `absent`,
-    `deleted` or `compacted`; `committed` by the node's own commit index; `differs` from what the row says."""
+    """One node's entry at one index. `state` is `held`, `absent`, `deleted` or `compacted`.
+
+    `term` is None until the entry is fetched. `committed` follows the node's own commit index, and `differs` means that
+    the term is not the row's.
+    """
 
     state: str
     term: int | None = None
@@ -78,9 +87,11 @@ class Cell:
 
 @attrs.frozen
 class LogRow:
-    """One index. `term`, `kind` and `text` are those of the committed entry or, before there is one, the leading node's.
-    `holders` of `voters` are known to have that very entry; `committed` as far as any node knows. `note` is the state
-    of a conflicting entry."""
+    """One log index across all managers. It shows the committed entry or, before the commit, the leader's.
+
+    `holders` counts the voters known to have this entry, and `committed` is true if any node has committed it. `note`
+    describes a conflicting entry.
+    """
 
     index: int
     term: int | None
@@ -91,21 +102,21 @@ class LogRow:
     holders: int
     voters: int
     note: str = ""
-    is_conflict: bool = False  # an extra row, for another entry at the same index
+    is_conflict: bool = False  # whether this is an extra row for a different entry at the same index
     is_overwritten: bool = False
 
 
 class LogBook:
-    """What is known of the logs of all managers."""
+    """The known parts of all managers' logs."""
 
     def __init__(self) -> None:
         self.nodes: dict[str, NodeLog] = {}
-        self.version = 0  # rises with every change, so that an unchanged log is not drawn again
-        self._deleted: dict[tuple[int, int], tuple[str, frozenset[str]]] = {}  # (index, term): text, and by whom
-        self.term_starts: dict[int, int] = {}  # the index of each term's first committed entry, where that was seen
+        self.version = 0  # incremented on every change, so that an unchanged log is not redrawn
+        self._deleted: dict[tuple[int, int], tuple[str, frozenset[str]]] = {}  # (text, deleting nodes) by (index, term)
+        self.term_starts: dict[int, int] = {}  # the index of each term's first committed entry, if known
 
     def copy(self) -> LogBook:
-        """A book that stays as it is while this one goes on: for the held view."""
+        """Return an independent copy, for a held view."""
         other = LogBook()
         other.nodes = {name: log.copy() for name, log in self.nodes.items()}
         other._deleted, other.term_starts = dict(self._deleted), dict(self.term_starts)
@@ -114,7 +125,10 @@ class LogBook:
     def mark(
         self, node: str, *, term: int, first: int, last: int, commit: int, truncated_from: int = 0, follows: bool = True
     ) -> None:
-        """How far the node's log reaches now. Everything from `truncated_from` on was overwritten."""
+        """Update a node's log extent and discard the cached entries that may have been overwritten.
+
+        A non-zero `truncated_from` is the first index that the node is known to have overwritten.
+        """
         log = self.nodes.setdefault(node, NodeLog())
         if truncated_from or (log.first, log.last, log.commit, log.term, log.follows) != (
             first,
@@ -132,14 +146,12 @@ class LogBook:
             log.forget([index for index in log.open if index > commit and log.lines[index][0] != log.term])
         elif term != log.term or (follows and not log.follows):
             log.forget([index for index in log.open if index > log.commit])
-        elif (
-            commit > log.commit
-        ):  # what an earlier leader left behind may have been overwritten before this was committed
+        elif commit > log.commit:  # an earlier leader's entry may have been overwritten before the commit
             log.forget([index for index in log.open if index <= commit and log.lines[index][0] != term])
         log.first, log.last, log.commit, log.term, log.follows = first, last, commit, term, follows
 
     def truncated(self, node: str, entries: Iterable[tuple[int, int, str]]) -> None:
-        """Remember the entries (index, term, text) that this node deleted in favour of the leader's."""
+        """Remember the entries (index, term, text) that a node deleted because they conflicted with the leader's."""
         for index, term, text in entries:
             _, nodes = self._deleted.get((index, term), ("", frozenset[str]()))
             self._deleted[index, term] = text, nodes | {node}
@@ -147,12 +159,12 @@ class LogBook:
             del self._deleted[key]
 
     def answer(self, node: str, answer: LogLines) -> None:
-        """Entries as the node holds them, or held them a moment ago."""
+        """Store entries that were fetched from a node."""
         log = self.nodes.setdefault(node, NodeLog())
         self.version += 1
         for line in answer.lines:
             if not line.committed and (line.index <= log.commit or line.index > log.last > 0) and line.term != log.term:
-                continue  # older than what the marks have told since: by now it may be another entry
+                continue  # a newer mark shows that this entry may have been overwritten
             log.lines[line.index] = (line.term, line.kind, line.text)
             if line.holders:
                 log.commits[line.index] = tuple(map(sys.intern, line.holders)), line.counted_index, line.counted_term
@@ -162,7 +174,7 @@ class LogBook:
                 self.term_starts[line.term] = line.index
         if len(self.term_starts) > TERM_STARTS_MAX:
             self.term_starts = dict(sorted(self.term_starts.items())[-TERM_STARTS_MAX:])
-        if not log.term:  # from the first mark on marks alone say how far it is: an answer does not say in which term
+        if not log.term:  # once marks arrive, only they set the extent, because a response has no term
             log.first, log.last = max(log.first, answer.first), max(log.last, answer.last)
             log.commit = max(log.commit, answer.commit)
         if len(log.lines) > KEPT_LINES_MAX + KEPT_MARGIN:
@@ -176,8 +188,10 @@ class LogBook:
         return max((log.last for log in self.nodes.values()), default=0)
 
     def readable(self, nodes: Sequence[str]) -> int:
-        """The newest index that all of these nodes told us: where a log that grows fast is shown from, so that it can be
-        read. A node that has told nothing lately holds up none; with none left it is the newest index of all."""
+        """Return the highest index fetched from all these nodes, where the display of a fast-growing log ends.
+
+        Nodes that lag by more than READABLE_LAG_MAX are ignored.
+        """
         behind = [
             log.told
             for name in nodes
@@ -192,18 +206,21 @@ class LogBook:
         return min((log.first for log in self.nodes.values() if log.last), default=1)
 
     def missing(self, nodes: Sequence[str], top: int, count: int) -> list[tuple[str, int, int]]:
-        """What to ask for so that the rows top, top-1, … can be shown: (node, first, last), one question a node at most."""
+        """Return the (node, first, last) requests for `count` rows ending at index `top`, at most one per node."""
         asked = ((node, self._not_told(node, top, count)) for node in nodes)
         return [(node, *span) for node, span in asked if span is not None]
 
     def newest(self, nodes: Sequence[str], count: int) -> list[tuple[str, int, int]]:
-        """What to ask for so that the newest rows can be followed: of each node the end of its own log, which in a
-        partition lies far behind. Else what it never told would hold up the end that all have told."""
+        """Return the requests for the last `count` entries of each node's own log.
+
+        In a partition a node's log can end far behind the others. If its end were never fetched, `readable` would
+        stall.
+        """
         asked = ((node, self._not_told(node, self.nodes[node].last, count)) for node in nodes if node in self.nodes)
         return [(node, *span) for node, span in asked if span is not None]
 
     def newest_or(self, nodes: Sequence[str], count: int, indexes: Sequence[int]) -> list[tuple[str, int, int]]:
-        """Like `newest`, but a node that has not told one of these older entries is asked for that first."""
+        """Return the requests of `newest`, except that a node's missing older entry in `indexes` takes priority."""
         asked = {node: (first, last) for node, first, last in self.newest(nodes, count)}
         for node in nodes:
             older = (index for index in indexes if node in self.nodes and index <= self.nodes[node].last - count)
@@ -212,7 +229,7 @@ class LogBook:
         return [(node, *span) for node, span in asked.items()]
 
     def _not_told(self, node: str, top: int, count: int) -> tuple[int, int] | None:
-        """Of the entries down from `top`, the span that this node has and has not told yet."""
+        """Return the range that still has to be fetched from this node for `count` rows ending at index `top`."""
         log = self.nodes.get(node)
         if log is None:
             return None
@@ -224,13 +241,13 @@ class LogBook:
         return (max(low, high - LOG_RANGE_MAX + 1), high) if low <= high else None
 
     def rows(self, nodes: Sequence[str], voters: Sequence[str], leader: str, top: int, count: int) -> list[LogRow]:
-        """The rows of the indexes top, top-1, … down to the first that any node still has, a cell for each of `nodes`."""
+        """Return up to `count` rows from index `top` downwards, each with one cell for each of `nodes`."""
         order, commit = _leader_first(nodes, leader), self._commit
         bottom = max(self.first, top - count + 1, 1)
         return [self._row(index, nodes, voters, order, commit) for index in range(top, bottom - 1, -1)]
 
     def texts(self, nodes: Sequence[str], leader: str, top: int, count: int) -> Iterator[tuple[int, int, str]]:
-        """The index, term and text of the entries that `rows` would show, as far as they are known."""
+        """Yield the index, term and text of the known entries that `rows` would show."""
         order, commit = _leader_first(nodes, leader), self._commit
         logs = [self.nodes[name] for name in order if name in self.nodes]
         for index in range(top, max(0, top - count), -1):
@@ -244,7 +261,7 @@ class LogBook:
         return max((log.commit for log in self.nodes.values()), default=0)
 
     def conflicts(self, nodes: Sequence[str], leader: str) -> list[LogRow]:
-        """A row for each entry that a node holds or held in place of the one in `rows`, in ascending order."""
+        """Return a row for each current or deleted entry that conflicts with the one in `rows`, in ascending order."""
         texts = {key: text for key, (text, _) in self._deleted.items()}
         for log in (self.nodes[name] for name in nodes if name in self.nodes):
             texts |= {(index, log.lines[index][0]): log.lines[index][2] for index in log.open if index > log.commit}
@@ -298,8 +315,9 @@ class LogBook:
         )
 
     def _entry(self, index: int, order: Sequence[str], *, committed: bool) -> tuple[int, str, str] | None:
-        """Whose entry the row tells: of a committed one only a node's that knows it to be committed, else the first that
-        was told, the leader's before all."""
+        """Return the entry to show for an index: a certainly committed copy, or else the first copy found in
+        `order`.
+        """
         logs = [self.nodes[name] for name in order if name in self.nodes]
         if committed:
             return next((entry for log in logs if (entry := log.certain(index)) is not None), None)

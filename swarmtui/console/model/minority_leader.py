@@ -9,8 +9,10 @@ import attrs
 
 @attrs.frozen
 class MinorityLeader:
-    """`reached` of `voters`, itself included. `elects_in_s`: within which time the election timers of the others run out,
-    None where they are not known."""
+    """A leader that reaches only `reached` of the `voters`, including itself.
+
+    `elects_in_s` has the shortest and longest time left on the other managers' election timers, or None if unknown.
+    """
 
     name: str
     reached: int
@@ -20,14 +22,14 @@ class MinorityLeader:
 
     @property
     def sentence(self) -> str:
-        """`n5 is in the minority: it cannot commit`."""
+        """The state in words, such as `n5 is in the minority: it cannot commit`."""
         if self.is_cut_off:
             return f"{self.name} is in the minority: it cannot commit"
         return f"{self.name} reaches {self.reached} of {self.voters} managers: it cannot commit"
 
     @property
     def outlook(self) -> str:
-        """`election expected in 2 to 4 s`."""
+        """The forecast in words, such as `election expected in 2 to 4 s`."""
         if self.elects_in_s is None:
             return "election expected"
         soonest, latest = self.elects_in_s

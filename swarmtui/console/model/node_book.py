@@ -1,7 +1,7 @@
 """Tracks what is known about each node and derives its condition.
 
-Evidence is weighed by its time. The host knows what it did to a process; a node's own mark knows better if it is later;
-an ended connection says nothing but silence, unless a dial was refused.
+The newest evidence wins: the host's report of a process counts unless the node has sent a mark since. A closed
+connection means only that the node is silent, and a refused one that it is dead.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from swarmtui.objects.states import Availability, NodeRole, NodeState
 from swarmtui.wire.host_calls import NodePower, Power
 from swarmtui.wire.node_calls import Mark, NodeReport
 
-SILENT_AFTER_S = 2.5  # without a mark or a report, though the connection stands
+SILENT_AFTER_S = 2.5  # a connected node counts as silent after this long without a mark or report
 CONDITION_OF_POWER = {
     Power.PAUSED: NodeCondition.PAUSED,
     Power.KILLED: NodeCondition.KILLED,
@@ -29,15 +29,15 @@ CONDITION_OF_POWER = {
 
 
 class LinkState(enum.Enum):
-    NEVER = enum.auto()  # not yet answered
+    NEVER = enum.auto()  # no response yet
     LINKED = enum.auto()
     LOST = enum.auto()
-    REFUSED = enum.auto()  # nothing listens there
+    REFUSED = enum.auto()  # nothing listens at the node's address
 
 
 @attrs.define
 class NodeKnowledge:
-    """Everything heard about one node. Times are the console's, None: never."""
+    """Everything observed about one node. Times come from the console's clock, and None means never."""
 
     id: str
     name: str
@@ -49,9 +49,9 @@ class NodeKnowledge:
     heard_at: float | None = None
     mark: Mark | None = None
     mark_at: float = 0.0
-    regained_at: Mapping[str, float] = attrs.field(factory=dict)  # when, as leader, it heard a lost member again
+    regained_at: Mapping[str, float] = attrs.field(factory=dict)  # when this leader regained contact, by member
     voters: tuple[tuple[str, str], ...] = ()
-    voters_as_of: tuple[int, int] = (0, 0)  # term and last index of the log that named them
+    voters_as_of: tuple[int, int] = (0, 0)  # the term and last index of the report that listed `voters`
     leader_since: float | None = None
     pid: int = 0
     power: NodePower | None = None
@@ -66,7 +66,7 @@ class NodeKnowledge:
         return self.role is NodeRole.MANAGER
 
     def linked(self, report: NodeReport, now: float) -> None:
-        """The node answered: its report is a mark with more to it."""
+        """Record a new connection to the node, and its status report."""
         self.link, self.link_reason, self.link_since = LinkState.LINKED, "", now
         self.reported(report, now)
 
@@ -126,21 +126,21 @@ class NodeKnowledge:
         return NodePast(self.name, lane, self.heard_at, self.link_since)
 
     def restore(self, past: NodePast) -> None:
-        known = NodeCondition.__members__  # a later version may have more
+        known = NodeCondition.__members__  # a recording from a later version may have unknown conditions
         self.lane = Lane()
         for moment, name, term in past.lane:
             self.lane.note(moment, known.get(name, NodeCondition.SILENT), term)
         self.heard_at, self.link_since = past.heard_at, past.link_since
 
     def condition(self, now: float) -> NodeCondition:
-        """What the node is, on all the evidence about it alone."""
+        """Return the node's condition, ignoring what other nodes report."""
         if (ended := self._condition_by_power()) is not None:
             return ended
         if self.link is LinkState.REFUSED:
             started = (
                 self.power is not None and self.power.power is Power.RUNNING and self.power.since > self.link_since
             )
-            return NodeCondition.ASKING if started else NodeCondition.DOWN  # started since, and not yet heard
+            return NodeCondition.ASKING if started else NodeCondition.DOWN  # it may have been started since the refusal
         if self.link is LinkState.NEVER:
             return NodeCondition.ASKING
         if self.link is LinkState.LOST or self.heard_at is None or now - self.heard_at > SILENT_AFTER_S:
@@ -153,7 +153,7 @@ class NodeKnowledge:
         return condition
 
     def _condition_by_power(self) -> NodeCondition | None:
-        """What the host did to it, unless the node itself was heard after that."""
+        """Return the condition that the host reports, unless the node has responded since that report."""
         if self.power is None:
             return None
         condition = CONDITION_OF_POWER.get(self.power.power)
@@ -163,7 +163,7 @@ class NodeKnowledge:
         return None if heard_later else condition
 
     def condition_since(self, condition: NodeCondition) -> float | None:
-        """Since when it stands so, where that is known: a death, a pause, a silence."""
+        """Return when a death, pause or silence began, or None if that is unknown."""
         if condition in (NodeCondition.SILENT, NodeCondition.DOWN):
             return self.link_since if self.link is not LinkState.LINKED else self.heard_at
         if self.power is not None and (condition.is_dead or condition is NodeCondition.PAUSED):
@@ -171,7 +171,9 @@ class NodeKnowledge:
         return None
 
     def became_at(self, condition: NodeCondition, now: float) -> float:
-        """When it came into this condition, found at `now`: a silence begins with no observation to tell of it."""
+        """Return when the node entered a condition that was detected at `now`. A silence is detected only after it
+        began.
+        """
         if condition is NodeCondition.SILENT and self.link is LinkState.LINKED and self.heard_at is not None:
             return min(now, max(self.heard_at + SILENT_AFTER_S, self.power.since if self.power else 0.0))
         return now
@@ -181,7 +183,9 @@ class NodeKnowledge:
         return self.mark.term if self.mark is not None else 0
 
     def timer(self, now: float) -> tuple[float, float] | None:
-        """Seconds left and in all of the election timer, carried on from the last mark; None where none runs."""
+        """Return the election timer's (remaining, total) seconds, extrapolated from the last mark, or None if it is
+        off.
+        """
         mark = self.mark
         if mark is None or mark.timer_left_s is None or not mark.timer_total_s:
             return None

@@ -9,30 +9,30 @@ import attrs
 
 
 class NodeCondition(enum.Enum):
-    """The one thing to say of a node. Below ASKING are the living, from SILENT on those that do not answer."""
+    """The state that is displayed for a node. The conditions before ASKING are those of nodes that respond."""
 
     LEADER = enum.auto()
-    DOUBTED = enum.auto()  # says that it leads, but reaches no quorum or a later term leads elsewhere
+    DOUBTED = enum.auto()  # claims to lead, but has no quorum or an outdated term
     FOLLOWER = enum.auto()
     PRE_CANDIDATE = enum.auto()
     CANDIDATE = enum.auto()
     LEARNER = enum.auto()
     WORKER = enum.auto()
     REACHABLE = enum.auto()  # a Docker manager that does not lead; its Raft role is not exposed
-    ASKING = enum.auto()  # never heard of yet
-    SILENT = enum.auto()  # does not answer, and it is not known why
+    ASKING = enum.auto()  # the console is still connecting
+    SILENT = enum.auto()  # not responding, for an unknown reason
     UNREACHABLE = enum.auto()  # a Docker manager that its leader cannot reach
-    UNKNOWN = enum.auto()  # Docker does not know, or cannot be asked
+    UNKNOWN = enum.auto()  # Docker does not know, or is unreachable
     PAUSED = enum.auto()
     KILLED = enum.auto()
     STOPPED = enum.auto()
     EXITED = enum.auto()
-    REFUSED = enum.auto()  # its directory is gone or damaged
+    REFUSED = enum.auto()  # could not start, because its directory is missing or damaged
     DOWN = enum.auto()  # nothing listens at its address
 
     @property
     def is_dead(self) -> bool:
-        """True on evidence of death; silence and pause are none."""
+        """Whether the node is known to be dead. A silent or paused node is not."""
         return self in _DEAD
 
     @property
@@ -68,7 +68,7 @@ CONDITION_OF_RAFT_ROLE: Mapping[str, NodeCondition] = {
 
 @attrs.frozen
 class Look:
-    """How a state is shown: a glyph of one cell, a word and the name of an ink (see drawing/ink.py)."""
+    """The appearance of a state: a one-cell glyph, a label and the name of an ink (see `drawing.ink`)."""
 
     glyph: str
     word: str

@@ -16,7 +16,7 @@ ELECTED = (NodeCondition.LEADER, NodeCondition.CANDIDATE)
 
 
 def node_rows(situation: Situation, table: ServiceTable, leaderships: Leaderships) -> tuple[NodeRow, ...]:
-    """Managers come first."""
+    """Return a row for each node, managers first."""
     records = {record.id: record for record in table.around.nodes}
     nodes = sorted(situation.nodes.values(), key=lambda node: (not node.is_manager, len(node.name), node.name))
     return tuple(
@@ -56,7 +56,9 @@ def _node_row(
 
 
 def _votes(node: NodeKnowledge, situation: Situation, leaderships: Leaderships) -> frozenset[str]:
-    """Voters report their own vote, and a winner reports those that it counted."""
+    """Return the nodes that voted for `node` in its term, from the voters' own marks and the winner's election
+    event.
+    """
     marks = ((name, other.mark) for name, other in situation.nodes.items() if other.mark is not None)
     voters = (name for name, mark in marks if mark.term == node.term and node_of(mark.vote) == node.id)
     return frozenset((*voters, *leaderships.votes(node.name, node.term)))

@@ -17,7 +17,7 @@ from swarmtui.wire.task_calls import OutputLines
 
 @attrs.frozen
 class NodeLinked:
-    """A connection to this node is open; `report` is what it says of itself."""
+    """A connection to the node was opened, and the node sent its status `report`."""
 
     node: str
     report: NodeReport
@@ -25,15 +25,14 @@ class NodeLinked:
 
 @attrs.frozen
 class NodesSeen:
-    """Which nodes there are, and what each is by now: nodes join, leave, and are promoted and demoted."""
+    """The current list of nodes, sent after a node joins, leaves or changes its role."""
 
     nodes: tuple[NodeEntry, ...]
 
 
 @attrs.frozen
 class NodeLost:
-    """The connection to this node ended or could not be made. `refused`: nothing listens at its address, which is
-    evidence of death; anything else is silence."""
+    """The connection to the node closed or could not be opened. Only a `refused` connection proves that it is dead."""
 
     node: str
     reason: str
@@ -53,7 +52,7 @@ class EventSeen:
 
 @attrs.frozen
 class RecordsSeen:
-    """Records as one node knows them."""
+    """A change to the records, as streamed by one manager."""
 
     node: str
     change: RecordsChanged
@@ -61,7 +60,9 @@ class RecordsSeen:
 
 @attrs.frozen
 class HostSeen:
-    """What the host says; None: it does not answer, `reason` says why. `final`: it never will, as this cluster is gone."""
+    """The host's report, or None with a `reason` if it did not respond. `final` means that the cluster is gone for
+    good.
+    """
 
     report: HostReport | None
     reason: str = ""
@@ -70,7 +71,7 @@ class HostSeen:
 
 @attrs.frozen
 class LogSeen:
-    """The answer to a question for a range of one node's log."""
+    """The response to a request for a range of one node's log."""
 
     node: str
     lines: LogLines
@@ -85,20 +86,20 @@ class OutputSeen:
 @attrs.frozen
 class TaskUsage:
     task_id: str
-    cpu_percent: float  # 100 is one processor
+    cpu_percent: float  # 100 is one full core
     memory_bytes: int
 
 
 @attrs.frozen
 class UsageSeen:
-    """What all running tasks use now."""
+    """The current resource usage of all running tasks."""
 
     tasks: tuple[TaskUsage, ...]
 
 
 @attrs.frozen
 class NodePast:
-    """`lane`: since when it was in which condition (by name) and term."""
+    """A node's history in a recording's opening. `lane` has a (start time, condition name, term) for each change."""
 
     node: str
     lane: tuple[tuple[float, str, int], ...]
@@ -108,7 +109,7 @@ class NodePast:
 
 @attrs.frozen
 class RecordedBanner:
-    """A `Banner` as recordings store it; it is shown `until` this time."""
+    """A `Banner` as recordings store it. It expires at `until`."""
 
     parts: tuple[str, ...]
     settled: bool
@@ -121,7 +122,10 @@ class RecordedBanner:
 
 @attrs.frozen
 class OpeningSeen:
-    """Ends the opening of a recording with what the console remembered and no node reports. `paths` by task id."""
+    """The last item of a recording's opening: state that the console accumulated and no node reports.
+
+    `paths` has the state letters of each task, by task ID.
+    """
 
     nodes: tuple[NodePast, ...]
     paths: dict[str, str]

@@ -12,34 +12,34 @@ from swarmtui.util.screen_text import for_terminal, one_line
 from swarmtui.wire.task_calls import OutputLines
 
 OUTPUT_LINES_MAX = 3000
-LINE_CHARACTERS_MAX = 64 * 1024  # the pieces of a line are joined up to this length
-LABELS_MAX = 1000  # tasks whose lines may still be on their way
+LINE_CHARACTERS_MAX = 64 * 1024  # partial lines are joined up to this length
+LABELS_MAX = 1000  # tasks whose labels are remembered, for lines that arrive late
 
 
 @attrs.frozen
 class OutputRow:
     time: float
-    label: str  # web.2@n3
+    label: str  # such as web.2@n3
     ink: int
     text: str  # without colours and other escape sequences
-    error: bool  # came from standard error
+    error: bool  # whether it came from standard error
     coloured: str = ""  # the text with its colour sequences, if it has any
 
 
 class OutputBook:
-    """The output of the tasks that were asked for; asking anew begins anew."""
+    """The merged output of the followed tasks, in time order."""
 
     def __init__(self) -> None:
         self.rows: deque[OutputRow] = deque(maxlen=OUTPUT_LINES_MAX)
         self.target = ""
-        self.left_out = 0  # tasks of the target that are not listened to
+        self.left_out = 0  # the number of the target's tasks that are not followed
         self.label_width = 0
         self.missing: dict[str, str] = {}
         self._labels: dict[str, tuple[str, int]] = {}
-        self._unfinished: dict[tuple[str, str], tuple[OutputRow, str]] = {}  # the row and its text, by task and stream
+        self._unfinished: dict[tuple[str, str], tuple[OutputRow, str]] = {}  # partial lines, by (task ID, stream)
 
     def begin(self, target: str) -> None:
-        """Forget what was shown: `target` (a node, task or service by name) is listened to now."""
+        """Clear the output for a new `target`, which is the name of a node, task or service."""
         self.rows.clear()
         self.missing.clear()
         self._labels.clear()
@@ -47,7 +47,7 @@ class OutputBook:
         self.target, self.label_width = target, 0
 
     def label(self, task_id: str, label: str, ink: int) -> None:
-        """How lines of this task are marked."""
+        """Set the label and ink for a task's lines."""
         self._labels.pop(task_id, None)
         self._labels[task_id] = (label, ink)
         self.label_width = max(self.label_width, len(label))
@@ -87,7 +87,7 @@ class OutputBook:
         position = bisect_right(self.rows, row.time, key=lambda other: other.time)
         if len(self.rows) == OUTPUT_LINES_MAX:
             if not position:
-                return  # older than all that is kept
+                return  # it is older than every line in the full buffer
             self.rows.popleft()
             position -= 1
         self.rows.insert(position, row)

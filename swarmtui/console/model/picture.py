@@ -24,9 +24,12 @@ from swarmtui.objects.states import Availability
 
 @attrs.frozen
 class NodeRow:
-    """One row of the node strip. `reached`: the voters it can vouch for. `votes`: who voted for it in its term.
-    `cut_off`: link faults part it from the leader's
-    side. `since`: since when it stands so where that is known (a death, a pause, a silence). `timer`: (left, total)."""
+    """One node as the panes show it.
+
+    `reached` has the voters that it is in contact with, and `votes` those that voted for it in its term. `cut_off`
+    means that link faults separate it from the leader's side. `since` is when its death, pause or silence began.
+    `timer` is the election timer's (remaining, total) seconds.
+    """
 
     id: str
     name: str
@@ -53,7 +56,7 @@ class NodeRow:
 
 @attrs.frozen
 class FaultRow:
-    """What is broken on purpose."""
+    """An injected fault that is in effect."""
 
     id: int
     kind: str
@@ -61,15 +64,15 @@ class FaultRow:
     text: str
     since: float
     until: float | None
-    nodes: tuple[str, ...]  # none for a fault between services
+    nodes: tuple[str, ...]  # empty for a fault between services
     stops_timers: bool = False
-    held: int = 0  # connections between tasks
+    held: int = 0  # the number of connections between tasks that it blocks
     warnings: tuple[str, ...] = ()  # traffic that it does not affect, with the remedy
 
 
 @attrs.frozen
 class Leadership:
-    """Who leads. `claims`: others that say so too, as (name, term): the other side of a partition."""
+    """The current leader. `claims` has the (name, term) of other nodes that claim to lead, as in a partition."""
 
     name: str = ""
     term: int = 0
@@ -78,29 +81,31 @@ class Leadership:
 
 
 class Connection(enum.Enum):
-    """How the console stands with the cluster."""
+    """The state of the console's connection to the cluster."""
 
     CONNECTING = "CONNECTING"
     LIVE = "LIVE"
-    STALE = "STALE"  # no node answers: this is the last known state
-    DOWN = "STOPPED"  # as above, and for a good reason: `swarmtui down` was run
-    MISMATCH = "VERSION"  # the nodes speak another version of the protocol
+    STALE = "STALE"  # no node responds, so the last known state is shown
+    DOWN = "STOPPED"  # no node responds, because `swarmtui down` was run
+    MISMATCH = "VERSION"  # the nodes use a different protocol version
 
 
 @attrs.frozen
 class Banner:
-    """What came of the last fault, in parts. `settled`: no figure will change any more.
-    `ink`: good | warn | bad."""
+    """The summary of a fault and its consequences. `settled` means that its figures are final.
+
+    `ink` is `good`, `warn` or `bad`.
+    """
 
     parts: tuple[str, ...]
     settled: bool
     ink: str
     since: float
-    why: tuple[str, ...] = ()  # sentences, the most important first
+    why: tuple[str, ...] = ()  # explanations, the most important first
 
     @property
     def cause(self) -> str:
-        """The first part has the form `cause → first step`, which is how recordings store it."""
+        """The text before the arrow in the first part. Recordings store that part as `cause → first step`."""
         return self.parts[0].partition(" → ")[0]
 
     @property
@@ -119,24 +124,24 @@ class Picture:
     leadership: Leadership
     nodes: tuple[NodeRow, ...]
     voters: tuple[str, ...]
-    reachable: frozenset[str]  # the voters that the leader reaches, itself included; with no leader all that answer
-    has_records: bool  # some manager has told which services and tasks there are
+    reachable: frozenset[str]  # the voters that the leader reaches; without a leader, all that respond
+    has_records: bool  # whether the services and tasks have been received
     services: tuple[ServiceRow, ...]
     tasks: tuple[TaskRow, ...]
     faults: tuple[FaultRow, ...]
-    traffic_marks: Mapping[str, TrafficMark]  # by task id
+    traffic_marks: Mapping[str, TrafficMark]  # by task ID
     host_answers: bool
     host_reason: str
-    gone: str  # why this cluster will never answer again, "" while it may
+    gone: str  # why the cluster is permanently gone, or ""
     banner: Banner | None
-    earlier: tuple[Banner, ...]  # before `banner`, the oldest first
-    sides: tuple[frozenset[str], ...]  # of a partition, or else one with all nodes
+    earlier: tuple[Banner, ...]  # the banners before `banner`, oldest first
+    sides: tuple[frozenset[str], ...]  # the sides of a partition, or one set of all nodes
     writes: Mapping[int, int]  # entries committed, by second
-    outages: tuple[tuple[float, float | None], ...]  # when writes stopped, and when they went on
-    leaders: tuple[tuple[str, int, float], ...]  # name, term and since when, the oldest first
+    outages: tuple[tuple[float, float | None], ...]  # (start, end) of each period without writes
+    leaders: tuple[tuple[str, int, float], ...]  # (name, term, start time), oldest first
     can: Capabilities
-    facts: Facts  # what `e` explains from
-    usage: Mapping[str, TaskUsage]  # by task id
+    facts: Facts  # the input for the `e` key's explanations
+    usage: Mapping[str, TaskUsage]  # by task ID
     tasks_by_service: Mapping[str, tuple[TaskRow, ...]]
     swarm: SwarmSeen | None  # None unless this is a Docker swarm
 
@@ -150,7 +155,7 @@ class Picture:
         return next((service for service in self.services if service.name == name), None)
 
     def marks_of(self, tasks: Iterable[TaskRow]) -> str:
-        """What network faults do to these tasks: `cut`, `+100ms`, `1 of 3 cut` or nothing."""
+        """Summarise how network faults affect these tasks: `cut`, `+100ms`, `1 of 3 cut` or ""."""
         current = [self.traffic_marks.get(task.id) for task in tasks if not task.past] if self.traffic_marks else []
         counts = Counter(mark.word for mark in current if mark is not None)
         return ", ".join(

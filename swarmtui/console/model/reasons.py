@@ -20,11 +20,11 @@ from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Record
 
 EVENTS_KEPT = 300
-HEARD_LATE_S = 1.0  # nodes may act on a fault or its healing before the host has told of it
+HEARD_LATE_S = 1.0  # nodes may react to a fault or its healing this long before the host reports it
 
 
 def facts_of(situation: Situation, records: tuple[Record, ...], pace: float) -> Facts:
-    """Without events, which a view has beside its picture."""
+    """Collect the facts for `explain`. The events are left empty, for the caller to fill in."""
     standings = {}
     for name, node in situation.nodes.items():
         if name in situation.answering and (mark := node.mark) is not None:
@@ -34,7 +34,7 @@ def facts_of(situation: Situation, records: tuple[Record, ...], pace: float) -> 
 
 
 class Reasons:
-    """Keeps the few events that matter apart, so that no picture has to look through all."""
+    """Keeps its own list of the few relevant events, so that building a picture need not scan all events."""
 
     def __init__(self) -> None:
         self._events: deque[Event] = deque(maxlen=EVENTS_KEPT)
@@ -61,11 +61,11 @@ class Reasons:
         return attrs.evolve(banner, why=tuple(filter(None, reasons)))
 
     def _election(self, win: Event | None, facts: Facts) -> Banner | None:
-        """One that followed no fault, as after a transfer."""
+        """Return a banner for an election that no fault caused, such as a leadership transfer."""
         if win is None or facts.now - win.time > SHOWN_FOR_S or win.data.get("rule") in (None, "genesis", "only-voter"):
             return None
         if win.data["rule"] == "dial-refused" and facts.now - win.time < HEARD_LATE_S:
-            return None  # the host is about to tell of the death
+            return None  # the host is about to report the old leader's death
         parts = (f"election → {win.node} leads term {win.term}",)
         return Banner(parts, settled=True, ink="good", since=win.time, why=tuple(_how_won(win, facts)))
 
@@ -75,7 +75,7 @@ def _how_won(win: Event, facts: Facts) -> list[str]:
 
 
 def _waiting(of: Incident | Drain, facts: Facts) -> str:
-    """Of the first task that has not moved."""
+    """Explain why the first task that has not been replaced is still waiting."""
     name = next((name for name in of.slots if name not in of.moved), "")
     old = facts.tasks.get(of.slots[name]) if name else None
     why = why_not_moved(old, facts) if old is not None else ""

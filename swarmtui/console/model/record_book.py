@@ -1,7 +1,7 @@
 """Keeps the cluster's records at the highest log index that any manager reported.
 
-Records come from one manager at a time, and the next one may know less. Each step of what a manager tells says as of which
-index it is whole, so whatever is older than what is known already can be passed over.
+Records are streamed from one manager at a time, and the next manager may be behind. Each change carries its log index,
+so older changes are ignored.
 """
 
 from __future__ import annotations
@@ -17,19 +17,19 @@ EVERYTHING = "*"  # the cache key for the records of all tables
 
 
 class RecordBook:
-    """`index`: as of this one everything is known."""
+    """The cluster, node, service and task records, complete as of the log index `index`."""
 
     def __init__(self) -> None:
         self.index = 0
         self._tables: dict[str, dict[str, Record]] = {cls.TABLE: {} for cls in (Cluster, Node, Service, Task)}
-        self._named: set[tuple[str, str]] | None = None  # while everything is told in parts: what has been named so far
+        self._named: set[tuple[str, str]] | None = None  # the (table, ID) pairs received during a reset
         self._sorted: dict[str, tuple[Any, ...]] = {}
 
     def __getstate__(self) -> dict[str, object]:
         return {**vars(self), "_sorted": {}}
 
     def stored(self, cls: type[R]) -> tuple[R, ...]:
-        """The records of this class, by id."""
+        """Return the records of this class, sorted by ID."""
         if cls.TABLE not in self._sorted:
             table = self._tables[cls.TABLE]
             self._sorted[cls.TABLE] = tuple(table[id] for id in sorted(table))
@@ -41,7 +41,9 @@ class RecordBook:
         return self._sorted[EVERYTHING]
 
     def take(self, change: RecordsChanged) -> None:
-        """One step of what a manager tells."""
+        """Apply one change. A reset can span several changes, and its last one deletes the records that it did not
+        list.
+        """
         if change.reset:
             self._named = set() if change.index >= self.index else None
         if change.index < self.index:

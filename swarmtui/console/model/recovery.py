@@ -16,8 +16,11 @@ from swarmtui.util.durations import measured
 
 @attrs.define
 class Recovery:
-    """Faults were ended at `began`. `nodes` are those that had lost their power; `subject` says what was healed.
-    `back` is when each node answered again, in seconds after `began`. `outage_began`: when writes stopped, if they had."""
+    """The recovery from faults that were healed at `began`. `subject` is its heading.
+
+    `nodes` were killed, stopped or paused, and `back` has the seconds until each one responded again. `outage_began` is
+    when writes stopped, if they did.
+    """
 
     began: float
     subject: str
@@ -30,15 +33,15 @@ class Recovery:
     term_after: int = 0
     leader_after_s: float | None = None
     whole_after_s: float | None = None
-    closed: bool = False  # no more figures are waited for
+    closed: bool = False  # whether measuring has ended
 
     def answered(self, node: str, moment: float) -> None:
-        """The node said something at this moment, of its own clock."""
+        """Record that a node responded at `moment`, by its own clock."""
         if node in self.nodes and moment >= self.began and not self.closed:
             self.back.setdefault(node, max(0.001, moment - self.began))
 
     def led(self, leaderships: Sequence[LeadershipSpan]) -> None:
-        """Who led since: worth telling only if there was no leader before."""
+        """Record the first leader since the healing, if the cluster had none before."""
         if not self.closed and not self.had_leader and leaderships:
             span = leaderships[0]
             self.leader_after, self.term_after, self.leader_after_s = span.name, span.term, span.led_at - self.began
@@ -51,10 +54,10 @@ class Recovery:
                 self.outage_s = span.wrote_at - self.outage_began
 
     def runs(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
-        """Tasks stay where they are when a node comes back."""
+        """Do nothing: tasks do not move when a node comes back."""
 
     def banner(self, situation: Situation) -> Banner:
-        """What came of it so far."""
+        """Return the banner with the progress so far."""
         now, quorum = situation.now, situation.quorum
         whole = quorum.up == quorum.voters
         if whole and self.whole_after_s is None and not self.closed:
@@ -75,7 +78,7 @@ class Recovery:
         return Banner(tuple(parts), settled=settled, ink=ink, since=self.began)
 
     def _still_cut_off(self, situation: Situation) -> str:
-        """`n1 is still cut off and believes it leads term 2`; "" if no fault of links keeps these nodes away."""
+        """Describe the nodes that link faults still isolate, such as `n1 is still cut off`, or return ""."""
         names = [name for name in self.nodes or situation.nodes if name in situation.far_side]
         if len(names) != 1:
             return f"{' '.join(names)} are still cut off" if names else ""

@@ -14,7 +14,7 @@ SHOWN_S = 300.0  # after the rollback has completed
 
 
 def with_rollbacks(incident: Banner | None, services: Iterable[Service], now: float) -> Banner | None:
-    """Choose the newest banner. A fault that the cluster has not recovered from comes first."""
+    """Return the newest of the incident's banner and the rollback banners. An unsettled incident always wins."""
     if incident is not None and not incident.settled:
         return incident
     banners = [incident, *(_banner(service, now) for service in services)]

@@ -22,7 +22,7 @@ _WILDCARD = re.compile(r"\d\.\.$|\[(\d-\d|a-[fz])+\]", re.IGNORECASE)  # but `5.
 
 
 class RowFilter:
-    """`problem` says why a word is only matched as plain text."""
+    """A parsed filter. `problem` says why a word is matched only as plain text."""
 
     def __init__(self, text: str) -> None:
         self.problem = ""
@@ -37,7 +37,7 @@ class RowFilter:
                     self.problem = "invalid pattern"
 
     def select(self, rows: Iterable[T], columns_of: Callable[[T], Iterable[str]]) -> list[T]:
-        """Returns the matching rows. `^` and `$` match at the ends of each column."""
+        """Return the matching rows. `^` and `$` match at the ends of each column."""
         if not self._words:
             return list(rows)
         found = [(row, "\n".join(columns_of(row)).lower()) for row in rows]
@@ -47,7 +47,7 @@ class RowFilter:
         return [row for row, _ in found]
 
     def offset_in(self, text: str) -> int:
-        """Returns where a wanted word starts in the text of a matching row, or 0."""
+        """Return the offset of a match in a row's text, or 0 if there is none."""
         for word in (word for word, is_wanted in self._words if is_wanted):
             if (offset := text.lower().find(word.lower())) >= 0:
                 return offset
@@ -66,7 +66,7 @@ class RowFilter:
 
     @contextmanager
     def _limited(self, word: str) -> Iterator[None]:
-        """Leaves the block if the word's pattern is too slow. From then on the word is plain text."""
+        """Abort the block if the word's pattern is too slow, and treat the word as plain text from then on."""
         try:
             with _cpu_limit(PATTERN_CPU_MAX_S):
                 yield
@@ -77,13 +77,13 @@ class RowFilter:
 
 @lru_cache(maxsize=32)
 def row_filter(text: str) -> RowFilter:
-    """Cached, so that a slow pattern is not tried again for every frame."""
+    """Return the filter for this text. It is cached, so that a slow pattern is not retried for every frame."""
     return RowFilter(text)
 
 
 @contextmanager
 def _cpu_limit(seconds: float) -> Iterator[None]:
-    """Raises TimeoutError. Only a signal can interrupt `re`, so this needs the main thread."""
+    """Raise TimeoutError after this much CPU time. Only a signal can interrupt `re`, so this needs the main thread."""
 
     def expire(*_: object) -> None:
         raise TimeoutError

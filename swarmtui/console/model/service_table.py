@@ -25,7 +25,7 @@ from swarmtui.wire.host_calls import HostReport
 
 @attrs.frozen
 class Surroundings:
-    """What the rows of every service depend on. `names` are by node ID."""
+    """The node state that every service's rows depend on. `names` maps node IDs to names."""
 
     nodes: tuple[Node, ...]
     names: Mapping[str, str]
@@ -63,7 +63,8 @@ class _Entry:
         (service, own, convergence), nodes, outages = self._standing, self.around.nodes, self.around.outages
         down = down_nodes(nodes)
         halted = down | {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
-        running, _wanted = replica_counts(service, own, halted)  # the managers learn of a dead node later
+        # The managers notice a dead node later than the console.
+        running, _wanted = replica_counts(service, own, halted)
         _running, wanted = replica_counts(service, own, down)
         completed = 0 if service.is_job else completed_count(own)
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
@@ -77,7 +78,7 @@ class _Entry:
 
     @cached_property
     def _steady_row(self) -> ServiceRow:
-        """The row once any crash loop is over."""
+        """The row to show while there is no crash loop."""
         return self._judged(None, math.inf)
 
     def _judged(self, host: HostReport | None, now: float) -> ServiceRow:
@@ -93,7 +94,9 @@ class _Entry:
 
 
 class ServiceTable:
-    """The service and task rows for one state of the records. Services that are unchanged since `earlier` keep their rows."""
+    """The service and task rows for one state of the records. Services that are unchanged since `earlier` keep their
+    rows.
+    """
 
     def __init__(
         self,
@@ -131,7 +134,9 @@ class ServiceTable:
         return {node: tuple(tasks) for node, tasks in found.items()}
 
     def rows(self, host: HostReport | None, now: float) -> tuple[ServiceRow, ...]:
-        """Called for every frame, because a crash loop ends by time alone."""
+        """Return the service rows. This is needed for every frame, because a crash loop can expire without any
+        change.
+        """
         return tuple(entry.row(host, now) for entry in self._entries.values() if entry.service is not None)
 
 
@@ -144,6 +149,6 @@ def _with_trouble(
             run = run_of(service, own)
             text = f"{run.error} ({job_words(service, run)})"
         return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=brief(text), trouble=trouble)
-    if row.wanted and (loop := crash_loop_of(service, own, now)):  # it exits with 0 each time
+    if row.wanted and (loop := crash_loop_of(service, own, now)):  # its tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))
     return row

@@ -1,7 +1,7 @@
 """Builds service and task rows, including why a service is below its desired count.
 
-A task counts as running only while its node is not known to be dead or paused: the store learns of it later than the eye
-should. Whether a service is in trouble is decided by `commands.query.service_health`; this module only words the progress of the others.
+A task on a node known to be dead or paused does not count as running, even though the store still says so.
+`commands.query.service_health` decides whether a service is in trouble; this module describes the other states.
 """
 
 from __future__ import annotations
@@ -24,17 +24,17 @@ from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update
 from swarmtui.objects.versions import version_of
 
-HISTORY_SHOWN_MAX = 3  # ended attempts shown under a slot
+HISTORY_SHOWN_MAX = 3  # past attempts shown per slot
 
 
 class Override(enum.Enum):
-    """What is shown instead of a task's recorded state, by what is known of its node."""
+    """The state to show instead of a task's recorded state, because of its node's condition."""
 
     NONE = enum.auto()
     LOST = enum.auto()  # the node is dead
     STOPPED = enum.auto()  # the node was stopped with the whole cluster, by `swarmtui down`
-    PAUSED = enum.auto()  # the node stands still, and the task with it
-    UNKNOWN = enum.auto()  # the task is to stop, and the managers do not reach the node: it may run on
+    PAUSED = enum.auto()  # the node is paused, and so is the task
+    UNKNOWN = enum.auto()  # the task should stop, but its node is unreachable, so it may still run
 
 
 class ServiceState(enum.Enum):
@@ -42,17 +42,17 @@ class ServiceState(enum.Enum):
     STARTING = enum.auto()
     STOPPING = enum.auto()
     UPDATING = enum.auto()
-    RESTARTING = enum.auto()  # a task ended and the next attempt is to come
-    STOPPED = enum.auto()  # by an order, or with the whole cluster by `swarmtui down`
-    COMPLETE = enum.auto()  # its work is done
-    SCHEDULED = enum.auto()  # a job that waits for its time
-    EMPTY = enum.auto()  # nothing is wanted
-    IN_TROUBLE = enum.auto()  # the row's `trouble` says which
+    RESTARTING = enum.auto()  # a task exited and its replacement has not started yet
+    STOPPED = enum.auto()  # by `swarmtui stop` or `swarmtui down`
+    COMPLETE = enum.auto()  # all tasks have completed
+    SCHEDULED = enum.auto()  # a job that waits for its next scheduled run
+    EMPTY = enum.auto()  # no tasks are desired
+    IN_TROUBLE = enum.auto()  # the row's `trouble` has the details
 
 
 @attrs.frozen
 class ServiceRow:
-    """`ink` colours the service's name wherever it appears."""
+    """One service as the panes show it. `ink` is the colour of its name everywhere."""
 
     id: str
     name: str
@@ -64,14 +64,14 @@ class ServiceRow:
     text: str
     image: str
     ports: str
-    completed: int = 0  # tasks that have done their work, and are not to run again
-    restarts: int = 0  # in all slots, since it was started or changed
+    completed: int = 0  # tasks that have completed and will not run again
+    restarts: int = 0  # across all slots, since the service was started or updated
     created_at: float = 0.0
     version: str = ""
-    version_before: str = ""  # what a rollback goes back to
-    address: str = ""  # of the first port that it publishes, or else of its `PORT` from a Procfile
+    version_before: str = ""  # the version that a rollback restores
+    address: str = ""  # with its first published port, or else its `PORT` from a Procfile
     is_job: bool = False
-    trouble: Trouble | None = None  # the worst
+    trouble: Trouble | None = None  # the most serious problem
     stack: str = ""
 
     @property
@@ -89,8 +89,10 @@ class ServiceRow:
 
 @attrs.frozen
 class TaskRow:
-    """One attempt. `past`: it is not wanted any more, or has ended. `since`: since when it is what it is shown as, 0 where
-    it is not known. `path` are the letters of the states it was seen in."""
+    """One task as the panes show it. `past` means that it has exited or is no longer desired.
+
+    `since` is when it entered the displayed state, or 0 if unknown. `path` has a letter for each state it was seen in.
+    """
 
     id: str
     name: str
@@ -103,11 +105,11 @@ class TaskRow:
     pid: int
     port: int
     error: str
-    message: str  # what it is about to do, until it runs
+    message: str  # the agent's progress message, until the task runs
     past: bool
     override: Override
     path: str
-    waits: str = ""  # for what it depends on, or to be healthy
+    waits: str = ""  # what it is waiting for: a dependency or its health check
     waits_for_volume: bool = False
     restarts: int = 0
     version: str = ""
@@ -119,17 +121,17 @@ class TaskRow:
 
     @property
     def why(self) -> str:
-        """Why it stands where it stands."""
+        """The reason for the task's state."""
         return self.error or self.waits or self.message
 
     @property
     def lost(self) -> bool:
-        """Recorded as living, on a node that is known to be dead."""
+        """Whether the task is recorded as alive although its node is known to be dead."""
         return self.override is Override.LOST
 
     @property
     def is_unknown(self) -> bool:
-        """To be stopped, on a node that the managers do not reach: it may run on."""
+        """Whether the task should stop but may still be running on an unreachable node."""
         return self.override is Override.UNKNOWN
 
     @property
@@ -138,25 +140,24 @@ class TaskRow:
 
     @property
     def is_leaving(self) -> bool:
-        """Told to stop, and it has something to stop."""
+        """Whether the task was told to stop and has not stopped yet."""
         is_gone = self.override in (Override.LOST, Override.STOPPED)
         return self.past and not is_gone and TaskState.ASSIGNED <= self.state <= TaskState.RUNNING
 
 
 @lru_cache(maxsize=8192)  # a filter reads every event for every frame
 def brief(error: str) -> str:
-    """A reason for a narrow column: what says most stands first, as `exit 1: why` for `task: non-zero exit (1): why`."""
+    """Shorten an error for a narrow column: `task: non-zero exit (1): why` becomes `exit 1: why`."""
     error = _UPDATE_FAILED.sub(": ", error)
     return _NO_NODE.sub(r"no node fits: \1", _EXIT.sub(r"exit \1", error))
 
 
-_EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)")  # as the agent words it
-_UPDATE_FAILED = re.compile(r" due to failure or early termination of task (\w{25}: )?")  # Docker's updater gives an ID
-_NO_NODE = re.compile(r"^no suitable node \((.*)\)$")  # as the scheduler does
+_EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)")  # the agent's wording
+_UPDATE_FAILED = re.compile(r" due to failure or early termination of task (\w{25}: )?")  # Docker adds a task ID
+_NO_NODE = re.compile(r"^no suitable node \((.*)\)$")  # the scheduler's wording
 
 
 def path_letter(state: TaskState) -> str:
-    """The letter of a state in a task's path."""
     return _PATH_LETTERS[state]
 
 
@@ -180,8 +181,11 @@ _PATH_LETTERS: Mapping[TaskState, str] = {
 
 @attrs.frozen
 class Outages:
-    """What is known of nodes, by name: when each of the dead died, which are paused, and which the
-    managers count as down though nothing tells of a death. `is_down`: the whole cluster was stopped."""
+    """The nodes that are out of service, by name. `died` has each dead node's time of death.
+
+    `unreachable` nodes are down according to the managers but not known to be dead. `is_down` means that the whole
+    cluster was stopped.
+    """
 
     died: Mapping[str, float]
     paused: Collection[str] = ()
@@ -190,7 +194,7 @@ class Outages:
 
     def override(self, task: Task, node: str) -> Override:
         if not TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING:
-            return Override.NONE  # what has ended has ended
+            return Override.NONE  # the task has not reached its node yet, or has exited
         if node in self.died:
             return Override.STOPPED if self.is_down else Override.LOST
         if _is_past(task):
@@ -206,8 +210,10 @@ def task_rows(
     paths: Mapping[str, str],
     waits: Mapping[str, str] = {},
 ) -> tuple[TaskRow, ...]:
-    """Every task worth a row: all that are wanted, and of each slot the last few that ended. `inks` are
-    by service id, `waits` by task id what it waits for. Sorted by service, slot, the newest attempt first."""
+    """Return rows for all current tasks and each slot's last few attempts, sorted by service, slot and newest first.
+
+    `inks` is keyed by service ID, and `paths` and `waits` by task ID.
+    """
     slots: dict[tuple[str, int, str], list[Task]] = defaultdict(list)
     for task in tasks:
         slots[(task.service_name, task.slot, "" if task.slot else task.node_id)].append(task)
@@ -215,7 +221,7 @@ def task_rows(
     versions: dict[tuple[str, int], str] = {}
     for key in sorted(slots, key=lambda key: (key[0], key[1], node_names.get(key[2], key[2]))):
         attempts = sorted(slots[key], key=lambda task: (_is_past(task), -task.spec_version, -task.created_at, task.id))
-        past_shown = 0  # the log knows the order in which they were made, whatever became of the clock
+        past_shown = 0  # `spec_version` gives the order even if the clock was changed
         for task in attempts:
             past = _is_past(task)
             past_shown += past
@@ -227,13 +233,13 @@ def task_rows(
             if override in (Override.LOST, Override.STOPPED):
                 since = outages.died[node]
             elif past and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING:
-                since = 0.0  # of an order to stop no time is kept
+                since = 0.0  # the time of the stop request is not recorded
             if (made_of := (task.service_id, task.service_spec_version)) not in versions:
                 versions[made_of] = version_of(task.spec)
             rows.append(
                 TaskRow(
                     id=task.id,
-                    name=task.name_on(node or "?"),  # a short id where the node is not known: the column is narrow
+                    name=task.name_on(node or "?"),  # an unknown node appears as its short ID
                     service=task.service_name,
                     ink=inks.get(task.service_id, 0),
                     node=node,
@@ -262,7 +268,7 @@ def _is_past(task: Task) -> bool:
 
 
 def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink: int) -> ServiceRow:
-    """The row of a service that is not in trouble; `tasks` are its own."""
+    """Build a service's row from its own `tasks`, without checking for trouble."""
     state, text = _progress(service, replicas, tasks)
     spec = service.spec
     ports = [port.published_port for port in spec.endpoint_spec.ports] or slot_ports(spec)
@@ -279,7 +285,8 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink:
         ports=" ".join(f":{port}" for port in ports),
         completed=replicas.completed,
         is_job=replicas.is_job,
-        restarts=sum({task.name: task.restarts for task in reversed(tasks)}.values()),  # the newest of each slot
+        # The newest task of each slot counts.
+        restarts=sum({task.name: task.restarts for task in reversed(tasks)}.values()),
         created_at=service.created_at,
         stack=stack_of(spec.labels),
         version=version_of(spec.task_template),
@@ -313,7 +320,7 @@ def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tup
 
 
 def _why_short(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[ServiceState, str]:
-    """Why fewer run than are wanted: the hardest reason first."""
+    """Explain why fewer tasks run than are desired, choosing the most serious reason."""
     if any(task.lost for task in wanted_tasks):
         slots = {task.name for task in wanted_tasks}
         lost = [task for task in tasks if task.lost and not (task.past and task.name in slots)]  # not yet replaced
@@ -322,7 +329,8 @@ def _why_short(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[Servi
     if paused:
         return ServiceState.STARTING, f"paused with {' '.join(sorted({task.node for task in paused}))}"
     waiting = {task.name for task in wanted_tasks if not task.is_running}
-    replaced = {task.name: task for task in reversed(tasks) if task.past and task.name in waiting}  # the newest of each
+    # The newest per slot.
+    replaced = {task.name: task for task in reversed(tasks) if task.past and task.name in waiting}
     ended = [task for task in replaced.values() if task.state in (TaskState.FAILED, TaskState.REJECTED)]
     if ended:
         latest = max(ended, key=lambda task: task.since)

@@ -1,7 +1,4 @@
-"""Assesses the cluster at one moment: live nodes, leader, partitions and quorum.
-
-Made anew whenever it is asked for, from what is known of the nodes and of the links; each answer is worked out once.
-"""
+"""Assesses the cluster at one moment: live nodes, leader, partitions and quorum."""
 
 from __future__ import annotations
 
@@ -19,12 +16,15 @@ from swarmtui.objects.membership import majority, node_of
 from swarmtui.objects.states import NodeState
 from swarmtui.wire.node_calls import LinkFault
 
-VERSION_WORDS = ("this version speaks", "this version reads")  # as the wire says it
+VERSION_WORDS = ("this version speaks", "this version reads")  # substrings of the protocol's version mismatch errors
 
 
 class Situation:
-    """`nodes` by name; `names` by node id, also of nodes that are gone; `links` by node id, as the host tells them.
-    `is_down`: the whole cluster was told to stop."""
+    """The cluster's state at `now`, derived lazily. It caches its results, so a new one is created for each use.
+
+    `nodes` is keyed by name. `names` (including removed nodes) and the host's `links` are keyed by node ID. `is_down`
+    means that the whole cluster was stopped.
+    """
 
     def __init__(
         self,
@@ -45,7 +45,7 @@ class Situation:
 
     @cached_property
     def voters(self) -> tuple[str, ...]:
-        """Who votes, as the node says that knows most; before any has answered, all managers."""
+        """The voters according to the most up-to-date node, or all managers until one has reported."""
         telling = [node for node in self.nodes.values() if node.voters]
         if not telling:
             return tuple(name for name, node in self.nodes.items() if node.is_manager)
@@ -53,16 +53,16 @@ class Situation:
 
     @cached_property
     def bare(self) -> Mapping[str, NodeCondition]:
-        """What each node is by its own account and the evidence about it alone."""
+        """Each node's condition, ignoring what other nodes report."""
         return {name: node.condition(self.now) for name, node in self.nodes.items()}
 
     @cached_property
     def conditions(self) -> Mapping[str, NodeCondition]:
-        """What each node is, seen together: a node that says that it leads is doubted unless it is the leader."""
+        """Each node's condition in context: any node but `leader` that claims to lead is DOUBTED."""
         return {name: self._seen_together(name, alone) for name, alone in self.bare.items()}
 
     def lane_condition(self, name: str) -> NodeCondition:
-        """What the node's history records for this moment."""
+        """Return the condition to record in the node's lane."""
         return self.conditions[name]
 
     def _seen_together(self, name: str, alone: NodeCondition) -> NodeCondition:
@@ -72,12 +72,12 @@ class Situation:
 
     @cached_property
     def dead(self) -> frozenset[str]:
-        """Nodes on whose death there is evidence."""
+        """The nodes that are known to be dead."""
         return frozenset(name for name, condition in self.bare.items() if condition.is_dead)
 
     @property
     def died(self) -> Mapping[str, float]:
-        """When each of the dead died, 0 where it is not known."""
+        """Each dead node's time of death, or 0 if it is unknown."""
         return {name: self.nodes[name].condition_since(self.bare[name]) or 0.0 for name in self.dead}
 
     @cached_property
@@ -86,7 +86,7 @@ class Situation:
 
     @property
     def outages(self) -> Outages:
-        """Unreachable are nodes that the managers count as down though nothing tells of a death."""
+        """The nodes that are dead, paused, or down according to the managers."""
         unreachable = frozenset(
             name for name, node in self.nodes.items() if node.stored is NodeState.DOWN and name not in self.dead
         )
@@ -98,12 +98,15 @@ class Situation:
 
     @cached_property
     def gone(self) -> frozenset[str]:
-        """Nodes that take part in nothing now: dead or paused."""
+        """The nodes that are dead or paused."""
         return self.dead | self.paused
 
     def reached_by(self, node: NodeKnowledge) -> frozenset[str]:
-        """The voters that this node can vouch for, less those that are known to be gone or parted from it by now, or that
-        have told since that they follow another leader, or none."""
+        """Return the voters that a node is in contact with, including itself.
+
+        Its last mark may be outdated, so this excludes voters that have since died, paused, been cut off or started a
+        new election.
+        """
         told = node.mark.heard if node.mark is not None else ()
         heard = {self.names.get(node_of(member), member): member for member in told}
         lost = {
@@ -114,7 +117,9 @@ class Situation:
         return frozenset(name for name in self.voters if name == node.name or (name in heard and name not in lost))
 
     def _is_still_cut(self, name: str, member: str, leader: NodeKnowledge) -> bool:
-        """The host is polled, so a leader may hear from a member again before the host reports the healed link."""
+        """Whether the link is cut. The host is polled, so the leader may regain contact before the host reports the
+        healing.
+        """
         is_regained = leader.regained_at.get(member, 0.0) > leader.power_at
         return frozenset((name, leader.name)) in self.cut_pairs and not is_regained
 
@@ -126,7 +131,7 @@ class Situation:
 
     @cached_property
     def claimants(self) -> tuple[NodeKnowledge, ...]:
-        """The living that say that they lead."""
+        """The responding nodes that claim to lead."""
         return tuple(
             node
             for name, node in self.nodes.items()
@@ -135,7 +140,7 @@ class Situation:
 
     @cached_property
     def leader(self) -> NodeKnowledge | None:
-        """The living leader of the newest term that reaches a quorum."""
+        """The claimant with the highest term among those that reach a quorum."""
         leaders = [
             node
             for node in self.claimants
@@ -152,7 +157,7 @@ class Situation:
 
     @cached_property
     def minority_leader(self) -> MinorityLeader | None:
-        """The leader that has lost its majority while others could elect one; None where there is none."""
+        """The leader that has lost its majority while enough voters remain to elect another, or None."""
         if self.leader is not None or self.quorum.up < self.quorum.needed:
             return None
         node = max(self.claimants, key=lambda node: node.term, default=None)
@@ -181,20 +186,22 @@ class Situation:
 
     @cached_property
     def quorum(self) -> Quorum:
-        """What the leader reaches; with none, the most that can come together."""
+        """The quorum as the leader sees it or, without a leader, the largest group of voters that can reach each
+        other.
+        """
         if self.leader is not None:
             return Quorum(len(self.voters), len(self.reached_by(self.leader)), held=True)
         needed = majority(len(self.voters))
         answering = faults.largest_side([name for name in self.voters if name in self.answering], self.cut_pairs)
         living = faults.largest_side([name for name in self.voters if name not in self.gone], self.cut_pairs)
-        # A node that does not answer us may serve all others: that none can write takes evidence, and so does that none leads.
+        # A node that the console cannot reach may still serve the others, so "no quorum" and "no leader" need evidence.
         known = living < needed or (answering >= needed and not self.leads_unseen)
         asks = any(one in (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE) for one in self.bare.values())
         return Quorum(len(self.voters), answering, held=False, known=known and answering > 0, has_candidate=asks)
 
     @cached_property
     def leads_unseen(self) -> str:
-        """The voter that does not answer us, is not known to be gone, and is followed by others that do; "" if there is none."""
+        """The leader that other voters follow although the console cannot reach it, or "" if there is none."""
         for name in self.voters:
             mark = self.nodes[name].mark if name in self.answering else None
             leader = self.names.get(node_of(mark.leader_id), "") if mark is not None else ""
@@ -210,7 +217,7 @@ class Situation:
 
     @cached_property
     def far_side(self) -> frozenset[str]:
-        """The nodes that link faults part from the leader or, with no leader, from the largest side."""
+        """The nodes that link faults separate from the leader or, without a leader, from the largest side."""
         if not self.cut_pairs:
             return frozenset()
         if self.leader is not None:
@@ -233,7 +240,7 @@ class Situation:
 
     @property
     def smaller_side(self) -> tuple[str, ...]:
-        """Those who can reach the fewest: who was cut off, in the order of the cluster."""
+        """The smallest group that any node can reach, which is the side that a partition cut off."""
         return min((self._reach(name) for name in self.nodes), key=len, default=())
 
     def _reach(self, name: str) -> tuple[str, ...]:
@@ -241,7 +248,7 @@ class Situation:
 
     @cached_property
     def connection(self) -> tuple[Connection, float | None, str]:
-        """Live while any node answers; connecting until the first has; else stale since the last was heard."""
+        """The connection state, its start time and its reason. It is LIVE while any node responds."""
         heard = [node.heard_at for node in self.nodes.values() if node.heard_at is not None]
         reasons = [node.link_reason for node in self.nodes.values() if node.link_reason]
         if self.answering:

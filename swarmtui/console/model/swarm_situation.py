@@ -16,7 +16,7 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import NodeState
 
-SWARM_PROFILE = "docker"  # in the manifest, which is how a recording of a swarm is recognised
+SWARM_PROFILE = "docker"  # the manifest profile that identifies a recording of a swarm
 WORKER_CONDITIONS = {NodeState.READY: NodeCondition.WORKER, NodeState.DOWN: NodeCondition.DOWN}
 
 
@@ -66,7 +66,7 @@ class SwarmSituation(Situation):
 
     @property
     def died(self) -> Mapping[str, float]:
-        """An unreachable manager may still run its tasks, so only nodes that are down count."""
+        """The nodes that are down. An unreachable manager does not count, because it may still run its tasks."""
         return {node.name: 0.0 for node in self._records if node.status.state is NodeState.DOWN}
 
     @cached_property
@@ -84,7 +84,7 @@ class SwarmSituation(Situation):
 
     @property
     def banner(self) -> Banner | None:
-        """Names the nodes that are down, with Docker's reason."""
+        """A banner that names the node that went down last, with Docker's reason."""
         down = [node for node in self._records if node.status.state is NodeState.DOWN]
         if not down:
             return None

@@ -15,14 +15,16 @@ CUT = "cut"
 
 @attrs.frozen
 class TrafficMark:
-    """`word` is `cut`, or a delay such as `+100ms`."""
+    """The label for a task under a network fault. `word` is `cut`, or a delay such as `+100ms`."""
 
     word: str
     is_between_nodes: bool
 
 
 def traffic_marks(faults: Iterable[FaultReport], tasks: Sequence[TaskRow]) -> Mapping[str, TrafficMark]:
-    """The marks by task ID. As in the proxy, a cut counts for more than a delay, and the latest delay for more than others."""
+    """Return the marks by task ID. As in the proxy, a cut overrides a delay, and a later delay overrides an earlier
+    one.
+    """
     marks = {}
     for fault in sorted(faults, key=lambda fault: (fault.kind != "link", fault.id)):
         if (rule := fault.traffic) is not None and (word := _word(rule)):
@@ -37,7 +39,7 @@ def place_of(task: TaskRow) -> Place:
 
 
 def _word(rule: TrafficRule) -> str:
-    """Empty for a link that only loses frames, which does not affect tasks."""
+    """Return a rule's label, or "" if it only drops frames, which does not affect tasks."""
     if rule.delay is None:
         return CUT
     if rule.delay.delay_ms:
@@ -46,7 +48,7 @@ def _word(rule: TrafficRule) -> str:
 
 
 def _is_singled_out(place: Place, rule: TrafficRule, *, is_partition: bool) -> bool:
-    """A partition affects every task, so marking all would say nothing: those that it leaves together go unmarked."""
+    """Whether to mark the task. A partition affects every task, so only the side that was split off is marked."""
     side = rule.side_of(place)
     if side is None or not is_partition:
         return side is not None

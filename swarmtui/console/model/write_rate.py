@@ -8,20 +8,20 @@ from swarmtui.console.model.node_book import SILENT_AFTER_S
 from swarmtui.wire.node_calls import Mark
 
 GRAPH_SECONDS = 60
-ENTRIES_PER_MARK_MAX = 1_000_000  # a new epoch skips more indexes than this
+ENTRIES_PER_MARK_MAX = 1_000_000  # a larger jump in the commit index is a new epoch, not writes
 
 
 class WriteRate:
-    """`counts` is by second, from the first report on. It is replaced, never altered, so a picture may keep it."""
+    """Counts committed entries per second. `counts` is replaced, never mutated, so a picture can share it."""
 
     def __init__(self) -> None:
         self.counts: Mapping[int, int] = {}
-        self._commit = 0  # until a leader has reported
+        self._commit = 0  # 0 until a leader has reported
         self._heard_at = 0.0
 
     def marked(self, mark: Mark, now: float) -> None:
         if now - self._heard_at > SILENT_AFTER_S:
-            self._commit = 0  # nobody reported when these entries were committed
+            self._commit = 0  # after a gap it is unknown when the entries were committed
         self._heard_at, second, added = now, int(now), 0
         if mark.raft_role == "leader" and mark.commit > self._commit:
             if self._commit and mark.commit - self._commit < ENTRIES_PER_MARK_MAX:
