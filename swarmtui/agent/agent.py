@@ -1,7 +1,7 @@
 """The agent: runs the tasks that the leader assigns to this node and reports their status.
 
-One nursery: the launcher's link, one task for every living task, and the session. The session comes and goes; the tasks do
-not notice. With no leader and no quorum nothing here changes but the reconnecting.
+One nursery holds the launcher client, a `TaskRunner` per live task, and the session with the leader. Losing the session
+does not affect the tasks: the agent only keeps reconnecting.
 """
 
 from __future__ import annotations
@@ -42,16 +42,16 @@ from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
 from swarmtui.wire.task_calls import OutputLines, TaskSurroundings
 
-TASKS_MAX = 1000  # that live at once on one node
-REMARKS_MAX = 1000  # different ones, of one run of a node
+TASKS_MAX = 1000  # live tasks per node
+REMARKS_MAX = 1000  # distinct warnings logged per run of a node
 
-WRITE_BEHIND_S = 1.0  # how late the index of the last order may be on disk; a new term never is
-LAST_REPORT_S = 1.0  # how long a node that stops waits for its last report to be acknowledged
-LAST_REMOVAL_S = 1.0  # and for its stopped containers to be removed
+WRITE_BEHIND_S = 1.0  # delay before the last assignment's index is saved; a new term is saved at once
+LAST_REPORT_S = 1.0  # how long a stopping node waits for its last report to be acknowledged
+LAST_REMOVAL_S = 1.0  # how long a stopping node waits for its containers to be removed
 
 
 def describe_node(node: NodeEntry) -> NodeDescription:
-    """What this node says of itself: its name, and what the machine has."""
+    """Return the node's name, platform and resources, as sent to the leader on registration."""
     return NodeDescription(
         hostname=node.name,
         os=platform.system().lower(),
@@ -63,8 +63,9 @@ def describe_node(node: NodeEntry) -> NodeDescription:
 
 
 class Agent:
-    """See the head of the file. `directory` is the node's. With a `launcher`, `run` serves its link and sweeps what
-    earlier tasks of this node left; an executor that needs none goes without."""
+    """Runs the tasks of one node. `directory` is the node's directory; `launcher` is None if the executor needs
+    none.
+    """
 
     def __init__(
         self,
@@ -86,14 +87,14 @@ class Agent:
         self._reports = Reports()
         self._claims = VolumeClaims(directory, node)
         self._runners: dict[str, TaskRunner] = {}
-        self._dropped: set[str] = set()  # to be forgotten, and their files deleted, once they have ended
-        self._strays: set[str] = set()  # directories of tasks that an earlier run of this node never started
+        self._dropped: set[str] = set()  # unassigned tasks, whose files are deleted once they have exited
+        self._strays: set[str] = set()  # tasks that an earlier run of this node prepared but never started
         self._addresses: Mapping[str, str] = {}
-        self._remarks: set[str] = set()  # that were made, once for all tasks
+        self._remarks: set[str] = set()  # warnings already logged, for any task
         self._stopping = False
         self._runner_ended = trio.Event()
         self._nursery: trio.Nursery | None = None
-        self._port_drain: PortDrain  # while it runs
+        self._port_drain: PortDrain  # set by `run`
         if launcher is not None:
             launcher.on_output_lost = self._output_lost
         self._leader_session = LeaderSession(
@@ -106,29 +107,29 @@ class Agent:
 
     @property
     def obeyed(self) -> tuple[int, int]:
-        """(term, index) of the highest order obeyed."""
+        """The highest (term, index) of any applied assignment."""
         return self._order_fence.term, self._order_fence.index
 
     @property
     def statuses(self) -> Mapping[str, TaskStatus]:
-        """The last status of every task known here."""
+        """The latest status of each task on this node, keyed by task ID."""
         return dict(self._reports.statuses)
 
     @property
     def connected(self) -> bool:
-        """True while a session with the leader is open."""
+        """Whether a session with the leader is open."""
         return self._leader_session.open
 
     def pids(self) -> dict[str, int]:
-        """The first process of every running task."""
+        """Return the PID of each running task's main process, keyed by task ID."""
         return {id: runner.status.pid for id, runner in self._runners.items() if runner.status.pid}
 
     def gap(self) -> None:
-        """The machine slept: a leader that was silent meanwhile gets a full new period before that is held against it."""
+        """Restart the leader's timeout after the machine was suspended."""
         self._leader_session.gap()
 
     async def signal_task(self, task_id: str, action: str) -> str:
-        """Does `action` (TaskAction) to a running task: "" or why not, in a sentence."""
+        """Apply a `TaskAction` to a running task. Return an error message, or "" on success."""
         try:
             wanted = TaskAction(action)
         except ValueError:
@@ -144,7 +145,9 @@ class Agent:
         return ""
 
     async def enter_task(self, task_id: str, attach: bool) -> TaskSurroundings:
-        """What is around the program of a task that runs here, and with `attach` a way to it."""
+        """Return what `exec` needs to join a running task. With `attach`, also open a socket to its standard
+        streams.
+        """
         runner = self._runners.get(task_id)
         if runner is None or self._launcher is None:
             return TaskSurroundings(refused=f"task {task_id} is not running on {self._node.name}")
@@ -159,14 +162,13 @@ class Agent:
 
     @property
     def is_behind(self) -> bool:
-        """True until the leader knows the state of every task of this node."""
+        """Whether the leader may lack the latest status of a task on this node."""
         return not (self._leader_session.open and self._reports.settled)
 
     def output(
         self, task_id: str, tail: int = 1000, follow: bool = False, since: float = 0.0
     ) -> AsyncIterator[OutputLines]:
-        """What a task wrote: the last `tail` lines, without those before `since`, then, with `follow`, what comes until it
-        has ended."""
+        """Stream a task's last `tail` lines, omitting those older than `since`. With `follow`, go on until it exits."""
         try:
             directory = TaskDirectory(self._tasks_directory, task_id)
         except ValueError as error:
@@ -178,7 +180,7 @@ class Agent:
     # --------------------------------------------------------------------------------------------------- running
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Until cancelled; the tasks then end with the launcher. For an end in order call `stop` before."""
+        """Run until cancelled, which kills all tasks along with the launcher. Call `stop` first to stop gracefully."""
         await self._recover()
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
@@ -190,8 +192,7 @@ class Agent:
             await self._leader_session.run()
 
     async def stop(self) -> None:
-        """Stops all tasks at once, each with its grace, and returns when they have ended and, if there is a leader, it
-        has been told, and that this node leaves. No further task is started."""
+        """Stop all tasks gracefully and concurrently, start no more, and tell the leader that this node is leaving."""
         self._stopping = True
         for runner in self._runners.values():
             runner.want(TaskState.SHUTDOWN)
@@ -204,7 +205,7 @@ class Agent:
             await self._write_state()
 
     async def _remove_containers(self) -> None:
-        """Otherwise the launcher starts a program for this, which takes longer than the removal."""
+        """Remove this node's containers now, which is faster than the cleanup program that the launcher would start."""
         with trio.move_on_after(LAST_REMOVAL_S), contextlib.suppress(LauncherLost, LauncherRefused):
             is_done = keeps_stopped_containers(self._directory.parent.parent) or await remove_left_containers(
                 self._directory, self._cluster_id, self._node.id, lambda text: None
@@ -213,8 +214,7 @@ class Agent:
                 await self._launcher.run_at_death([])
 
     async def _recover(self) -> None:
-        """What an earlier run of this node left: its tasks died with it (the launcher saw to that, the sweep makes sure), and
-        those that had not ended by themselves have failed."""
+        """Clean up after an earlier run of this node, and report the tasks that it left unfinished as failed."""
         if not self._tasks_directory.is_dir():
             return
         await self._sweep()
@@ -226,7 +226,7 @@ class Agent:
                 self._strays.add(task_id)
             elif status.state.is_terminal:
                 self._reports.put(task_id, status)
-            else:  # remembered, so that it does not fail anew with every restart
+            else:  # Save the failure, so that the next restart does not report it as a new one.
                 failed = _restarted(status)
                 await self._save(task_id, task_id, failed)
                 self._reports.put(task_id, failed)
@@ -261,13 +261,13 @@ class Agent:
     async def _write_state(self) -> None:
         try:
             await self._order_fence.write()
-        except DamagedState as error:  # the index may be behind, the term never is; the next order tries again
+        except DamagedState as error:  # Only the index can be out of date on disk. The next assignment retries.
             self._narrate("node", f"{self._node.name}: {error}", object=self._node.id)
 
     # ---------------------------------------------------------------------------------------------------- orders
 
     async def _obey(self, order: Assignment) -> None:
-        """Does what the leader wants, unless a later leader, or a later order, was obeyed already."""
+        """Start, stop and drop tasks as the leader's assignment says, unless the assignment is stale."""
         if self._order_fence.outdated(order.term, order.index):
             term, index = self.obeyed
             text = f"ignored stale assignment (term {order.term} index {order.index}): already applied term {term} index {index}"
@@ -275,7 +275,7 @@ class Agent:
             return
         try:
             await self._order_fence.obey(order.term, order.index)
-        except DamagedState as error:  # a full disk: it is not obeyed; the next session asks for it again
+        except DamagedState as error:  # The disk is full. The next session receives the assignment again.
             raise SessionLost(str(error)) from None
         if order.complete or order.addresses:
             self._addresses = order.addresses
@@ -291,6 +291,7 @@ class Agent:
         self._leader_session.wake()
 
     def _apply(self, task: Task) -> None:
+        """Start a newly assigned task, or pass the desired state on to the task's runner."""
         runner = self._runners.get(task.id)
         known = self._reports.statuses.get(task.id)
         if runner is not None:
@@ -301,7 +302,7 @@ class Agent:
         elif task.status.state.is_terminal or self._stopping:
             return
         elif task.status.state >= TaskState.STARTING:
-            # It ran here once, and nothing of that is left, not even a memory.
+            # The task was started here before a restart, and its saved status is gone.
             self._report(task, _restarted(task.status))
         elif len(self._runners) >= TASKS_MAX:
             self._report(task, _status(TaskState.REJECTED, f"too many tasks on {self._node.name} (limit {TASKS_MAX})"))
@@ -334,7 +335,7 @@ class Agent:
             await self._delete(runner.task.id)
 
     def _drop(self, task_id: str) -> None:
-        """The leader has forgotten this task: so do we, as soon as nothing of it runs."""
+        """Stop a task that is no longer assigned to this node, then delete its status and files."""
         runner = self._runners.get(task_id)
         if runner is not None:
             self._dropped.add(task_id)
@@ -365,11 +366,11 @@ class Agent:
             self._narrate("task", text, object=task.id, data=data)
 
     def _name(self, task: Task) -> str:
-        """As commands write it: a global service's task is named for its node, not for the node's id."""
+        """Return the task's display name, which for a global service includes the node's name instead of its ID."""
         return task.name_on(self._node.name)
 
     def _remark(self, task: Task, note: str) -> None:
-        """Most often about a file that many tasks read."""
+        """Log a warning only once, because it usually concerns a file that many tasks read."""
         if note not in self._remarks and len(self._remarks) < REMARKS_MAX:
             self._remarks.add(note)
             self._narrate("task", f"{self._name(task)} on {self._node.name}: {note}", object=task.id)
@@ -380,7 +381,7 @@ class Agent:
     async def _save(self, task_id: str, name: str, status: TaskStatus) -> None:
         try:
             await run_in_thread(TaskDirectory(self._tasks_directory, task_id).save_status, status)
-        except (OSError, ValueError) as error:  # the disk is full: after a restart the task is said to have failed
+        except (OSError, ValueError) as error:  # The disk is full. After a restart the task is reported as failed.
             reason = getattr(error, "strerror", None) or error
             self._narrate("task", f"the state of {name} could not be saved: {reason}", object=task_id)
 

@@ -5,8 +5,8 @@
        |                                +--one succeeds (if it still runs)------+  |
        +--none did for the start period and `retries` intervals more---------------+
 
-A task that is starting is looked at quickly, first after a tenth of a second and then ever less often up to every start interval:
-somebody waits for it. That takes nothing from the time that it has, which is Docker's.
+A starting task is probed often, because a user is waiting for it: the pause begins at 0.1 s and doubles up to the start
+interval. The extra probes do not shorten the time that the task has to become healthy, which is the same as in Docker.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from swarmtui.objects.health import Pace
 
 FIRST_PAUSE_S = 0.1
 LATE_S = 1.0
-"""A result that comes so much later than the probe may take was nobody's fault: this process stood still, or the machine slept."""
+"""A probe that overruns its timeout by this much is ignored: the node was frozen or the machine was suspended."""
 
 
 class HealthState(enum.StrEnum):
@@ -27,7 +27,7 @@ class HealthState(enum.StrEnum):
 
 
 class Health:
-    """Of one task, from its start at `now` (monotonic seconds). `why` is what the last probe found wrong."""
+    """The health of a task that started at `now`, in monotonic seconds. `why` is the last probe failure."""
 
     def __init__(self, pace: Pace, now: float) -> None:
         self.state = HealthState.STARTING
@@ -39,7 +39,7 @@ class Health:
         self._failures = 0
 
     def probed(self, began: float, now: float, why: str) -> None:
-        """A probe that began then has ended now: "" if all is well, else what is wrong."""
+        """Record the result of a probe that ran from `began` to `now`. `why` is its failure, or "" if it passed."""
         if now - began > self._pace.timeout_s + LATE_S:
             self.forgive(now - began, now)
         elif not why:
@@ -59,6 +59,6 @@ class Health:
                 self.state = HealthState.UNHEALTHY
 
     def forgive(self, lost_s: float, now: float) -> None:
-        """It could not show how it is for so long: it was paused, or nobody looked."""
+        """Extend the start period by `lost_s`, a time during which the task or the node was paused, and probe now."""
         self._patient_until += lost_s
         self.look_at = now

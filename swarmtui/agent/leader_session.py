@@ -1,10 +1,12 @@
 """Maintains the agent's session with the leader, reconnecting whenever it is lost.
 
-Register, then beat and report; orders go to `obey` one after the other. A session ends when either side says so, when a
-message cannot be sent, or when a leader that answers beats has been silent for half of the node's timeout: the manager
-that relays may be cut off, and then there is time to come by another before the leader counts this node as down. The next
-is opened within RECONNECT_S_MAX, with jitter, and sooner at first: an election takes a tenth of a second. In it everything
-is reported again.
+After registering, the agent sends heartbeats and status reports, and applies assignments one at a time. A session ends
+when either side closes it, a send fails, or a leader that used to answer heartbeats is silent for half of the node
+timeout. In that case the relaying manager may be partitioned, and there is still time to connect through another before
+the leader marks this node as down.
+
+Reconnecting backs off with jitter from RECONNECT_S_MIN, since an election takes only about 0.1 s. Each new session
+reports every status again.
 """
 
 from __future__ import annotations
@@ -36,10 +38,10 @@ from swarmtui.stretched_clock import NODE_CLOCK
 
 RECONNECT_S_MIN = 0.02
 RECONNECT_S_MAX = 0.25
-REGISTER_LIMIT_S = 2.0  # from Register to Registered; later, another manager is tried
-COALESCE_S = 0.004  # how long a change of state waits for others, to be told in one report
-TRANSIENT_S = 0.03  # how long a state on the way to running waits for the next
-GAP_S = 0.5  # woken this much later than asked: the machine slept, or this node was stopped
+REGISTER_LIMIT_S = 2.0  # After this, another manager is tried.
+COALESCE_S = 0.004  # how long a status waits to be batched with others
+TRANSIENT_S = 0.03  # how long a state before RUNNING waits to be superseded by the next
+GAP_S = 0.5  # Waking up this late means that the machine was suspended or the node was paused.
 HEARTBEAT_S_MIN = 0.05
 BEATS_MISSED = 1.5
 
@@ -68,23 +70,25 @@ class LeaderSession:
         self.open = False
 
     def wake(self) -> None:
-        """There is something to report."""
+        """Wake the task that sends status reports."""
         self._woken.set()
 
     async def ask_value(self, task_id: str, id: str) -> None:
-        """If there is a leader, it answers to `on_value`."""
+        """Request a secret or config from the leader, if connected. The response is passed to `on_value`."""
         if self.open and self._current is not None:
             session, name = self._current
             with suppress(SessionLost):
                 await session.send(ValueWanted(name, task_id, id))
 
     def gap(self) -> None:
-        """The leader's silence counts from now."""
+        """Restart the timeout for the leader's silence."""
         self._heard_at = NODE_CLOCK.now()
 
     async def leave(self, reason: str) -> None:
-        """Returns when the leader has acknowledged everything and was told that no more will come. A `reason` that begins
-        with "stopping" makes it known that the node was stopped and has not died."""
+        """Wait until all reports are acknowledged, then end the session for good.
+
+        A `reason` that starts with "stopping" tells the leader that the node was stopped gracefully.
+        """
         while not self._reports.settled:
             self._settled = trio.Event()
             await self._settled.wait()
@@ -93,8 +97,8 @@ class LeaderSession:
         await self._left.wait()
 
     async def run(self) -> None:
-        """One session after the other, until `leave` or cancelled."""
-        silent = False  # say once that there is no session, not four times a second
+        """Open one session after another, until cancelled or `leave` is called."""
+        silent = False  # Log the lack of a session once, not at every retry.
         pause_s = RECONNECT_S_MIN
         while not self._leaving:
             was_open, reason = await self._hold_session()
@@ -107,7 +111,7 @@ class LeaderSession:
         self._left.set()
 
     async def _hold_session(self) -> tuple[bool, str]:
-        """One session from beginning to end: whether it was open at all, and why it ended."""
+        """Run one session. Return whether registration succeeded, and why the session ended."""
         try:
             async with await self._connect.open() as session:
                 name = new_id()
@@ -141,7 +145,7 @@ class LeaderSession:
         raise SessionLost(f"registration timed out after {REGISTER_LIMIT_S:g} s")
 
     async def _speak(self, session: AgentSession, name: str, registered: Registered) -> str:
-        """Three tasks, any of which ends the session by giving the reason."""
+        """Run the heartbeat, report and receive loops until one of them ends, and return its reason."""
         reasons: list[str] = []
 
         async def until_lost(speak: Callable[[AgentSession, str, Registered], Awaitable[str]]) -> None:
@@ -159,7 +163,7 @@ class LeaderSession:
 
     async def _listen(self, session: AgentSession, name: str, _: Registered) -> str:
         async for message in session:
-            if message.session != name:  # a late word of an earlier session
+            if message.session != name:  # a late message from an earlier session
                 continue
             self._heard_at = NODE_CLOCK.now()
             match message:
@@ -169,7 +173,7 @@ class LeaderSession:
                     self.on_value(message)
                 case ReportReceived():
                     self._reports.acknowledge(message.serial)
-                    self.wake()  # what had to wait for it can be told now
+                    self.wake()  # Another report may be sent now.
                     if self._reports.settled:
                         self._settled.set()
                 case Beat():
@@ -212,7 +216,7 @@ class LeaderSession:
             self._reports.expire(NODE_CLOCK.now())
 
     async def _wait_for_news(self) -> None:
-        """Until there is something to report, and then a little for what follows at once."""
+        """Wait for a status to report, and then briefly for more to batch with it."""
         await self._woken.wait()
         if not self._reports.waiting:
             self._woken = trio.Event()
@@ -226,5 +230,5 @@ class LeaderSession:
 
 
 def _patience_s(registered: Registered) -> float:
-    """How long the leader may be silent: half of what it is patient with us, but no less than an answer takes to be late."""
+    """Return how long the leader may be silent: half the node timeout, but at least 1.5 heartbeat intervals."""
     return min(registered.node_timeout_s, max(registered.node_timeout_s / 2, BEATS_MISSED * registered.heartbeat_s))

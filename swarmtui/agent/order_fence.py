@@ -1,8 +1,8 @@
 """Rejects assignments with a lower (term, index) than the highest already applied, even across restarts.
 
-A deposed leader can thus neither stop nor start a task. A new *term* is on disk, synced, before the order is obeyed. The
-index within a term only rises in its one leader's hands, and a late message of an older session is known by the
-session's name; it is written behind, so that an order does not cost a sync each.
+This keeps a deposed leader from starting or stopping tasks. A new term is synced to disk before its assignment is
+applied. The index is written later, to save a sync per assignment. That is safe because a term has one leader, whose
+index only rises, and messages from older sessions are dropped.
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ STATE_BYTES_MAX = 4096
 
 
 class DamagedState(Exception):
-    """agent.json cannot be read or written. One sentence."""
+    """agent.json cannot be read or written."""
 
 
 class OrderFence:
-    """The highest order that was obeyed. `path` is the node's agent.json."""
+    """The highest (term, index) of any applied assignment, persisted at `path`."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -32,7 +32,7 @@ class OrderFence:
         self._written = (self.term, self.index)
         self._turn = trio.Lock()
         self.changed = trio.Event()
-        """Set when something is not on disk yet."""
+        """Set when the term or index may need to be written."""
         if not path.exists():
             _store(path, self.term, self.index)
 
@@ -40,19 +40,19 @@ class OrderFence:
         return (term, index) < (self.term, self.index)
 
     async def obey(self, term: int, index: int) -> None:
-        """This order is about to be obeyed. Raises DamagedState, and then it must not be."""
+        """Record an assignment before it is applied. If this raises DamagedState, do not apply the assignment."""
         if term > self.term:
             await self._put(lambda: (term, index))
         self.term, self.index = max((self.term, self.index), (term, index))
         self.changed.set()
 
     async def write(self) -> None:
-        """Puts the highest order on disk if it is not there yet. Raises DamagedState."""
+        """Write the term and index to disk if they have changed. Raises DamagedState."""
         self.changed = trio.Event()
         await self._put(lambda: (self.term, self.index))
 
     async def _put(self, highest: Callable[[], tuple[int, int]]) -> None:
-        """One write at a time: two would share one temporary file, and the older one could end last."""
+        """Write under a lock: concurrent writes would share a temporary file, and the older one could finish last."""
         async with self._turn:
             order = highest()
             if order <= self._written:

@@ -1,7 +1,7 @@
 """Gives a task time to finish its requests before it is stopped.
 
-The host forwards the connections of published ports, so only the host knows which are open. It answers at once for a task that
-has none. If the host cannot be reached, the task is stopped without waiting.
+The host process forwards the connections to published ports, so only it knows which are open. It responds at once if
+the task has none. If the host is unreachable, the task is stopped without waiting.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from swarmtui.wire.rpc import Caller, CallFailed
 
 
 class PortDrain:
-    """All tasks of a node share one connection to the host, which is opened when needed and runs in `nursery`."""
+    """Drains tasks over one shared connection to the host, which is opened on demand and runs in `nursery`."""
 
     def __init__(self, node_directory: Path, nursery: trio.Nursery) -> None:
         self._node = NodeLayout(node_directory)
@@ -32,7 +32,7 @@ class PortDrain:
         self._dialling = trio.Lock()
 
     async def drain(self, task: Task) -> None:
-        """Returns when the task has no forwarded connections and gets no new ones, or after CONNECTION_DRAIN_S."""
+        """Have the host stop routing to the task, and wait up to CONNECTION_DRAIN_S for its connections to close."""
         if all(map(is_own, task.ports)):
             return
         with trio.move_on_after(CONNECTION_DRAIN_S), suppress(DialFailed, CallFailed, NotCertified, OSError):

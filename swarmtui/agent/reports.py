@@ -1,7 +1,6 @@
-"""Keeps each task's latest status until the leader acknowledges it.
+"""Keeps each task's latest status until the leader acknowledges it. Does no I/O.
 
-Pure. Only the last status of a task matters (states rise), so what happened within one report's time is one status. On a
-new session everything is told again.
+States only advance, so a newer status replaces one that has not been sent yet.
 """
 
 from __future__ import annotations
@@ -11,8 +10,8 @@ import attrs
 from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskState
 
-STATUSES_PER_REPORT_MAX = 100  # a report becomes one transaction of the store
-REPORTS_IN_FLIGHT_MAX = 2  # so that reports grow instead of multiplying when many tasks change at once
+STATUSES_PER_REPORT_MAX = 100  # Each report becomes one store transaction.
+REPORTS_IN_FLIGHT_MAX = 2  # When many tasks change at once, this makes reports larger rather than more numerous.
 RESEND_S = 2.0
 
 
@@ -25,8 +24,8 @@ class _Flight:
 class Reports:
     def __init__(self) -> None:
         self.statuses: dict[str, TaskStatus] = {}
-        """The last status of every task that is known here."""
-        self._untold: dict[str, None] = {}  # in the order in which they changed
+        """The latest status of each task, keyed by task ID."""
+        self._untold: dict[str, None] = {}  # an ordered set of task IDs
         self._flights: dict[int, _Flight] = {}
         self._serial = 0
 
@@ -35,7 +34,7 @@ class Reports:
         self._untold[task_id] = None
 
     def repeat(self, task_id: str) -> None:
-        """Tell this one again: the leader does not seem to know it."""
+        """Queue a task's status again, because the leader's copy is out of date."""
         if task_id in self.statuses:
             self._untold[task_id] = None
 
@@ -44,12 +43,12 @@ class Reports:
         self._untold.pop(task_id, None)
 
     def start_session(self) -> None:
-        """Nothing that was told in an earlier session counts."""
+        """Queue all statuses again for a new session."""
         self._flights.clear()
         self._untold = dict.fromkeys(self.statuses)
 
     def next(self, now: float) -> tuple[int, tuple[tuple[str, TaskStatus], ...]] | None:
-        """The next report to send: its serial and statuses. None if all is told, or enough is in flight."""
+        """Return the serial number and statuses of the next report, or None if nothing can be sent now."""
         if not self.waiting:
             return None
         chosen = list(self._untold)[:STATUSES_PER_REPORT_MAX]
@@ -64,7 +63,7 @@ class Reports:
         self._flights.pop(serial, None)
 
     def expire(self, now: float) -> None:
-        """Reports that were not acknowledged in time are told again, unless there is newer to tell anyway."""
+        """Queue the statuses of unacknowledged reports again once they time out, unless they were superseded."""
         for serial in [serial for serial, flight in self._flights.items() if flight.sent_at + RESEND_S <= now]:
             for task_id, status in self._flights.pop(serial).statuses.items():
                 if self.statuses.get(task_id) is status:
@@ -72,20 +71,20 @@ class Reports:
 
     @property
     def waiting(self) -> bool:
-        """True when something could be told now."""
+        """Whether a report can be sent now."""
         return bool(self._untold) and len(self._flights) < REPORTS_IN_FLIGHT_MAX
 
     @property
     def urgent(self) -> bool:
-        """True when there is news of a task that runs or has ended; the states on the way there can wait for it."""
+        """Whether an unsent status is RUNNING or terminal. Earlier states are worth delaying."""
         return any(self.statuses[task_id].state >= TaskState.RUNNING for task_id in self._untold)
 
     @property
     def settled(self) -> bool:
-        """True when everything was told and acknowledged."""
+        """Whether all statuses have been sent and acknowledged."""
         return not self._untold and not self._flights
 
     @property
     def expires_at(self) -> float | None:
-        """When `expire` has something to do."""
+        """The time at which the oldest unacknowledged report times out, or None."""
         return min((flight.sent_at + RESEND_S for flight in self._flights.values()), default=None)

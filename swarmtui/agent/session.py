@@ -1,5 +1,4 @@
-"""The interface of an agent's session with the leader. The node implements it over the network, or directly when it is the
-leader."""
+"""The transport of an agent's session with the leader. The node implements it over the network or in-process."""
 
 from __future__ import annotations
 
@@ -10,20 +9,20 @@ from swarmtui.objects.dispatch import DispatchMessage
 
 
 class SessionLost(Exception):
-    """The session cannot be opened, or is over. One sentence; the agent tries again."""
+    """The session has ended or could not be opened. The agent will reconnect."""
 
 
 class AgentSession(Protocol):
-    """Messages both ways until either side ends. Iteration ends when the session does. Used as an async context."""
+    """A two-way message stream. Use it as an async context manager, and iterate over it to receive."""
 
     async def send(self, message: DispatchMessage) -> None:
-        """Raises SessionLost."""
+        """Send a message to the leader. Raises SessionLost."""
         ...
 
     def __aiter__(self) -> Self: ...
 
     async def __anext__(self) -> DispatchMessage:
-        """Raises SessionLost, or StopAsyncIteration at the end."""
+        """Receive the next message. Raises SessionLost, or StopAsyncIteration when the session ends."""
         ...
 
     async def __aenter__(self) -> Self: ...
@@ -35,6 +34,5 @@ class AgentSession(Protocol):
 
 class SessionConnector(Protocol):
     async def open(self) -> AgentSession:
-        """A way to the leader, through whichever manager; another one than last time if that failed. May take as long as
-        a dial does. Raises SessionLost."""
+        """Connect to the leader through any manager, trying a different one after a failure. Raises SessionLost."""
         ...

@@ -15,7 +15,7 @@ from swarmtui.objects.records import Task
 
 
 class TaskExecutor:
-    """Implements `executor.Executor`."""
+    """The `Executor` of a node, which runs both kinds of task."""
 
     def __init__(self, around: Surroundings, launcher: LauncherLink) -> None:
         self._around, self._launcher = around, launcher
@@ -28,7 +28,7 @@ class TaskExecutor:
 
     async def remove(self, task_id: str) -> None:
         await self._containers.remove(task_id)
-        await self._processes.remove(task_id)  # deletes the directory of either kind of task
+        await self._processes.remove(task_id)  # This deletes the directory of either kind of task.
 
     @cached_property
     def _containers(self) -> Executor:

@@ -2,19 +2,18 @@
 
     ACCEPTED -> PREPARING -> READY -> STARTING -> RUNNING -> COMPLETE | FAILED
                     |          |          |          |
-                    +----------+----------+----------+-----> SHUTDOWN, as soon as no more is wanted of it
-                    +-> REJECTED (an error before it was started; after that FAILED)
+                    +----------+----------+----------+-----> SHUTDOWN, once that is the desired state
+                    +-> REJECTED (an error before the start; later errors give FAILED)
 
-`desired` only rises. READY means: prepare, but hold; RUNNING starts it; SHUTDOWN and REMOVE stop it. Whatever the reason for
-a stop, the task first gets time to finish its requests (`port_drain`).
+The desired state only advances: READY prepares the task, RUNNING starts it, and SHUTDOWN or REMOVE stops it. Before any
+stop, the task gets time to finish its requests (`port_drain`).
 
-With a health check a task stays STARTING until it is healthy, and one that is healthy no more is stopped and has FAILED. Where no
-other would take its place, by the restart policy or while there is no leader, it goes on, and its status says why it is unhealthy.
-So does a container of a Compose file.
+A task stays READY while its predecessor still uses its data (`task.volume_claims`), and STARTING until its health check
+passes. A task that becomes unhealthy is stopped and has FAILED, unless nothing would replace it (because of its restart
+policy, or for lack of a leader) or it is a Compose container. Such a task keeps running, with the failure in its
+status.
 
-A task also stays READY while the task that it replaces still uses its data (`task.volume_claims`).
-
-A task created during an update is reported once more, when it has been healthy for its monitor period.
+A task created by an update is reported once more when it has been healthy for its monitor period.
 """
 
 from __future__ import annotations
@@ -40,7 +39,7 @@ from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.util.exception_groups import leading_error
 from swarmtui.util.threads import run_in_thread
 
-TELL_WHY_S = 2.0  # between two reports of why a task is not healthy yet
+TELL_WHY_S = 2.0  # minimum time between reports of why a task is not healthy yet
 MONITOR_STEP_S = 0.2
 CLAIM_RETRY_S = 0.1
 LOG = logging.getLogger(__name__)
@@ -59,7 +58,10 @@ MESSAGES = {
 
 
 class TaskRunner:
-    """One task from assignment to its end. `run` is its whole life; `want` is the only order it takes."""
+    """Runs one task from its assignment to its exit.
+
+    `report` queues a status for the leader, `remember` saves one to disk, and `remark` logs a warning.
+    """
 
     def __init__(
         self,
@@ -87,41 +89,41 @@ class TaskRunner:
         self._workload: Workload | None = None
         self._nursery: trio.Nursery | None = None
         self._paused = False
-        self._unhealthy = ""  # why it is being stopped
-        self._healthy_from = math.inf  # trio's clock
-        self._last_well = 0.0  # by its health check
-        self._probe_failed = False  # the latest one
+        self._unhealthy = ""  # the probe failure for which the task is being stopped
+        self._healthy_from = math.inf  # on trio's clock
+        self._last_well = 0.0  # when the health check last passed
+        self._probe_failed = False  # whether the latest probe failed
 
     @property
     def container(self) -> tuple[str, str]:
-        """As of its workload."""
+        """The engine's address and the container's ID, or two empty strings if there is no container."""
         return self._workload.container if self._workload is not None else ("", "")
 
     def want(self, desired: TaskState) -> None:
-        """Sets the desired state; a lower one than before is ignored."""
+        """Advance the desired state. An earlier state than the current one is ignored."""
         if desired >= self._desired:
             self._desired = desired
             self._wake()
 
     async def act(self, action: TaskAction) -> None:
-        """Does to the running task what a person asked for. Raises TaskFailed if it does not run."""
+        """Apply a user's action to the task. Raises TaskFailed if it is not running."""
         if self._workload is None or self._nursery is None:
             raise TaskFailed(f"{self.task.name} is not running: it is {self.status.state.word.lower()}")
-        self._set_paused(action is not TaskAction.RESUME)  # nor is one judged that was told to end
+        self._set_paused(action is not TaskAction.RESUME)  # A stop or kill also suspends health checks.
         if action is TaskAction.STOP:
             self._nursery.start_soon(self._stop, self._workload)
         else:
             await self._workload.act(action)
 
     async def run(self) -> None:
-        """Until the task has ended, with nothing left of it; or cancelled, which leaves that to the launcher."""
+        """Run the task until all its processes have exited. If cancelled, leave killing them to the launcher."""
         try:
             await self._live()
         except TaskRejected as error:
             await self._end(TaskState.REJECTED, error=str(error))
         except TaskFailed as error:
             await self._end(TaskState.FAILED, NOT_STARTED, error=str(error))
-        except Exception as error:  # a defect here must fail this task, not one node after the other that is given it
+        except Exception as error:  # A bug must fail only this task, not crash each node that it is assigned to.
             LOG.exception("task %s", self.task.id)
             await self._abandon()
             await self._end(TaskState.FAILED, error=f"task: internal error: {leading_error(error)!r}")
@@ -137,6 +139,7 @@ class TaskRunner:
                 await self._workload.act(TaskAction.KILL)
 
     async def _live(self) -> None:
+        """Prepare the task, start it when the leader wants it running, and report how it exits."""
         if self._unwanted():
             await self._end(TaskState.SHUTDOWN)
             return
@@ -169,7 +172,7 @@ class TaskRunner:
         await self._end_as(await self._wait_for_exit(self._workload, check))
 
     async def _claim(self, volumes: tuple[WritableVolume, ...]) -> None:
-        """Returns when the task may write to its volumes, or is no longer wanted. Raises TaskRejected."""
+        """Wait until the task may write to its volumes, or should shut down. Raises TaskRejected."""
         while self._claims is not None and volumes and not self._unwanted():
             try:
                 conflict = await run_in_thread(self._claims.try_claim, self.task, volumes)
@@ -182,7 +185,7 @@ class TaskRunner:
             await trio.sleep(CLAIM_RETRY_S)
 
     async def _wait_for_exit(self, workload: Workload, check: HealthConfig | None) -> Exit:
-        """Waits for the end of the running task, and brings it about when no more is wanted of it."""
+        """Wait for the task to exit, and stop it if it should shut down or becomes unhealthy."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             nursery.start_soon(self._stop_when_unwanted, workload)
@@ -228,8 +231,11 @@ class TaskRunner:
         await self._stop(workload)
 
     async def _monitor(self) -> None:
-        """Report when the task has been healthy for its monitor period. Counts short steps instead of reading the clock, so that
-        time in which this node was frozen does not count."""
+        """Report when the task has been healthy for its monitor period.
+
+        This counts short sleeps instead of reading the clock, so that time during which the node was frozen is not
+        counted.
+        """
         steps = math.ceil(self.task.monitor_s / MONITOR_STEP_S)
         healthy_steps = 0
         while healthy_steps < steps:
@@ -239,7 +245,7 @@ class TaskRunner:
                 healthy_steps = 0
             elif was_healthy and self._is_healthy():
                 healthy_steps += 1
-        # The store only takes a later status, and the timestamp must still say since when the task runs.
+        # The store accepts only a later timestamp, but the timestamp must still show when the task started.
         timestamp = math.nextafter(self.status.timestamp, math.inf)
         self.status = attrs.evolve(self.status, timestamp=timestamp, passed_monitor=True)
         self._report(self.task, self.status)
@@ -253,7 +259,7 @@ class TaskRunner:
         return self.task.spec.restart_policy.condition is not RestartCondition.NONE and self._has_leader()
 
     def _tell_health(self, health: Health) -> None:
-        """When it has changed; and while it starts, why it is not healthy: now and then, for it may be worded anew at each look."""
+        """Report a change of health. While the task starts, also report changed probe failures, at a limited rate."""
         state, pid = self.status.state, self.status.pid
         self.status = attrs.evolve(self.status, health=health.state.value)
         if health.state is HealthState.HEALTHY:
@@ -266,7 +272,7 @@ class TaskRunner:
             self._enter(state, f"not healthy yet: {health.why}", pid=pid)
 
     def _told(self, text: str, trouble: str = "") -> None:
-        """By what prepares it or runs it. In trouble that is not its own a task is not judged."""
+        """Report an executor's progress message. Health checks are suspended while there is outside `trouble`."""
         if self.status.state.is_terminal:
             return
         self._set_paused(bool(trouble))
@@ -293,7 +299,7 @@ class TaskRunner:
         task: Task,
         addresses: Mapping[str, str],
     ) -> Workload | None:
-        """What `prepare` gives, or None if the task was no longer wanted first."""
+        """Fetch the secrets and prepare the task. Return None if the task is shut down in the meantime."""
         workload: Workload | None = None
         rejected: TaskRejected | None = None
 
@@ -332,7 +338,7 @@ class TaskRunner:
             await self._end(TaskState.FAILED, exit_code=ended.code, error=ended.error)
 
     async def _end(self, state: TaskState, message: str = "", *, error: str = "", exit_code: int | None = None) -> None:
-        """Remembered first: once it was told, a restart of the node must not tell anything else."""
+        """Enter a terminal state. It is saved before it is reported, so that a restarted node cannot contradict it."""
         healthy_to = self._last_well if self._unhealthy else trio.current_time()
         ended = attrs.evolve(
             self.status,
@@ -364,6 +370,7 @@ class TaskRunner:
         ports: tuple[PortConfig, ...] | None = None,
         error: str = "",
     ) -> None:
+        """Update the task's status and report it."""
         port = self.status.port if port is None else port
         ports = self.status.ports if ports is None else ports
         message, error = self._masked(message), self._masked(error)

@@ -1,6 +1,6 @@
 """Fetches a task's secrets and configs from the leader, and deletes them when the task exits.
 
-One value is asked for at a time, so that no message and no queue grows with the number of tasks.
+Only one value is requested at a time, so that no message or queue grows with the number of tasks.
 """
 
 from __future__ import annotations
@@ -22,21 +22,23 @@ from swarmtui.util.threads import run_in_thread
 
 ASK_AGAIN_S = 0.5
 MASK = "***"
-MASKED_LENGTH_MIN = 4  # what is shorter occurs in any text
+MASKED_LENGTH_MIN = 4  # Shorter strings would match by chance.
 
 
 class TaskSecrets:
-    """`ask` sends the ids of a task and of a value to the leader, if there is one; its answers come to `take`."""
+    """The secrets of one node's tasks. `ask` sends a request to the leader, and `take` receives the responses."""
 
     def __init__(self, tasks: Path, ask: Callable[[str, str], Awaitable[None]]) -> None:
         self._tasks, self._ask = tasks, ask
         self._turn = trio.Lock()
         self._deliver, self._answers = trio.open_memory_channel[ValueGiven](1)
         self._wanted = ""
-        self._lines: dict[str, list[str]] = {}  # of the secrets of each live task, the longest first
+        self._lines: dict[str, list[str]] = {}  # the lines of each live task's secrets, longest first, for masking
 
     async def provide(self, task: Task) -> None:
-        """Returns when the task's files are there, however long there is no leader. Raises TaskRejected."""
+        """Write the task's secrets and configs to its directory, waiting for a leader if needed. Raises
+        TaskRejected.
+        """
         files = [(file, await self._fetch(task, file.reference.id)) for file in task_files(task.spec.container_spec)]
         if not files:
             return
@@ -59,7 +61,9 @@ class TaskSecrets:
             await run_in_thread(partial(shutil.rmtree, self._tasks / task.id / SECRETS_NAME, ignore_errors=True))
 
     def masked(self, task: Task, text: str) -> str:
-        """A status quotes what the task or its health check printed, and goes into the replicated log."""
+        """Mask the task's secrets in `text`. A status may quote the task's output, and it goes into the replicated
+        log.
+        """
         for line in self._lines.get(task.id, ()) if text else ():
             text = _without_cut_end(text.replace(line, MASK), line)
         return text
@@ -76,7 +80,7 @@ class TaskSecrets:
                     await self._ask(task.id, id)
                     async for answer in self._answers:
                         if answer.id != id:
-                            continue  # it came too late for another task
+                            continue  # a late response to an earlier request
                         self._wanted = ""
                         if answer.refused:
                             raise TaskRejected(answer.refused)
@@ -84,6 +88,6 @@ class TaskSecrets:
 
 
 def _without_cut_end(text: str, line: str) -> str:
-    """A long quotation is cut, which may be in the middle of a secret."""
+    """Mask the start of a secret `line` at the end of `text`, where truncation has cut the secret short."""
     start = text.find(line[: 2 * MASKED_LENGTH_MIN])
     return text[:start] + MASK if start >= 0 and line.startswith(text[start:].rstrip("….")) else text

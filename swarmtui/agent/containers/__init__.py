@@ -1,1 +1,11 @@
-"""Runs tasks as containers."""
+"""Runs tasks as containers.
+
+executor             pulls the image and prepares a task
+request, options     build and send the engine's `containers/create` request
+lifecycle            starts, watches, stops and removes the container
+networks, volumes    create and attach networks and volumes, serialized by `cluster_lock`
+hidden_state         hides `.swarmtui/` from the container
+reuse, naming        pass a stopped container, and its name, on to the slot's next task
+probe                runs health checks
+cleanup              has containers removed when their node dies
+"""

@@ -1,8 +1,9 @@
 """Arranges for containers to be removed when their node dies, and networks when their cluster stops.
 
-Before a node makes a container it writes the engine's address into `engine` in its directory, and tells the launcher which program
-to run at the node's death (`engine.removal`). If the launcher was killed too, the node looks for that file at its next start. The
-host does at `down`, and then removes the cluster's networks as well. Only what has the labels of this cluster is ever found.
+Before a node creates a container, it writes the engine's address to the file `engine` in its directory, and registers
+`engine.removal` with the launcher, to be run when the node dies. If the launcher is killed too, the node uses that file
+to clean up at its next start. So does the host at `down`, which also removes the cluster's networks. Only objects with
+this cluster's labels are removed.
 """
 
 from __future__ import annotations
@@ -23,14 +24,17 @@ REMOVAL = "swarmtui.engine.removal"
 
 
 async def provide_removal(engine: Engine, around: Surroundings, run: str, launcher: LauncherLink) -> None:
-    """To be called before each container is made: its launcher may be a new one. `run` tells this run of the node from the next,
-    whose containers are to stay. Raises LauncherLost or LauncherRefused: then none may be made."""
+    """Have the launcher remove the containers of this `run` of the node when the node dies.
+
+    Call this before creating each container, because the launcher may have been restarted. If it raises LauncherLost or
+    LauncherRefused, do not create the container.
+    """
     labels = {CLUSTER: around.manifest.id, NODE: around.node.id, RUN: run}
     await launcher.run_at_death(removal_command(engine.address, labels))
 
 
 def note_engine(engine: Engine, around: Surroundings, config: Mapping[str, Any]) -> None:
-    """Where `down` will have to look for what this container leaves. Raises OSError: then no container may be made."""
+    """Record the engine's address for `down`. If this raises OSError, do not create the container."""
     if read_note(around.directory / ENGINE_NAME) != engine.address:
         replace_file(around.directory / ENGINE_NAME, engine.address.encode(), durable=False)
     if any("Labels" in mount.get("VolumeOptions", {}) for mount in config["HostConfig"]["Mounts"]):
@@ -38,5 +42,5 @@ def note_engine(engine: Engine, around: Surroundings, config: Mapping[str, Any])
 
 
 def removal_command(address: str, labels: Mapping[str, str]) -> list[str]:
-    """The program that removes the containers with these labels."""
+    """Return the command that removes the containers with these labels."""
     return command(REMOVAL, address, *(f"{key}={value}" for key, value in labels.items()))

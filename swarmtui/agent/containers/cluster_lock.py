@@ -1,4 +1,4 @@
-"""Lets one node at a time look for a network or volume and create it. Otherwise each might create its own."""
+"""A file lock that keeps two nodes from creating the same network or volume at once."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ LOCK_PAUSE_S = 0.01
 
 @contextlib.asynccontextmanager
 async def cluster_lock(around: Surroundings) -> AsyncIterator[None]:
-    """Raises OSError."""
+    """Hold an exclusive lock on the directory that contains all nodes. Raises OSError."""
     descriptor = os.open(around.directory.parent, os.O_RDONLY | os.O_CLOEXEC)
     try:
         while True:

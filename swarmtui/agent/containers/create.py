@@ -1,6 +1,6 @@
 """Builds the body of the engine's `containers/create` request for a task.
 
-A container gets what its service names and nothing of the shell's.
+A container gets only the variables that its service declares, and none from the user's shell.
 """
 
 from __future__ import annotations
@@ -33,21 +33,21 @@ IMAGE_NAME_LABEL = "swarmtui.image-name"
 
 @attrs.frozen
 class Made:
-    """All that is known of a container before it is made. `config` is the body of `containers/create`; `ports` as in `Workload`."""
+    """A container that is ready to be created. `config` is the body of `containers/create`."""
 
     task: Task
     name: str
     config: Mapping[str, Any]
-    directory: Path  # the task's
+    directory: Path  # the task's directory
     ports: tuple[PortConfig, ...]
     check: HealthConfig | None
     image_id: str = ""
     volumes: tuple[WritableVolume, ...] = ()
-    output: Path = attrs.Factory(lambda made: made.directory, takes_self=True)  # the directory for its output
+    output: Path = attrs.Factory(lambda made: made.directory, takes_self=True)  # the output directory
 
     @property
     def port(self) -> int:
-        """The port of this machine that leads to its first one; 0: none."""
+        """The host port that is mapped to the container's first port, or 0."""
         return self.ports[0].published_port if self.ports else 0
 
     @property
@@ -58,7 +58,7 @@ class Made:
 def make_config(
     task: Task, around: Surroundings, run: str, ports: Iterable[PortConfig], image: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """`run` tells this run of the node from the one before; `ports` as in `Workload.ports`. Raises TaskRejected."""
+    """Build the request body. `run` identifies this run of the node; `ports` are host bindings. Raises TaskRejected."""
     spec = task.spec.container_spec
 
     def fill(text: str) -> str:
@@ -89,13 +89,13 @@ def make_config(
         "OpenStdin": spec.open_stdin or spec.tty,
         "StopSignal": spec.stop_signal or (image.get("Config") or {}).get("StopSignal") or "SIGTERM",
         "StopTimeout": math.ceil(spec.stop_grace_period_ns / SECOND_NS),  # for `docker stop` and `docker restart`
-        "Healthcheck": {"Test": ["NONE"]},  # the task's runner looks after it, sooner than an engine would
+        "Healthcheck": {"Test": ["NONE"]},  # The task runner does the checks, and starts sooner than the engine.
         "ExposedPorts": {key: {} for key in bindings},
         "HostConfig": {
             "PortBindings": bindings,
             "Mounts": [engine_mount(mount, around) for mount in mounts],
             "Tmpfs": {mount.target: _tmpfs_options(mount) for mount in spec.mounts if mount.type is MountType.TMPFS},
-            # The output is kept with the task. The engine's default driver is only needed for `docker logs`.
+            # The task's output is stored by the launcher. The engine's log driver is only needed for `docker logs`.
             "LogConfig": {} if follows_compose(task.spec) else {"Type": "none"},
             "NanoCpus": limits.nano_cpus,
             "Memory": limits.memory_bytes,
@@ -111,14 +111,14 @@ def make_config(
 
 
 def _default_name(task: Task, around: Surroundings) -> dict[str, str]:
-    """The label that asks for Compose's name. A `container_name` overrides it."""
+    """Return the label that gives the container Compose's default name. A `container_name` overrides it."""
     if around.manifest.uses_compose_names and follows_compose(task.spec):
         return {NAME_LABEL: compose_container_name(task.service_name, task.slot, around.manifest)}
     return {}
 
 
 def set_image(config: dict[str, Any], reference: str) -> None:
-    """A container that is created from an ID keeps the image's name in a label, for `docker inspect`."""
+    """Set the image. If `reference` is an ID, keep the image's name in a label, for `docker inspect`."""
     if reference != config["Image"]:
         config["Labels"][IMAGE_NAME_LABEL] = config["Image"]
         config["Image"] = reference
@@ -129,7 +129,7 @@ def _tmpfs_options(mount: Mount) -> str:
 
 
 def add_secrets(config: dict[str, Any], task: Task, directory: Path, image: Mapping[str, Any]) -> None:
-    """Those that lie in `directory`, the task's. Raises TaskRejected."""
+    """Mount the secrets and configs from the task's `directory`. Raises TaskRejected."""
     spec = task.spec.container_spec
     user = spec.user or (image.get("Config") or {}).get("User") or ""
     try:

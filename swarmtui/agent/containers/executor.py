@@ -1,7 +1,6 @@
 """Runs tasks as containers, on the engine that the `docker` command would use.
 
-Imported when a node is first given a container. What an image lacks is pulled; where the engine does not answer its tasks wait
-for it, and say so.
+Missing images are pulled. While the engine is unreachable, tasks wait for it and report that in their status.
 """
 
 from __future__ import annotations
@@ -37,7 +36,7 @@ from swarmtui.util.threads import run_in_thread
 
 
 class ContainerExecutor:
-    """Implements `executor.Executor`. `ports` are those of all the node's tasks."""
+    """The `Executor` for containers. `ports` is the allocator that all tasks of the node share."""
 
     def __init__(self, around: Surroundings, launcher: LauncherLink, ports: Ports) -> None:
         self._around, self._launcher, self._ports = around, launcher, ports
@@ -83,17 +82,20 @@ class ContainerExecutor:
         )
 
     async def _image_of(self, engine: Engine, task: Task, tell: Tell) -> tuple[str, str, dict[str, Any]]:
-        """Returns the name or ID to create the container from, the image's ID and its description. The name is used unless it has
-        moved away from the task's pinned image and the engine still has that one. Raises TaskRejected, EngineAway."""
+        """Pull the image if needed. Return the reference to create the container from, the image's ID and its details.
+
+        The reference is the image's name, unless that no longer points to the task's pinned image and the engine still
+        has the pinned one. Raises TaskRejected and EngineAway.
+        """
         spec = task.spec.container_spec
         if task.image_id and await _id_of(engine, spec.image) != task.image_id and await _id_of(engine, task.image_id):
             spec = attrs.evolve(spec, image=task.image_id)
         image = await have_images(engine, spec, self._around.environment, tell)
-        # The containerd store gives each platform's variant an ID of its own, by which it finds no image.
+        # The containerd store gives each platform variant its own ID, but cannot look up an image by that ID.
         return spec.image, await _id_of(engine, spec.image) if spec.platform else str(image.get("Id", "")), image
 
     def _expand_check(self, task: Task) -> HealthConfig | None:
-        """Returns the service's health check with its templates expanded. `Task.Port` gives 0, which stands for the first port."""
+        """Return the health check with its templates expanded. `Task.Port` expands to 0, meaning the first port."""
         check = task.spec.container_spec.healthcheck
         if check is None or check.test[:1] == (Kind.OUTPUT,):
             return check
@@ -110,7 +112,7 @@ class ContainerExecutor:
         return self._engine
 
     def _choose_ports(self, task: Task, taken: list[int]) -> tuple[PortConfig, ...]:
-        """For each of the container's ports that the host publishes, one of this machine that leads there."""
+        """Allocate a host port for each container port that the cluster's host process forwards to."""
         found: dict[int, PortConfig] = {}
         for port in task.ports:
             if port.publish_mode is not PublishMode.HOST and port.target_port not in found:
@@ -125,7 +127,7 @@ class ContainerExecutor:
         taken.clear()
 
     async def remove(self, task_id: str) -> None:
-        """Removes the task's stopped container, if it was kept."""
+        """Remove the task's stopped container, if it was kept."""
         if self._engine is not None:
             await self._stopped.discard(self._engine, task_id)
 
@@ -133,7 +135,10 @@ class ContainerExecutor:
 async def have_images(
     engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], tell: Tell
 ) -> dict[str, Any]:
-    """Provides the container's image and those that it mounts, and describes the former. Raises TaskRejected, EngineAway."""
+    """Pull the container's image and its mounted images if they are missing, and return the former's details.
+
+    Raises TaskRejected and EngineAway.
+    """
     for mount in spec.mounts:
         if mount.type is MountType.IMAGE:
             await _have_image(engine, ContainerSpec(mount.source, pull_policy=spec.pull_policy), environment, tell)
@@ -141,7 +146,7 @@ async def have_images(
 
 
 async def _id_of(engine: Engine, name: str) -> str:
-    """Empty if the engine has no such image."""
+    """Return the image's ID, or "" if the engine has no such image."""
     try:
         return str((await engine.image(name) or {}).get("Id", ""))
     except EngineRefused:
@@ -180,7 +185,7 @@ async def _have_image(
 
 
 def _check_of_image(image: dict[str, Any]) -> HealthConfig | None:
-    """What its Dockerfile says under HEALTHCHECK."""
+    """Return the HEALTHCHECK of the image's Dockerfile, if any."""
     said = (image.get("Config") or {}).get("Healthcheck") or {}
     test = tuple(map(str, said.get("Test") or ()))
     if test[:1] not in ((Kind.COMMAND,), (Kind.SHELL,)):

@@ -1,7 +1,8 @@
 """Hides `.swarmtui/` from containers that mount a directory above it.
 
-It holds the cluster's keys, and a `chown -R` on the mount would take the cluster away from its user. An empty, writable tmpfs
-covers it, so that such a command still succeeds. A mount of `.swarmtui/` itself, or of something in it, is left as the user wrote it.
+That directory holds the cluster's keys, and a `chown -R` on the mount would lock the user out of the cluster. It is
+covered with an empty, writable tmpfs, so that such a command still succeeds. An explicit mount of `.swarmtui/` or of a
+path inside it is not covered.
 """
 
 from __future__ import annotations
@@ -22,10 +23,10 @@ from swarmtui.objects.project_paths import bound_device
 from swarmtui.platforms import IS_LINUX
 from swarmtui.util.threads import run_in_thread
 
-HIDDEN = "swarmtui.hidden"  # a container's label: the directories of this machine that are covered, as JSON
-SEARCH_DEPTH_MAX = 3  # of a mount, for the directories of other projects
+HIDDEN = "swarmtui.hidden"  # container label: the covered host directories, as JSON
+SEARCH_DEPTH_MAX = 3  # levels of a mount that are searched for other projects' state directories
 SEARCH_ENTRIES_MAX = 5000
-MAPPED_ID_MAX = 65535  # a rootless engine knows no higher user or group
+MAPPED_ID_MAX = 65535  # the highest user or group ID that a rootless engine maps
 
 
 @attrs.frozen
@@ -36,8 +37,10 @@ class _Bind:
 
 
 async def with_state_hidden(engine: Engine, body: Json, mounts: Sequence[Json], state_directory: Path) -> Json:
-    """Returns the body of `containers/create` with the covering mounts. `mounts` are all that the container gets, as entries of
-    `HostConfig.Mounts`. Raises EngineAway and EngineRefused."""
+    """Return the body of `containers/create` with a tmpfs over each state directory that `mounts` would expose.
+
+    `mounts` are all of the container's mounts, as entries of `HostConfig.Mounts`. Raises EngineAway and EngineRefused.
+    """
     binds = [bind for mount in mounts if (bind := await _as_bind(engine, mount))]
     tmpfs = body["HostConfig"]["Tmpfs"]
     targets = [_path(target) for target in (*tmpfs, *(mount["Target"] for mount in mounts))]
@@ -53,18 +56,18 @@ async def with_state_hidden(engine: Engine, body: Json, mounts: Sequence[Json], 
 
 
 def hidden_directories_exist(container: Json) -> bool:
-    """False if one was deleted since the container was created: the engine would create it again as root, or fail to start it."""
+    """Whether all covered directories still exist. The engine would recreate a missing one as root, or fail."""
     return all(map(os.path.isdir, json.loads(container["Config"]["Labels"].get(HIDDEN, "[]"))))
 
 
 async def _as_bind(engine: Engine, mount: Json) -> _Bind | None:
-    """None unless the mount shows a directory of this machine and can be covered."""
+    """Return the host directory that the mount exposes, or None if there is none or it cannot be covered."""
     options, source = mount.get("BindOptions", {}), mount["Source"]
     if options.get("Propagation") in ("shared", "rshared"):
-        return None  # the cover would propagate, and hide the directory from the cluster too
+        return None  # The tmpfs would propagate to the host and hide the directory from the cluster too.
     if mount["Type"] == "volume":
         source = await _bound_directory(engine, mount) if source else ""
-    elif mount["Type"] != "bind" or (source == "/" and not IS_LINUX):  # the root of the engine's virtual machine
+    elif mount["Type"] != "bind" or (source == "/" and not IS_LINUX):  # On macOS, "/" is the root of the engine's VM.
         return None
     is_recursive = mount["Type"] == "bind" and not options.get("NonRecursive")
     return _Bind(Path(source), _path(mount["Target"]), is_recursive) if source else None
@@ -106,8 +109,10 @@ def _is_shown(directory: Path, bind: _Bind) -> bool:
 
 
 def _search(source: Path, name: str) -> Iterator[Path]:
-    """Yields the nearest places where another project may have a directory of this name. The home directory is not searched,
-    because macOS asks the user for permission to list parts of it."""
+    """Yield other projects' state directories below `source`, breadth first.
+
+    The home directory is not searched, because macOS prompts for permission to list parts of it.
+    """
     if Path(os.path.expanduser("~")).is_relative_to(source):
         return
     waiting, entries_left = deque([(source, 0)]), SEARCH_ENTRIES_MAX
@@ -126,7 +131,7 @@ def _search(source: Path, name: str) -> Iterator[Path]:
 def _tmpfs_options(*, is_podman: bool) -> str:
     options = "size=64k,mode=755"
     if is_podman:
-        return f"{options},notmpcopyup"  # by default it fills a tmpfs with the files that it covers
-    # A container that runs as the project's owner may change the mode of everything else in the mount.
+        return f"{options},notmpcopyup"  # By default Podman copies the covered files into the tmpfs.
+    # A container that runs as the project's owner must be able to `chmod -R` the whole mount.
     user, group = os.getuid(), os.getgid()
     return f"{options},uid={user},gid={group}" if max(user, group) <= MAPPED_ID_MAX else options

@@ -9,11 +9,11 @@ import trio
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.objects.specs import Hook
 
-HOOK_LIMIT_S = 300.0  # a task cannot be stopped while it starts
+HOOK_LIMIT_S = 300.0  # A limit is needed because a task cannot be stopped while it starts.
 
 
 async def run_hooks(engine: Engine, container: str, key: str, hooks: Iterable[Hook]) -> None:
-    """Runs them in order. Raises EngineRefused at the first that fails, and EngineAway."""
+    """Run the hooks in order. Raises EngineRefused at the first failure, and EngineAway."""
     for hook in hooks:
         settings = {"User": hook.user, "Privileged": hook.privileged, "WorkingDir": hook.dir, "Env": list(hook.env)}
         program = await engine.prepare_program(container, hook.command, settings)

@@ -1,9 +1,10 @@
 """Creates, starts, watches, stops and removes one task's container.
 
-Its output goes through the node as it comes, into pipes that the launcher reads: a container that writes without end is slowed down
-there, as a process is. When the engine goes away its containers end with it, or run on unseen; either way the task goes on with the
-same container once the engine is back, and says meanwhile what it lacks. So does it after `docker restart`.
-Only a new task starts a container that ended by itself (`reuse`).
+The node copies the container's output into pipes that the launcher reads, so it is throttled like that of a process.
+
+While the engine is unreachable the task's status says so, and afterwards the task continues with the same container,
+restarting it if the engine had stopped it. The same holds after `docker restart`. A container that exited by itself is
+only ever started again by a new task (`reuse`).
 """
 
 from __future__ import annotations
@@ -43,18 +44,18 @@ from swarmtui.util.threads import run_in_thread
 T = TypeVar("T")
 
 ENGINE_RETRY_S = 0.5
-KILL_LIMIT_S = 5.0  # in which an engine must have ended what it was told to kill
+KILL_LIMIT_S = 5.0  # how long to wait for the exit after SIGKILL
 REMOVE_LIMIT_S = 10.0
-SHUTDOWN_LIMIT_S = 15.0  # that an engine gives its containers
-RESTART_LIMIT_S = 2.0  # between the two halves of a `docker restart` that sends no stop signal
+SHUTDOWN_LIMIT_S = 15.0  # how long an engine that shuts down waits for its containers
+RESTART_LIMIT_S = 2.0  # between the stop and the start of a `docker restart` that sends no stop signal
 RESTART_POLL_S = 0.2
-_REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # as engines count
-KILLED_CODES = (137, 143, 255)  # by SIGKILL, by SIGTERM, and what an engine reports after its machine went down
-CANNOT_RUN = 125  # as the exit code of `docker run`
+_REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # Linux's numbers, which engines use on every platform
+KILLED_CODES = (137, 143, 255)  # SIGKILL, SIGTERM, and an engine's code after its machine went down
+CANNOT_RUN = 125  # the exit code of `docker run` in this case
 
 
 async def patiently(engine: Engine, tell: Tell, work: Callable[[], Awaitable[T]]) -> T:
-    """What `work` returns, tried again for as long as the engine is away."""
+    """Return the result of `work`, retrying while the engine is unreachable."""
     told = False
     while True:
         try:
@@ -71,7 +72,7 @@ async def patiently(engine: Engine, tell: Tell, work: Callable[[], Awaitable[T]]
 
 
 def signal_number(written: str) -> str:
-    """As an engine's events have it. An image may write SIGQUIT, quit, 3 or SIGRTMIN+3; the engine has refused all else."""
+    """Convert a stop signal (SIGQUIT, quit, 3 or SIGRTMIN+3) to the number that appears in the engine's events."""
     name = written.upper().removeprefix("SIG")
     if name[:5] in _REAL_TIME_SIGNALS:
         return str(_REAL_TIME_SIGNALS[name[:5]] + int(name[5:] or 0))
@@ -80,13 +81,13 @@ def signal_number(written: str) -> str:
 
 @attrs.frozen
 class _Restarted:
-    """Someone else has started the container again."""
+    """The container was restarted from outside swarmtui."""
 
     finished_at: str  # when its previous run ended
 
 
 class ContainerWorkload:
-    """Implements `executor.Workload`."""
+    """The `Workload` of a task that runs as a container."""
 
     def __init__(
         self,
@@ -106,15 +107,15 @@ class ContainerWorkload:
         self._recording: Child | None = None
         self._pipes: dict[
             int, trio.lowlevel.FdStream
-        ] = {}  # standard output and standard error, as the engine numbers them
+        ] = {}  # keyed by the engine's stream number: 1 is stdout, 2 is stderr
         self._output: Output | None = None
         self._networking = Networking()
-        self._failure = ""  # why we stopped it without an order
+        self._failure = ""  # why this class stopped the container on its own
         self._ended = trio.Event()
         self._life = trio.CancelScope()
-        self._lost = False  # its launcher was killed
-        self._ordered = False  # its end was asked for
-        self._interrupted = False  # its engine was seen to stop it while shutting down
+        self._lost = False  # whether the launcher was killed
+        self._ordered = False  # whether a stop or kill was requested
+        self._interrupted = False  # whether the engine stopped the container because it was shutting down
         self._probe = make_container_probe(made, engine, lambda: self._id)
 
     @property
@@ -167,9 +168,10 @@ class ContainerWorkload:
 
     async def _take_slot(self) -> None:
         self._made, self._reused = await self._stopped.take(self._engine, self._made)
-        self._probe = make_container_probe(self._made, self._engine, lambda: self._id)  # its ports may have changed
+        self._probe = make_container_probe(self._made, self._engine, lambda: self._id)  # The ports may have changed.
 
     async def _record(self) -> Child:
+        """Create the output pipes and pass their read ends to the launcher."""
         ends = [*os.pipe(), *os.pipe()]
         try:
             child = await self._launcher.record(self._made.task.id, str(self._made.output), (ends[0], ends[2]))
@@ -183,7 +185,7 @@ class ContainerWorkload:
         return child
 
     async def _bring_up(self) -> None:
-        """Makes the container and starts it, as far as that is not done yet, and listens to it."""
+        """Create the container, attach to its output and start it, skipping the steps that are already done."""
         await self._stop_listening()
         state = await self._state()
         if self._id and await self._has_finished(state):
@@ -200,8 +202,11 @@ class ContainerWorkload:
         self._interrupted = False
 
     async def _has_finished(self, state: dict[str, Any] | None) -> bool:
-        """True if it ended while the engine could not be reached, and not because the engine stopped. One that was removed
-        meanwhile may have done its work, so the restart policy decides."""
+        """Whether the container exited by itself while the engine was unreachable, and so must not be started again.
+
+        A container that was removed meanwhile counts as finished: it may have done its work, so the restart policy
+        decides.
+        """
         if state is None:
             return True
         if state.get("Running"):
@@ -230,7 +235,7 @@ class ContainerWorkload:
                 raise OSError(f"cannot copy the files synced by watch (`down` discards them): {error}") from None
 
     async def _state(self) -> dict[str, Any] | None:
-        """None if there is no such container."""
+        """Return the container's `State` from the engine, or None if the container does not exist."""
         if not self._id:
             return None
         try:
@@ -253,7 +258,7 @@ class ContainerWorkload:
             earlier = await self._engine.containers({TASK: self._made.task.id}) if error.status == 409 else []
             if not earlier:
                 raise
-            await self._engine.remove(earlier[0])  # it was made, and the answer got lost
+            await self._engine.remove(earlier[0])  # An earlier request succeeded, but its response was lost.
             return await create_container(self._engine, self._made.name, config, spec, self._around)
 
     # --------------------------------------------------------------------------------------------------------- life
@@ -273,7 +278,7 @@ class ContainerWorkload:
         return attrs.evolve(ended, last_line=last_line)
 
     async def _live(self) -> Exit:
-        """Until it has ended, however often it is restarted or its engine goes away meanwhile."""
+        """Wait until the container exits for good, following it across restarts and engine outages."""
         while True:
             try:
                 outcome = await self._wait_for_exit()
@@ -287,17 +292,17 @@ class ContainerWorkload:
                     return Exit(CANNOT_RUN, reason=f"after reconnecting to the engine: {error}")
 
     async def _listen_since(self, time: str) -> None:
-        """Its first lines are already written, and only the engine's log has them. Raises EngineAway."""
+        """Read the output from the engine's log, since attaching would miss the first lines. Raises EngineAway."""
         await self._stop_listening()
         is_terminal = self._made.config["Tty"]
         try:
             self._output = await self._engine.logs(self._id, time, is_terminal=is_terminal)
         except EngineRefused:
-            with contextlib.suppress(EngineRefused):  # it was removed, which waiting for it reports
+            with contextlib.suppress(EngineRefused):  # If it was removed, `_wait_for_exit` reports that.
                 self._output = await self._engine.output(self._id, is_terminal=is_terminal)
 
     async def _wait_for_exit(self) -> Exit | _Restarted:
-        """Until it has ended and all that it wrote is kept. Raises EngineAway."""
+        """Wait until the container has exited and all its output is copied. Raises EngineAway."""
         all_kept = trio.Event()
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._keep_output, all_kept)
@@ -329,8 +334,11 @@ class ContainerWorkload:
         return Exit(code, cause=out_of_memory(limit) if state.get("OOMKilled") else "")
 
     async def _wait_for_restart(self, state: dict[str, Any]) -> _Restarted | None:
-        """A container that someone else signalled may come back: `docker restart` starts it again, and an engine that shuts down
-        ends its containers first, and answers all the while. None if it stays stopped. Raises EngineAway."""
+        """Wait for a container that was signalled from outside to start again. Return None if it stays stopped.
+
+        `docker restart` starts it again shortly. An engine that is shutting down stops its containers first and still
+        responds for a while; EngineAway is raised once it is gone.
+        """
         if state and not state.get("Running") and not self._ordered:
             sent = await self._engine.signals(self._id, state.get("StartedAt", ""))
             self._interrupted = signal_number(self._made.config["StopSignal"]) in sent
@@ -347,7 +355,7 @@ class ContainerWorkload:
         return _Restarted(state.get("FinishedAt", "")) if is_restarted else None
 
     async def _keep_output(self, all_kept: trio.Event) -> None:
-        if self._output is None:  # it ended while the engine could not be reached
+        if self._output is None:  # The container exited while the engine was unreachable.
             all_kept.set()
             return
         with contextlib.suppress(EngineAway, trio.BrokenResourceError):
@@ -357,16 +365,17 @@ class ContainerWorkload:
         all_kept.set()
 
     async def _follow_network(self) -> None:
+        """Keep /etc/hosts up to date, or stop the container when the one whose network it shares is replaced."""
         if hosts := self._networking.hosts:
             await hosts.follow()
         elif peer := self._networking.peer:
             await peer.wait_until_replaced(self._engine)
-            if not self._ordered:  # it would run on without any network; the restart policy decides what follows
+            if not self._ordered:  # Stop a container that has lost its network, and let the restart policy decide.
                 self._failure = f"lost its network because {peer.service} was restarted"
                 await self.stop()
 
     async def _kill_if_lost(self) -> None:
-        """Without its launcher nobody would keep what it writes, nor end it with its node."""
+        """Kill the container if the launcher dies: nothing would store its output or remove it when the node dies."""
         assert self._recording is not None
         self._lost = (await self._recording.ended()).lost
         if self._lost:
@@ -378,13 +387,13 @@ class ContainerWorkload:
             self._output = None
 
     async def _finish_output(self) -> str:
-        """The last line of standard error."""
+        """Close the output pipes and return the last line of standard error."""
         for pipe in self._pipes.values():
             await pipe.aclose()
         return (await self._recording.ended()).last_line if self._recording is not None else ""
 
     async def _remove(self, *, may_keep: bool) -> None:
-        """What cannot be removed now is found at the next start."""
+        """Remove the container or keep it for reuse. If that fails, the node's next start removes it."""
         with trio.move_on_after(REMOVE_LIMIT_S), contextlib.suppress(EngineAway, EngineRefused):
             if container := self._reused.id if self._reused else self._id:
                 await self._stopped.keep_or_remove(self._engine, self._made, container, may_keep=may_keep)
@@ -395,7 +404,7 @@ class ContainerWorkload:
         spec = self._made.task.spec.container_spec
         with trio.move_on_after(spec.stop_grace_period_ns / SECOND_NS):
             try:
-                self._ordered = True  # the hook itself may end the container
+                self._ordered = True  # The hook itself may make the container exit.
                 await run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
             except (EngineAway, EngineRefused) as error:
                 self._tell(f"stopping anyway: {error}")
@@ -411,7 +420,7 @@ class ContainerWorkload:
         await self._ended.wait()
 
     async def _order(self, action: TaskAction) -> None:
-        """It may have ended this moment, or its engine be away: then `wait` sees to it."""
+        """Apply an action, ignoring failure: `wait` handles a container that has exited or an unreachable engine."""
         with contextlib.suppress(TaskFailed):
             await self.act(action)
 

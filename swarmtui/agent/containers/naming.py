@@ -1,6 +1,6 @@
 """Gives a container its `container_name`, or the name that Compose would give it.
 
-It is created under a unique name and then renamed, so a name that is taken never keeps a task from starting.
+The container is created under a unique name and then renamed, so a name conflict never keeps a task from starting.
 """
 
 from __future__ import annotations
@@ -14,8 +14,11 @@ from swarmtui.objects.compose_containers import NAME_LABEL
 
 
 async def take_name(engine: Engine, container: str, labels: Mapping[str, str]) -> None:
-    """Takes it from the slot's previous container or one of the cluster's stopped ones, but from no other. That container gets its
-    id as a suffix. Raises EngineAway."""
+    """Rename the container to the name in its labels. Raises EngineAway.
+
+    If the slot's previous container or a stopped container of this cluster has the name, that container is renamed
+    first. Any other container keeps the name.
+    """
     if not (name := labels.get(NAME_LABEL)):
         return
     with contextlib.suppress(EngineRefused):

@@ -23,7 +23,7 @@ from swarmtui.objects.stacks import names_within, prefix_of
 from swarmtui.storage.files import replace_file
 
 HOSTS = "/etc/hosts"
-PEER_LIMIT_S = 10.0  # to wait for a container of the service whose network is shared
+PEER_LIMIT_S = 10.0  # how long to wait for a container of the service whose network is shared
 PEER_POLL_S = 1.0
 
 
@@ -47,7 +47,7 @@ class Peer:
 
 @attrs.frozen
 class Networking:
-    """`mode` is the engine's NetworkMode. `endpoints` has the settings for each network, by name."""
+    """A container's network settings. `mode` is the engine's NetworkMode; `endpoints` is keyed by network name."""
 
     mode: str = "default"
     endpoints: Mapping[str, Mapping[str, Any]] = {}
@@ -55,7 +55,9 @@ class Networking:
     peer: Peer | None = None
 
     def added_to(self, config: Mapping[str, Any]) -> dict[str, Any]:
-        """Returns the body of `containers/create`. Engines before Docker 25 accept only one network there."""
+        """Return `config` with the first network added. Engines before Docker 25 accept only one network at
+        creation.
+        """
         host_config = {**config["HostConfig"], "NetworkMode": self.mode}
         if self.hosts is not None and all(mount["Target"] != HOSTS for mount in host_config["Mounts"]):
             mount = {"Type": "bind", "Source": str(self.hosts.path), "Target": HOSTS}
@@ -69,7 +71,7 @@ class Networking:
         }
 
     async def connect(self, engine: Engine, container: str) -> None:
-        """Connects the remaining networks before the container starts. Safe to repeat."""
+        """Connect the remaining networks before the container starts. Safe to repeat."""
         if len(self.endpoints) > 1:
             connected = (await engine.inspect(container))["NetworkSettings"]["Networks"]
             for name, endpoint in self.endpoints.items():
@@ -80,8 +82,10 @@ class Networking:
 async def prepare_networking(
     engine: Engine, around: Surroundings, made: Made, *, as_service: bool = True, cluster_runs: bool = True
 ) -> Networking:
-    """Creates the missing networks. `as_service`: the container takes its service's names and fixed addresses.
-    Raises EngineRefused, EngineAway or OSError."""
+    """Create the missing networks and return the container's settings. Raises EngineRefused, EngineAway and OSError.
+
+    With `as_service`, the container gets its service's aliases and fixed addresses.
+    """
     spec = made.task.spec.container_spec
     if service := shared_service(spec.network_mode):
         peer = await _wait_for_peer(engine, prefix_of(made.stack) + service, around.manifest.id)
@@ -96,7 +100,7 @@ async def prepare_networking(
             network = await ensure_network(engine, one.network, around.manifest, made.stack)
             identity = _identity(one, made, around) if as_service else {}
             endpoints[network["Name"]] = _endpoint(one, made) | identity
-            # Other projects' containers must not reach our processes, unless the whole project is on their network.
+            # Keep other projects' containers from reaching our processes, unless the whole project uses their network.
             if not one.network.external or one.network.key == DEFAULT_NETWORK:
                 bridge = bridge or local_bridge(network)
         if bridge:
@@ -106,7 +110,7 @@ async def prepare_networking(
 
 
 async def _without_cluster(engine: Engine, made: Made) -> Networking:
-    """Nothing would remove the project's networks afterwards, so only external ones are joined."""
+    """Return settings that join only external networks, because no cluster is running to remove new ones later."""
     attachments = made.task.spec.container_spec.attachments
     endpoints = {
         network["Name"]: _endpoint(one, made)
@@ -118,7 +122,7 @@ async def _without_cluster(engine: Engine, made: Made) -> Networking:
 
 
 def _endpoint(one: NetworkAttachment, made: Made) -> dict[str, Any]:
-    links = list(made.task.spec.container_spec.links)  # resolved at each lookup, so they follow a replaced container
+    links = list(made.task.spec.container_spec.links)  # resolved per lookup, so they follow a replaced container
     return without_empty({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
 
 
@@ -133,7 +137,7 @@ def _identity(one: NetworkAttachment, made: Made, around: Surroundings) -> dict[
 
 
 def _announce(bridge: str, directory: Path, stack: str) -> None:
-    """Asks the host to forward connections from this bridge to the processes."""
+    """Add the bridge to the file from which the host process learns where to forward connections to process tasks."""
     known = [str(one) for one in read_bridges(directory, stack)]
     if bridge not in known:
         replace_file(file_of(directory, BRIDGE_NAME, stack), " ".join((*known, bridge)).encode(), durable=False)
@@ -149,7 +153,7 @@ async def _hosts_file(bridge: str, around: Surroundings, made: Made) -> HostsFil
 
 
 async def _wait_for_peer(engine: Engine, service: str, cluster_id: str) -> Peer:
-    """Returns the newest container: during an update, the older ones are about to stop."""
+    """Wait for the service to have a container and return the newest, because an update is about to stop older ones."""
     with trio.move_on_after(PEER_LIMIT_S):
         while not (running := await _running_peers(engine, service, cluster_id)):  # noqa: ASYNC110  (polls the engine)
             await trio.sleep(PEER_POLL_S)
@@ -162,5 +166,5 @@ async def _running_peers(engine: Engine, service: str, cluster_id: str) -> list[
     return [
         Peer(service, cluster_id, one["Id"], (await engine.inspect(one["Id"]))["State"]["StartedAt"])
         for one in listed
-        if one["Labels"].get(NODE)  # the containers of `run` have no node
+        if one["Labels"].get(NODE)  # Containers of `swarmtui run` have no node.
     ]

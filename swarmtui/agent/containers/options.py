@@ -1,6 +1,6 @@
-"""Creates a container, adding its mount options, what it shares with other containers, and the user's proxy settings.
+"""Creates a container, adding its mount options, shared namespaces and volumes, and the user's proxy settings.
 
-These come last, because they depend on the engine: its containers, its API version and its address.
+These are added last because they depend on the engine: its containers, its API version and its address.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from swarmtui.objects.states import MountType
 
 POLL_S = 0.1
 _RUNNING = ("running", "paused")
-RESERVATION_BYTES_MIN = 6 * 1024 * 1024  # the engine rejects less
+RESERVATION_BYTES_MIN = 6 * 1024 * 1024  # the engine's minimum
 # The API versions 1.N that introduced these features. Earlier ones would drop them silently.
 ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR, GW_PRIORITY_MINOR = 43, 44, 45, 48, 48
 
@@ -35,7 +35,7 @@ ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR, GW_PRIORIT
 async def create_container(
     engine: Engine, name: str, config: Mapping[str, Any], task: TaskSpec, around: Surroundings
 ) -> str:
-    """Returns its id. Raises EngineRefused, EngineAway and OSError."""
+    """Create the container and return its ID. Raises EngineRefused, EngineAway and OSError."""
     spec = task.container_spec
     await _select_api_version(engine, spec)
     options = {mount.target: mount.engine_options for mount in spec.mounts}
@@ -66,7 +66,7 @@ def _reservation(task: TaskSpec) -> Json:
 
 
 def _needs_binds(mount: Mount, source: str) -> bool:
-    """Unlike `Mounts`, `Binds` can ask for an SELinux label, and has the engine create a missing source."""
+    """Whether the mount must go in `Binds`: `Mounts` can neither set an SELinux label nor create a missing source."""
     is_missing = mount.type is MountType.BIND and not os.path.lexists(source)
     return bool(mount.flags) or (is_missing and mount.create_source and "BindOptions" not in mount.engine_options)
 
@@ -74,7 +74,7 @@ def _needs_binds(mount: Mount, source: str) -> bool:
 async def _with_mounts(
     engine: Engine, config: Mapping[str, Any], wanted: list[Json], mounts: tuple[Mount, ...]
 ) -> Json:
-    """Requests each of the `wanted` entries, and each tmpfs, in the field of `HostConfig` that supports its options."""
+    """Return `config` with each `wanted` entry and each tmpfs in the `HostConfig` field that supports its options."""
     by_target = {mount.target: mount for mount in mounts}
     entries, binds = [], []
     for entry in wanted:
@@ -97,7 +97,7 @@ async def _with_mounts(
 
 async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
     if "HostConfig.Annotations" in spec.engine_options:
-        await engine.use_version(ANNOTATIONS_MINOR)  # as with Compose, an older engine runs without them
+        await engine.use_version(ANNOTATIONS_MINOR)  # As with Compose, an older engine ignores annotations.
     if any(one.gw_priority for one in spec.networks):
         await engine.use_version(GW_PRIORITY_MINOR)
     for mount in spec.mounts:
@@ -118,20 +118,22 @@ async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
 
 
 async def _container_of(engine: Engine, service: str, labels: Mapping[str, str], states: tuple[str, ...]) -> str:
-    """Returns the id of the service's newest task container in one of these states. A dependency counts as started
-    shortly before its container exists, so this waits."""
+    """Return the ID of the service's newest task container in one of `states`.
+
+    This polls, because a dependency counts as started shortly before its container exists.
+    """
     wanted = {CLUSTER: labels[CLUSTER], SERVICE: prefix_of(stack_of(labels)) + service}
     with trio.move_on_after(PEER_LIMIT_S):
         while True:
             for container in await engine.list_containers(wanted, status=states):
-                if container["Labels"].get(NODE):  # the containers of `run` have no node
+                if container["Labels"].get(NODE):  # Containers of `swarmtui run` have no node.
                     return str(container["Id"])
             await trio.sleep(POLL_S)
     raise EngineRefused(404, f"cannot share the volumes or namespaces of {service}: it has no running container")
 
 
 async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> tuple[Json, list[Json]]:
-    """Also returns the inherited mounts, as entries of `HostConfig.Mounts`."""
+    """Return `body` with `volumes_from` resolved, and the inherited mounts as entries of `HostConfig.Mounts`."""
     owners, inherited = [], dict[str, Json]()
     for is_service, name, access in volume_owners(spec.engine_options):
         container = await _container_of(engine, name, body["Labels"], (*_RUNNING, "exited")) if is_service else name
@@ -139,7 +141,7 @@ async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) ->
         inherited |= {mount["Destination"]: _as_entry(mount) for mount in (await engine.inspect(container))["Mounts"]}
     for mount in spec.mounts:
         inherited.pop(posixpath.normpath(mount.target), None)
-    # The slot's volume for a VOLUME of the image would hide the inherited one.
+    # Drop the slot's own volume for a VOLUME of the image, because it would hide the inherited one.
     mounts = [one for one in body["HostConfig"]["Mounts"] if one["Type"] != "volume" or one["Target"] not in inherited]
     return with_options(body, {VOLUMES_FROM: owners, "HostConfig.Mounts": mounts}), list(inherited.values())
 

@@ -19,7 +19,7 @@ SHELL = "/bin/sh"
 
 
 def make_container_probe(made: Made, engine: Engine, container: Callable[[], str]) -> Probe:
-    """`container` gives its id once it is made."""
+    """Return the function that runs the container's health check. `container` returns the container's ID."""
     match made.check.test if made.check is not None else ():
         case ():
             return _nothing
@@ -32,8 +32,10 @@ def make_container_probe(made: Made, engine: Engine, container: Callable[[], str
 
 
 async def _connect(made: Made, named: int) -> tuple[trio.SocketStream, int]:
-    """Connects through a port that the engine has bound for this container; on any other, another program would answer.
-    `named` is a port inside the container, or else a published one."""
+    """Connect through a host port that is bound for this container, so that no other program can answer.
+
+    `named` is the port in the health check: a container port, or else a published one.
+    """
     published = [one for one in made.task.ports if one.protocol == "tcp"]
     bound = [*made.ports, *(one for one in published if one.publish_mode is PublishMode.HOST)]
     targets = [named, *(one.target_port for one in published if one.published_port == named)]
@@ -51,7 +53,10 @@ async def _nothing() -> str:
 
 
 class _Program:
-    """An engine ends no program that it was told to run inside: one that hangs is not joined by a second."""
+    """A health check that runs a command in the container.
+
+    An engine cannot kill such a command, so no new one is started while the previous one hangs.
+    """
 
     def __init__(self, engine: Engine, container: Callable[[], str], argv: tuple[str, ...]) -> None:
         self._engine, self._container, self._argv = engine, container, argv

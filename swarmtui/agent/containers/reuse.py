@@ -1,7 +1,8 @@
-"""Keeps a Compose service's stopped container for the next task of its slot, so that a restart keeps the container's own files.
+"""Keeps a Compose service's stopped container for the slot's next task, so that its files survive a restart.
 
-A container's labels, port bindings and mounts cannot be changed. So only the node process that created it reuses it, the next task
-takes over its ports, and files of the task's directory are mounted through a symbolic link that is moved to each new task.
+A container's labels, port bindings and mounts cannot be changed. Therefore only the node process that created it reuses
+it, the next task takes over its ports, and files in the task's directory are mounted through a symbolic link that is
+repointed for each new task.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ _SHARED_NAMESPACES = ("NetworkMode", "PidMode", "IpcMode")
 @attrs.frozen
 class Reused:
     id: str
-    started_at: str  # its previous start: while this is unchanged, its exit code is the previous task's
+    started_at: str  # its previous start; while this is unchanged, the exit code belongs to the previous task
 
 
 @attrs.define
@@ -41,21 +42,23 @@ class _Started:
 
     made: Made
     settings: object
-    stopped: str = ""  # the id of its container, once that has stopped
+    stopped: str = ""  # the container's ID, set once it has stopped
 
 
 class StoppedContainers:
-    """Those of one node."""
+    """The stopped containers that one node keeps for reuse."""
 
     def __init__(self, around: Surroundings) -> None:
         self._around = around
         self._links = around.directory / LINKS_NAME
-        self._started: dict[str, _Started] = {}  # by task id
+        self._started: dict[str, _Started] = {}  # keyed by task ID
         shutil.rmtree(self._links, ignore_errors=True)
 
     async def take(self, engine: Engine, made: Made) -> tuple[Made, Reused | None]:
-        """Returns what to start, and the container to reuse if there is one. Removes the slot's other stopped containers.
-        Raises EngineAway, EngineRefused and OSError."""
+        """Return the plan to start, and the container to reuse, if any. Remove the slot's other stopped containers.
+
+        Raises EngineAway, EngineRefused and OSError.
+        """
         if not keeps_container(made.task):
             return made, None
         settings, containers = self._settings(made), await self._in_slot(engine, made.task)
@@ -63,10 +66,10 @@ class StoppedContainers:
         last = kept.get(containers[0]["Id"]) if containers else None
         reused = await _reusable(engine, last) if last and last.settings == settings else None
         for container in containers[1:] if reused else containers:
-            # One that `docker start` revived belongs to no task.
+            # A kept container that `docker start` revived belongs to no task.
             if container["State"] == "exited" or container["Id"] in kept:
                 await engine.remove(container["Id"])
-        if last and reused and self._started.pop(last.made.task.id, None):  # unless it was discarded meanwhile
+        if last and reused and self._started.pop(last.made.task.id, None):  # `discard` may have run meanwhile.
             made = attrs.evolve(_linked(made, last.made.directory), ports=last.made.ports)
         else:
             made, reused = _linked(made, self._links / made.task.id), None
@@ -74,8 +77,10 @@ class StoppedContainers:
         return made, reused
 
     async def keep_or_remove(self, engine: Engine, made: Made, container: str, *, may_keep: bool) -> None:
-        """Keeps or removes the container of a task that has ended. It is not kept while one runs in its slot, as in a start-first
-        update. Raises EngineAway and EngineRefused."""
+        """Keep or remove the container of a finished task. Raises EngineAway and EngineRefused.
+
+        The container is not kept while another one runs in its slot, as in a start-first update.
+        """
         started = self._started.get(made.task.id)
         in_slot = await self._in_slot(engine, made.task) if started else []
         running = [one for one in in_slot if one["State"] in ("running", "paused") and one["Id"] != container]
@@ -83,11 +88,11 @@ class StoppedContainers:
             started.stopped = container
             return
         await engine.remove(container)
-        for survivor in running[:1]:  # a failed update gives the name back
+        for survivor in running[:1]:  # After a failed update, the old container gets its name back.
             await take_name(engine, survivor["Id"], survivor["Labels"])
 
     async def discard(self, engine: Engine, task_id: str) -> None:
-        """Removes what is kept of this task. If the engine does not answer, `down` removes the container."""
+        """Remove the task's link and kept container. If the engine is unreachable, `down` removes the container."""
         if started := self._started.pop(task_id, None):
             with contextlib.suppress(EngineAway, EngineRefused, OSError):
                 started.made.directory.unlink(missing_ok=True)
@@ -95,11 +100,11 @@ class StoppedContainers:
                     await engine.remove(started.stopped)
 
     async def _in_slot(self, engine: Engine, task: Task) -> list[Json]:
-        """The slot's containers on all nodes, newest first."""
+        """List the slot's containers on all nodes, newest first."""
         return await engine.list_containers({CLUSTER: self._around.manifest.id, SLOT: slot_key(task)})
 
     def _settings(self, made: Made) -> object:
-        """Everything whose change needs a new container."""
+        """Return the settings that must be unchanged for a container to be reused."""
         task = made.task
         templated = [made.config.get(key) for key in ("Env", "Entrypoint", "Cmd", "WorkingDir")]
         token = recreate_token(self._around.state_directory, task.service_name)
@@ -114,8 +119,10 @@ class StoppedContainers:
 
 
 async def _reusable(engine: Engine, last: _Started) -> Reused | None:
-    """None if it could not start again: one of its ports is taken, or something that it refers to is gone. One that
-    `docker start` has started already is taken as it runs."""
+    """Return the stopped container, or None if one of its ports is taken or something that it refers to is gone.
+
+    A container that `docker start` has already started is adopted as it is.
+    """
     try:
         found = await engine.inspect(last.stopped)
         for field in _SHARED_NAMESPACES:
@@ -123,7 +130,7 @@ async def _reusable(engine: Engine, last: _Started) -> Reused | None:
             if mode == "container":
                 await engine.inspect(peer)
         joined = found["NetworkSettings"].get("Networks") or {}
-        # `docker compose down` removes an idle network. The default bridge gets a new id whenever the engine restarts.
+        # `docker compose down` removes idle networks. The default bridge gets a new ID at each engine restart.
         ids = [one["NetworkID"] for name, one in joined.items() if one.get("NetworkID") and name != "bridge"]
         has_networks = all([await engine.network(id) for id in ids])
     except EngineRefused:
@@ -134,7 +141,7 @@ async def _reusable(engine: Engine, last: _Started) -> Reused | None:
 
 
 def _linked(made: Made, link: Path) -> Made:
-    """Points the link at the task's directory, and mounts that directory's files through it."""
+    """Point `link` at the task's directory, and return a plan that mounts that directory's files through the link."""
     link.parent.mkdir(exist_ok=True)
     link.unlink(missing_ok=True)
     link.symlink_to(made.directory)

@@ -1,8 +1,8 @@
 """A container's mounts and the engine's volumes behind them.
 
-An anonymous volume (`- /cache`, or VOLUME in the image) belongs to a slot. Its name is derived from the service's id, the slot and
-the path, so the slot's next container finds it on any node, however the last one ended. `up -V` adds a token to the name. Only
-`down --volumes` deletes such a volume.
+An anonymous volume (`- /cache`, or VOLUME in the image) belongs to a slot. Its name is derived from the service ID, the
+slot and the path, so the slot's next container finds it on any node, even after a crash. `up -V` adds a token to the
+name. Only `down --volumes` deletes such a volume.
 """
 
 from __future__ import annotations
@@ -40,12 +40,15 @@ CREATE_ATTEMPTS_MAX = 4
 
 
 def is_own_volume(mount: Mount) -> bool:
-    """True for a named volume that is deleted with the cluster."""
+    """Whether the mount is a named volume that is deleted with the cluster."""
     return is_named_volume(mount) and not mount.external
 
 
 def engine_mount(mount: Mount, around: Surroundings) -> Json:
-    """Returns an entry of `HostConfig.Mounts`, in which `check_volumes` may still change a volume's name. Raises TaskRejected."""
+    """Convert a mount to an entry of `HostConfig.Mounts`. Raises TaskRejected.
+
+    `check_volumes` may later change the volume's name in the entry.
+    """
     mount = rewrite_mount(mount, lambda path: os.path.normpath(locate(path, around.state_directory, around.manifest)))
     if mount.type is MountType.BIND and not os.path.lexists(mount.source):
         if not mount.create_source:
@@ -70,8 +73,11 @@ def _owned(name: str, around: Surroundings) -> Json:
 
 
 def _make_directory(path: str) -> None:
-    """As `docker run -v` does, but for this user. A path that the user may not create is left to the engine: it may be visible
-    only to root, or exist only in Docker Desktop's virtual machine."""
+    """Create a missing bind source, as `docker run -v` does, but owned by this user.
+
+    A path that the user may not create is left to the engine: it may be visible only to root, or exist only in Docker
+    Desktop's virtual machine.
+    """
     try:
         os.makedirs(path, exist_ok=True)
     except OSError as error:
@@ -80,7 +86,7 @@ def _make_directory(path: str) -> None:
 
 
 def add_slot_volumes(config: Json, task: Task, around: Surroundings, image: Mapping[str, Any]) -> None:
-    """Replaces the container's anonymous volumes with those of its slot. Raises TaskRejected."""
+    """Replace the container's anonymous volumes with the slot's volumes. Raises TaskRejected."""
     mounts = config["HostConfig"]["Mounts"]
     taken = {_clean(target) for target in (*config["HostConfig"]["Tmpfs"], *(one["Target"] for one in mounts))}
     of_image = {_clean(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
@@ -102,7 +108,7 @@ def _clean(target: str) -> str:
 
 
 def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[WritableVolume, ...]:
-    """Each has the name in `config` as its key. An anonymous one is called by its path."""
+    """Return the volumes that the container can write to. Messages refer to an anonymous volume by its path."""
     names = {mount.target: mount.source for mount in spec.mounts if is_named_volume(mount)}
     return tuple(
         WritableVolume(
@@ -116,19 +122,22 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
 
 
 async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, Any], around: Surroundings) -> None:
-    """Kills the containers of dead nodes that still write to the task's own data. Their launchers may not have removed them yet,
-    or have died too. Call it after `check_volumes`. Raises EngineRefused, EngineAway and OSError."""
+    """Kill containers of dead nodes that still write to this task's private volumes.
+
+    A dead node's launcher may not have removed them yet, or may have died too. Call this after `check_volumes`. Raises
+    EngineRefused, EngineAway and OSError.
+    """
     private = [one.key for one in writable_volumes(task.spec.container_spec, config) if one.is_private_to(task)]
     if not private:
         return
     labels = {CLUSTER: around.manifest.id, SERVICE: task.service_name}
     users = await engine.list_containers(labels, volume=private, status=["running", "paused"])
-    # Read afterwards: a living task has its claim for longer than its container runs.
+    # Read the claims after listing the containers: a live task holds its claim for longer than its container runs.
     claims = await run_in_thread(read_claims, around.directory.parent, task.service_name)
     living = {around.node.id, *(claim.node_id for claim in claims)}
     for user in users:
-        if (node_id := user["Labels"].get(NODE)) and node_id not in living:  # the containers of `run` have no node
-            with contextlib.suppress(EngineRefused):  # it has just ended
+        if (node_id := user["Labels"].get(NODE)) and node_id not in living:  # Containers of `run` have no node.
+            with contextlib.suppress(EngineRefused):  # The container has just exited.
                 await engine.signal(user["Id"], "SIGKILL")
                 await engine.wait(user["Id"])
 
@@ -138,7 +147,7 @@ def missing_volume_text(name: str) -> str:
 
 
 def has_other_driver(volume: Json, entry: Json) -> bool:
-    """True if the engine's volume was created with another driver or other options than this mount asks for."""
+    """Whether the existing volume has another driver or other driver options than the mount `entry` requests."""
     wanted = entry.get("VolumeOptions", {}).get("DriverConfig")
     return bool(wanted) and (wanted["Name"], wanted["Options"]) != (_driver_of(volume), volume.get("Options") or {})
 
@@ -148,14 +157,17 @@ def _driver_of(volume: Json) -> str:
 
 
 def can_recreate(volume: Json, cluster_id: str) -> bool:
-    """True for a volume of this cluster that is bound to a directory: removing it deletes no files."""
+    """Whether the volume belongs to this cluster and is bound to a directory, so that removing it deletes no files."""
     is_own = (volume.get("Labels") or {}).get(CLUSTER) == cluster_id
     return is_own and bool(bound_device(_driver_of(volume), volume.get("Options") or {}))
 
 
 async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], around: Surroundings) -> None:
-    """Finds or creates the named volumes, and puts their names into the body of `containers/create`. Refuses a missing external
-    volume, which the engine would create empty. Raises EngineRefused, EngineAway and OSError."""
+    """Find or create the named volumes, and write their names into `config`.
+
+    A missing external volume is an error, because the engine would create it empty. Raises EngineRefused, EngineAway
+    and OSError.
+    """
     for mount, entry in _named_entries(task.spec.container_spec, config):
         volume = await find_volume(engine, mount, around.manifest)
         if volume.owner is None and mount.must_exist:
@@ -172,8 +184,10 @@ async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], a
 
 
 async def confirm_volumes(engine: Engine, spec: ContainerSpec, config: Mapping[str, Any], manifest: Manifest) -> None:
-    """Checks that no volume changed owners since `check_volumes`. Call it once the container exists, which keeps them from being
-    deleted. Raises EngineRefused and EngineAway."""
+    """Check that no volume has changed owners since `check_volumes`. Raises EngineRefused and EngineAway.
+
+    Call this once the container exists, because from then on its volumes cannot be deleted.
+    """
     for mount, entry in _named_entries(spec, config):
         if not mount.external and (await find_volume(engine, mount, manifest)).name != entry["Source"]:
             raise EngineRefused(409, f"volume {entry['Source']} was replaced while the container was being created")
@@ -185,8 +199,11 @@ def _named_entries(spec: ContainerSpec, config: Mapping[str, Any]) -> list[tuple
 
 
 async def create_volume(engine: Engine, mount: Mount, entry: Json, around: Surroundings) -> NamedVolume:
-    """An engine reports success for a name that someone else has just taken, so the labels are read again after each attempt.
-    Raises EngineRefused, EngineAway and OSError."""
+    """Create a named volume unless it exists. Raises EngineRefused, EngineAway and OSError.
+
+    The engine reports success even if another client has just taken the name, so the labels are checked after each
+    attempt.
+    """
     note_volume_engine(around.state_directory, engine.address)
     async with cluster_lock(around):
         for _ in range(CREATE_ATTEMPTS_MAX):
@@ -200,13 +217,13 @@ async def create_volume(engine: Engine, mount: Mount, entry: Json, around: Surro
 
 
 async def _remove_if_outdated(engine: Engine, name: str, entry: Json, manifest: Manifest) -> bool:
-    """Removes a volume that is bound to an outdated directory, as after the project was moved. True if it tried."""
+    """Remove a volume that is bound to an outdated directory, as after moving the project. Return True if attempted."""
     volume = await engine.volume(name) if "DriverConfig" in entry.get("VolumeOptions", {}) else None
     if not (volume and has_other_driver(volume, entry) and can_recreate(volume, manifest.id)):
         return False
     try:
         await engine.remove_volume(name)
     except EngineRefused as error:
-        if error.status not in (404, 409):  # another replica removed it first, or still uses it
+        if error.status not in (404, 409):  # Another replica removed the volume first, or still uses it.
             raise
     return True

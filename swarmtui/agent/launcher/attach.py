@@ -1,13 +1,13 @@
-"""Streams a task's output to attached clients, and their input to the task. Part of the launcher: standard library only.
+"""Streams a task's output to attached clients, and their input to the task.
 
-Each client is given a socket in a directory of its own, for one connection; both are deleted as soon as that is made. On it go
-the frames of `launcher_frames`:
+Each client gets a single-use socket in a private directory; both are deleted as soon as the client connects. The
+connection carries the frames of `frames`:
 
     --> type TEXT; eof; size [ROWS, COLUMNS]
-    <-- shown TEXT; exit STATUS (0.., or minus the signal)
+    <-- shown TEXT; exit STATUS (the exit code, or minus the signal)
 
-TEXT holds bytes, a letter each. A task waits for a moment for who reads more slowly than it writes; one who does not read at all
-misses what it writes then.
+TEXT is bytes decoded as Latin-1. A slow client briefly holds up the task's output; a client that stops reading misses
+output instead.
 """
 
 from __future__ import annotations
@@ -23,30 +23,29 @@ from swarmtui.agent.launcher import frames as launcher_frames
 from swarmtui.agent.launcher.tasks import Running
 
 ATTACHMENTS_MAX = 100
-UNREAD_BYTES_MAX = 1024 * 1024  # of what a task writes, for one client that does not read
-AHEAD_BYTES_MAX = UNREAD_BYTES_MAX // 4  # and for one who does
+UNREAD_BYTES_MAX = 1024 * 1024  # output buffered per client; more is dropped
+AHEAD_BYTES_MAX = UNREAD_BYTES_MAX // 4  # buffered output at which a slow client holds up the task
 PATIENCE_S = 1.0
-UNHEARD_BYTES_MAX = 1024 * 1024  # of what is written to a task
+UNHEARD_BYTES_MAX = 1024 * 1024  # input buffered per task
 RECEIVE_BYTES = 64 * 1024
-END_OF_INPUT = b"\x04"  # as a terminal has it: Ctrl-D
+END_OF_INPUT = b"\x04"  # Ctrl-D, a terminal's end-of-file
 
 
 class TooMany(Exception):
-    """Answered to who wants to attach."""
+    """The limit on attached clients is reached."""
 
 
 class Attachment:
-    """One who attaches: first a socket that waits for it, then the connection."""
+    """One client. `stream` is the listening socket at `path` until the client connects, and then the connection."""
 
     def __init__(self, running: Running, stream: socket.socket, path: str) -> None:
         self.running, self.stream, self.path = running, stream, path
         self.frames = launcher_frames.FrameReader()
         self.unsent = b""
         self.read_at = time.monotonic()
-        self.is_over = False  # the task has ended: only what was not sent yet is to come
+        self.is_over = False  # whether the task has exited; the connection closes once `unsent` is empty
 
     def remove_socket(self) -> None:
-        """Nobody else can come in."""
         if self.path:
             with contextlib.suppress(OSError):
                 os.unlink(self.path)
@@ -60,15 +59,15 @@ class Attachment:
 
 
 class Attachments:
-    """All of them. `serve` is told which descriptors of the launcher's `poll` are ready."""
+    """All attached clients. Their descriptors are registered with the launcher's `poll`."""
 
     def __init__(self, poll: select.poll) -> None:
         self._poll = poll
-        self._attachments: dict[int, Attachment] = {}  # by descriptor
-        self._inputs: dict[int, Running] = {}  # tasks that have not taken yet what was written to them
+        self._attachments: dict[int, Attachment] = {}  # keyed by descriptor
+        self._inputs: dict[int, Running] = {}  # tasks with pending input, keyed by descriptor
 
     def admit(self, running: Running) -> str:
-        """The path of a socket for one client. Raises OSError, TooMany."""
+        """Open a socket for one client and return its path. Raises OSError and TooMany."""
         if len(self._attachments) >= ATTACHMENTS_MAX:
             late = next((attachment for attachment in self._attachments.values() if attachment.path), None)
             if late is not None:
@@ -91,6 +90,7 @@ class Attachments:
         return path
 
     def serve(self, ready: set[int]) -> None:
+        """Accept, send and receive on those of the `ready` descriptors that belong to clients or task inputs."""
         for descriptor in ready & self._inputs.keys():
             self._write_to(self._inputs[descriptor], b"")
         for descriptor in ready & self._attachments.keys():
@@ -110,13 +110,13 @@ class Attachments:
                 self._leave(attachment)
 
     def show(self, running: Running, data: bytes) -> None:
-        """What the task has just written."""
+        """Send new output of a task to its clients."""
         for attachment in self._of(running):
             if len(attachment.unsent) < UNREAD_BYTES_MAX:
                 self._tell(attachment, {"shown": data.decode("latin-1")})
 
     def hold_up(self, task: str, now: float) -> bool:
-        """Whether the task should write no more for a moment."""
+        """Whether to stop reading the task's output for now, so that a slow client can catch up."""
         return any(
             attachment.running.task == task
             and len(attachment.unsent) > AHEAD_BYTES_MAX
@@ -125,7 +125,7 @@ class Attachments:
         )
 
     def end(self, running: Running) -> None:
-        """The task has ended."""
+        """Send the exit status to the task's clients and close its input."""
         for attachment in self._of(running):
             attachment.is_over = True
             self._tell(attachment, {"exit": running.status})
@@ -148,7 +148,7 @@ class Attachments:
         connection.setblocking(False)
         inside = Attachment(attachment.running, connection, "")
         self._take_in(inside)
-        if begun := attachment.running.recorder.unfinished:  # a prompt, say
+        if begun := attachment.running.recorder.unfinished:  # such as a prompt
             self._tell(inside, {"shown": begun.decode("latin-1")})
 
     def _leave(self, attachment: Attachment) -> None:
@@ -162,7 +162,7 @@ class Attachments:
         if attachment.path:
             return
         attachment.unsent += launcher_frames.pack(frame)
-        with contextlib.suppress(OSError):  # it has gone, and is noticed when it is heard
+        with contextlib.suppress(OSError):  # A client that has gone is dropped at the next read.
             self._send(attachment)
 
     def _send(self, attachment: Attachment) -> None:
@@ -187,7 +187,7 @@ class Attachments:
                 set_size(attachment.running.input, size[0], size[1])
 
     def _write_to(self, running: Running, data: bytes) -> None:
-        """What it does not take now it is given later."""
+        """Write to the task's standard input, buffering what does not fit."""
         if running.input < 0:
             return
         running.unheard = (running.unheard + data)[:UNHEARD_BYTES_MAX]
@@ -216,7 +216,7 @@ class Attachments:
 
 
 def set_size(terminal: int, rows: int, columns: int) -> None:
-    """Of a terminal; of all else there is none."""
+    """Set a terminal's window size. Does nothing if the descriptor is not a terminal."""
     import fcntl
     import termios
 

@@ -1,7 +1,7 @@
 """Keeps the launcher's code in memory, so that a launcher can start after the package is upgraded or removed.
 
-Read and compiled once, with all that it imports of this package, and handed to the new interpreter in two files
-without a name: a short script, and the code of the modules.
+The launcher's modules are compiled once and passed to the new interpreter in two anonymous files: a bootstrap script
+and the marshalled code.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ from swarmtui.paths import PACKAGE_PARENT
 from swarmtui.platforms.processes import LIBRARY_PATH
 
 PROGRAM = "swarmtui.agent.launcher.main"
-# Left empty: a launcher needs only modules inside them.
+# These packages are bundled as empty modules, because the launcher needs only their submodules.
 PACKAGES = ("swarmtui", "swarmtui.agent", "swarmtui.agent.launcher", "swarmtui.util", "swarmtui.platforms")
 IMPORT = re.compile(r"^ *from (swarmtui[\w.]*) import (\([^)]*\)|.*)$", re.MULTILINE)
 WORD = re.compile(r"\w+")
 
-# What the new interpreter runs. Both descriptors are closed first, or every task would inherit them.
+# The bootstrap script. It closes both descriptors first, or every task would inherit them.
 SCRIPT = """
 import _frozen_importlib, marshal, posix, sys
 posix.close(int(__file__.rpartition("/")[2]))
@@ -51,15 +51,15 @@ main()
 
 @cache
 def compiled() -> bytes:
-    """The whole program. Reads the package: call it before that can be gone."""
+    """Return the marshalled code of the launcher and its imports. The first call reads the package from disk."""
     codes = {package: compile("", package, "exec") for package in PACKAGES}
     pending = [PROGRAM]
     while pending:
         name = pending.pop()
         path = PACKAGE_PARENT.joinpath(*name.split(".")).with_suffix(".py")
         if name in codes or not path.is_file():
-            continue  # a name that is imported from a module, and no module
-        code = SourceFileLoader(name, str(path)).get_code(name)  # compiled already, most often
+            continue  # The imported name is not a module.
+        code = SourceFileLoader(name, str(path)).get_code(name)  # uses cached bytecode if there is any
         assert code is not None
         codes[name] = code
         for module, names in IMPORT.findall(path.read_text(encoding="utf-8")):
@@ -69,7 +69,7 @@ def compiled() -> bytes:
 
 @contextlib.contextmanager
 def launcher_program() -> Iterator[tuple[list[str], tuple[int, ...]]]:
-    """The command that runs it, and the descriptors that the new process must be given. Raises OSError."""
+    """Yield the launcher's command line and the descriptors that it must inherit. Raises OSError."""
     with _unnamed_file(compiled()) as codes:
         text = SCRIPT.format(codes=codes, packages=PACKAGES, program=PROGRAM, libraries=LIBRARY_PATH)
         with _unnamed_file(text.encode()) as script:

@@ -1,7 +1,7 @@
-"""A task's control group, version 1 or 2. Part of the launcher: standard library only.
+"""Creates and removes a task's control group, version 1 or 2. Other cgroups are never changed.
 
-No cgroup is changed but those made here. They lie below the node's own. Version 2 gives no controllers to the children of a
-cgroup that has processes, so there they lie beside it, unless that would take a task out of the node's systemd unit or limits.
+A task's cgroup is a child of the node's. In version 2, the children of a cgroup that contains processes get no
+controllers, so there it is a sibling instead, unless that would take the task out of the node's systemd unit or limits.
 """
 
 from __future__ import annotations
@@ -9,9 +9,9 @@ from __future__ import annotations
 import contextlib
 import os
 
-MEMORY, CPU, PIDS = RESOURCES = ("memory", "cpu", "pids")  # as the kernel names its controllers
+MEMORY, CPU, PIDS = RESOURCES = ("memory", "cpu", "pids")  # the kernel's controller names
 WATCHING = "watching"
-SWITCH = "SWARMTUI_CGROUPS"  # "off": none is made
+SWITCH = "SWARMTUI_CGROUPS"  # environment variable; "off" disables cgroups
 PERIOD_US = 100_000
 PERIOD_US_MAX = 1_000_000
 QUOTA_US_MIN = 1000
@@ -28,16 +28,16 @@ LIMIT_FILES = (
 )
 
 Limits = dict[str, int]
-"""By resource, only those that are set: bytes, 1e-9 processors, processes and threads."""
+"""The limits that are set, keyed by resource: memory in bytes, CPU in 1e-9 cores, pids in processes and threads."""
 
 Parents = dict[str, tuple[int, str]]
-"""By resource: the version, and the directory in which this user may make a cgroup that limits it."""
+"""For each resource, the cgroup version and a directory in which this user may create a cgroup."""
 
 
 def find_parents(proc: str = "/proc/self") -> Parents:
     if os.environ.get(SWITCH) == "off":
         return {}
-    own = {}  # by controller; "" is version 2
+    own = {}  # this process's cgroup, keyed by controller; "" is version 2
     for line in read(f"{proc}/cgroup").splitlines():
         _, controllers, cgroup = line.split(":", 2)
         own.update(dict.fromkeys(controllers.split(","), cgroup))
@@ -51,7 +51,7 @@ def find_parents(proc: str = "/proc/self") -> Parents:
         for resource in RESOURCES:
             path = own.get(resource if version == 1 else "")
             if path is None or ".." in path.split("/") or os.path.commonpath([root, path]) != root:
-                continue  # this mount does not show our cgroup
+                continue  # This mount does not contain our cgroup.
             directory = os.path.normpath(f"{point}/{os.path.relpath(path, root)}")
             if version == 2:
                 if directory != point and _may_leave(directory):
@@ -65,13 +65,13 @@ def find_parents(proc: str = "/proc/self") -> Parents:
 
 
 def _may_leave(directory: str) -> bool:
-    """Whether tasks may be placed beside this cgroup. The parent of a unit belongs to systemd, even where it is writable."""
+    """Whether tasks may be placed beside this cgroup. A unit's parent belongs to systemd, even if it is writable."""
     is_limited = any(read(f"{directory}/{name}")[:1].isdigit() for name in LIMIT_FILES)
     return not is_limited and not directory.endswith(UNIT_SUFFIXES)
 
 
 def enforcement() -> dict[str, str]:
-    """By resource, what holds the tasks of this process to a limit."""
+    """Return how each resource's limit is enforced on this node: by a cgroup or by polling."""
     parents = find_parents()
     return {name: f"cgroup v{parents[name][0]}" if name in parents else WATCHING for name in RESOURCES}
 
@@ -83,14 +83,14 @@ def out_of_memory(limit_bytes: int) -> str:
 
 
 class Cgroup:
-    """Of the task with this mark: in version 1 a directory for each resource, in version 2 one for all."""
+    """The cgroup of the task with this mark: one directory per resource in version 1, a single one in version 2."""
 
     def __init__(self, mark: str, parents: Parents) -> None:
         self._places = {name: (version, f"{parent}/{_name(mark)}") for name, (version, parent) in parents.items()}
         self._made: set[str] = set()
 
     def enter(self, resource: str, pid: int) -> None:
-        """Raises OSError."""
+        """Move a process into the resource's cgroup, creating the cgroup if needed. Raises OSError."""
         directory = self._places[resource][1]
         if directory not in self._made:
             os.makedirs(directory, exist_ok=True)
@@ -98,13 +98,14 @@ class Cgroup:
         _write(f"{directory}/cgroup.procs", pid)
 
     def limit(self, resource: str, amount: int) -> None:
-        """Raises OSError."""
+        """Set the resource's limit. Raises OSError."""
         version, directory = self._places[resource]
         if resource == PIDS:
             _write(f"{directory}/pids.max", amount)
         elif resource == MEMORY:
             _write(f"{directory}/{'memory.max' if version == 2 else 'memory.limit_in_bytes'}", amount)
-            # With swap a task over its limit would crawl instead of ending. Not every kernel counts it.
+            # Disable swap, or a task over its limit would crawl instead of being killed. Not every kernel supports
+            # this.
             no_swap = {"swap.max": 0} if version == 2 else {"memsw.limit_in_bytes": amount, "swappiness": 0}
             for name, value in no_swap.items():
                 with contextlib.suppress(OSError):
@@ -119,7 +120,7 @@ class Cgroup:
                 _write(f"{directory}/cpu.cfs_quota_us", quota)
 
     def ran_out_of_memory(self) -> bool:
-        """Whether the kernel has killed one of its processes for that."""
+        """Whether the kernel's OOM killer has killed a process in this cgroup."""
         version, directory = self._places[MEMORY]
         lines = read(f"{directory}/{'memory.events' if version == 2 else 'memory.oom_control'}").splitlines()
         return any(line.startswith("oom_kill ") and line != "oom_kill 0" for line in lines)
@@ -130,7 +131,7 @@ class Cgroup:
 
 
 def remove_left(marks: str) -> None:
-    """What a launcher that was killed could not remove: the empty cgroups of tasks whose marks begin so."""
+    """Remove the empty cgroups that a killed launcher left behind, for the tasks whose marks start with `marks`."""
     for _, parent in set(find_parents().values()):
         with contextlib.suppress(OSError):
             for name in os.listdir(parent):
@@ -143,14 +144,16 @@ def _name(mark: str) -> str:
 
 
 def _remove(directory: str) -> None:
-    """With those that the task made in it. The kernel refuses while a process is inside."""
+    """Remove a cgroup and any that the task created inside it. The kernel refuses those that still contain a
+    process.
+    """
     for inner, _, _ in os.walk(directory, topdown=False):
         with contextlib.suppress(OSError):
             os.rmdir(inner)
 
 
 def read(path: str) -> str:
-    """A file of the kernel's; "" if it is not there, or not for us."""
+    """Read a file of /proc or /sys. Return "" if it is missing or unreadable."""
     try:
         with open(path, "rb", buffering=0) as file:
             return os.fsdecode(file.read())

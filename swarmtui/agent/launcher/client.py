@@ -1,8 +1,7 @@
 """The node's client for its launcher: starts it, asks it to start and signal tasks, and receives their exit status.
 
-`start_launcher` is called first thing in the node's process. If the launcher dies (it was killed), the kernel has
-killed every task's first process; `LauncherLink.run` then sweeps what those left behind, says of every task that it was
-lost, and starts another launcher.
+If the launcher is killed, the kernel kills every task's main process. `LauncherLink.run` then kills the remaining
+processes, reports every task as lost, and starts a new launcher.
 """
 
 from __future__ import annotations
@@ -29,8 +28,8 @@ from swarmtui.platforms.processes import scan
 from swarmtui.util.descriptors import as_given
 from swarmtui.util.threads import run_in_thread
 
-REQUEST_LIMIT_S = 30.0  # the launcher answers in milliseconds; later, something is very wrong
-CLOSE_LIMIT_S = 5.0  # a launcher that was let go ends as soon as it has killed all its tasks
+REQUEST_LIMIT_S = 30.0  # The launcher normally responds within milliseconds.
+CLOSE_LIMIT_S = 5.0  # how long to wait for a closed launcher to kill its tasks and exit
 ADOPTED_LIMIT_S = 5.0
 ADOPTED_PAUSE_S = 0.002
 GONE_PAUSE_S = 0.01
@@ -40,11 +39,11 @@ RESTART_PAUSE_MAX_S = 5.0
 
 
 class LauncherLost(Exception):
-    """The launcher died before it answered. Its tasks are dead."""
+    """The launcher died before it responded. Its tasks are dead."""
 
 
 class LauncherRefused(Exception):
-    """The launcher could not do it. `step` is chdir or exec where a program could not be started."""
+    """A request failed. If a program could not be started, `step` is fork, chdir or exec, and `number` the errno."""
 
     def __init__(self, text: str, step: str = "", number: int = 0) -> None:
         super().__init__(text)
@@ -53,9 +52,11 @@ class LauncherRefused(Exception):
 
 @attrs.frozen
 class Ended:
-    """How a task's first process ended, once everything it left behind is gone too. `status` is its exit status, or
-    minus the signal that killed it. `reason`: why the launcher ended it, or what of it could not be ended. `lost`: the
-    launcher was killed, and the task with it."""
+    """How a task ended. `status` is the exit code of its main process, or minus the signal that killed it.
+
+    `reason` says why the launcher killed the task, or which processes it could not kill. `lost` means that the launcher
+    itself was killed.
+    """
 
     status: int
     last_line: str = ""
@@ -65,17 +66,19 @@ class Ended:
 
 @attrs.frozen
 class Surroundings:
-    """Of a running program: its variables as NAME=value and its directory, in the bytes that the kernel was given."""
+    """A running task's environment (as NAME=value) and working directory, as the bytes that were passed to the
+    kernel.
+    """
 
     environment: tuple[bytes, ...]
     directory: bytes
-    socket: str = ""  # where one may attach to it (`launcher_attach`)
-    is_terminal: bool = False  # what it reads from and writes to
-    reads: bool = False  # what is written by who attaches
+    socket: str = ""  # path of the socket for an attaching client
+    is_terminal: bool = False  # whether its standard streams are a terminal
+    reads: bool = False  # whether its standard input is open
 
 
 class Child:
-    """The first process of a task."""
+    """The main process of a task."""
 
     def __init__(self) -> None:
         self.pid = 0
@@ -83,7 +86,7 @@ class Child:
         self._how: Ended | None = None
 
     async def ended(self) -> Ended:
-        """Waits until it has ended and nothing that belongs to the task is left."""
+        """Wait until the task and all its descendants have exited."""
         await self._ended.wait()
         assert self._how is not None
         return self._how
@@ -94,8 +97,10 @@ class Child:
 
 
 def start_launcher(node_name: str = "") -> LauncherLink:
-    """Starts the launcher of this node. `node_name` only labels it in the process table. From then on this process adopts
-    the orphans below it: those of a launcher that was killed, whose tasks' descendants would else be lost."""
+    """Start this node's launcher. Call this first in the node's process. `node_name` only labels it in `ps`.
+
+    The node becomes a child subreaper, so that it inherits the tasks' processes if the launcher is killed.
+    """
     become_subreaper()
     process, connection = _start(node_name)
     return LauncherLink(node_name, process, connection)
@@ -109,8 +114,8 @@ def _start(node_name: str) -> tuple[subprocess.Popen[bytes], socket.socket]:
                 as_given([*command, node_name or "node"]),
                 stdin=theirs.fileno(),
                 pass_fds=descriptors,
-                cwd="/",  # it must not hold a directory that the user wants to remove
-                start_new_session=True,  # no terminal's Ctrl-C
+                cwd="/",  # Do not keep a directory busy that the user may want to remove.
+                start_new_session=True,  # Do not receive the terminal's Ctrl-C.
             )
     except OSError:
         ours.close()
@@ -119,8 +124,10 @@ def _start(node_name: str) -> tuple[subprocess.Popen[bytes], socket.socket]:
 
 
 def _kill_adopted() -> bool:
-    """Kills what the dead launcher left to us: our children in sessions that are not ours (tasks are started in their
-    own), with all that descends from them. True if there was nothing (any more)."""
+    """Kill the processes inherited from a dead launcher, with their descendants. Return True if none was left.
+
+    They are this process's children in other sessions, because each task starts its own session.
+    """
     session = os.getsid(0)
     table = scan()
     adopted = [row for row in table.values() if row.parent == os.getpid() and row.session != session]
@@ -132,7 +139,7 @@ def _kill_adopted() -> bool:
 
 
 class LauncherLink:
-    """One node's launcher, and the next one if it dies. `run` must be running for anything to be answered."""
+    """The connection to one node's launcher, which is restarted if it dies. Requests work only while `run` runs."""
 
     def __init__(self, node_name: str, process: subprocess.Popen[bytes], connection: socket.socket) -> None:
         self._node_name = node_name
@@ -148,19 +155,21 @@ class LauncherLink:
 
     @property
     def pid(self) -> int:
-        """The launcher's. A pause of a node's processes leaves this one alone: it must be able to hear the node die."""
+        """The launcher's PID. Pausing a node must leave this process running, so that it notices the node's death."""
         return self._process.pid
 
     @property
     def running(self) -> frozenset[str]:
-        """The tasks that were started and have not been heard to end."""
+        """The IDs of the tasks that were started and whose exit has not been reported."""
         return frozenset(self._children)
 
     async def run(
         self, on_lost: Callable[[], Awaitable[None]], *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
     ) -> None:
-        """Serves the link until cancelled; then the launcher, and with it every task, ends. `on_lost` is awaited when a
-        launcher died, before its tasks are said to be lost and before another is started: the place for the sweep."""
+        """Receive from the launcher until cancelled; the launcher then kills all tasks and exits.
+
+        If the launcher dies, `on_lost` is awaited before its tasks are reported as lost and a new launcher is started.
+        """
         pause_s = RESTART_PAUSE_S
         try:
             self._open()
@@ -174,7 +183,7 @@ class LauncherLink:
                 while self._connection is None:
                     await trio.sleep(pause_s)
                     pause_s = min(pause_s * 2, RESTART_PAUSE_MAX_S)
-                    # No process can be had: what waits for a launcher fails meanwhile.
+                    # If the system is out of processes, retry. Pending requests time out meanwhile.
                     with contextlib.suppress(OSError):
                         self._process, self._connection = _start(self._node_name)
                 self._open()
@@ -186,17 +195,16 @@ class LauncherLink:
     def _open(self) -> None:
         if self._connection is None:
             raise RuntimeError("run was called on a link that is closed")
-        # SocketStream would set TCP_NODELAY only on TCP; a socket pair is as good a stream.
         self._stream = trio.SocketStream(trio.socket.from_stdlib_socket(self._connection))
         self._ready.set()
 
     async def _gone(self) -> None:
-        """Without a thread that waits: there may be none."""
+        """Wait until the launcher has exited. This polls, because the system may be out of threads."""
         while self._process.poll() is None:  # noqa: ASYNC110  (the kernel sets no event)
             await trio.sleep(GONE_PAUSE_S)
 
     async def _receive(self) -> None:
-        """Until the launcher is gone."""
+        """Handle frames from the launcher until the connection ends."""
         assert self._stream is not None
         reader = FrameReader()
         try:
@@ -240,7 +248,7 @@ class LauncherLink:
         self._children.clear()
 
     def close(self) -> None:
-        """Lets the launcher go: it kills every task that is left, and ends."""
+        """Close the connection, which makes the launcher kill all remaining tasks and exit."""
         for resource in (self._stream.socket if self._stream else None, self._connection):
             if resource is not None:
                 resource.close()
@@ -260,8 +268,10 @@ class LauncherLink:
         *,
         owner: int = 0,
     ) -> Child:
-        """Starts a task's program. `entry`: its standard input is a `pipe` or a `terminal` (`launcher_streams`). `owner`: the uid
-        that its streams are given to. Raises LauncherRefused (with the step that failed) or LauncherLost."""
+        """Start a task's program. Raises LauncherRefused and LauncherLost.
+
+        `entry` is the kind of standard input (see `streams`), and `owner` is the UID that should own the streams.
+        """
         child = Child()
         try:
             frame = {
@@ -280,7 +290,7 @@ class LauncherLink:
         if self._children.setdefault(task_id, child) is not child:
             raise LauncherRefused(f"task {task_id} is already running")
         try:
-            with trio.CancelScope(shield=True):  # a task that was started must not be forgotten half-way
+            with trio.CancelScope(shield=True):  # Cancellation must not lose track of a started process.
                 child.pid = int((await self._request(frame))["pid"])
         except (LauncherRefused, LauncherLost):
             if self._children.get(task_id) is child:
@@ -289,8 +299,11 @@ class LauncherLink:
         return child
 
     async def record(self, task_id: str, output: str, pipes: tuple[int, int]) -> Child:
-        """Keeps what comes out of these two pipes, standard output and standard error, as of a task that it started; `Child` ends
-        when both have. The caller closes its own descriptors. Raises LauncherRefused or LauncherLost."""
+        """Have the launcher store a container's output from `pipes`, the read ends of its stdout and stderr.
+
+        The returned `Child` ends when both pipes do. The caller closes its own descriptors. Raises LauncherRefused and
+        LauncherLost.
+        """
         child = Child()
         if self._children.setdefault(task_id, child) is not child:
             raise LauncherRefused(f"task {task_id} is already running")
@@ -304,16 +317,19 @@ class LauncherLink:
         return child
 
     async def run_at_death(self, argv: list[str]) -> None:
-        """The program that the launcher starts when this node has died; [] for none. Another launcher knows nothing of it."""
+        """Set the command that the launcher runs when this node dies; [] clears it. A restarted launcher has none."""
         await self._request({"do": "finally", "argv": argv})
 
     async def signal(self, task_id: str, number: int, patience_s: float = 0.0) -> None:
-        """A signal to the task's first process. If it dies of it (a shell that waits for its command), those that it leaves
-        get it too, and are killed after `patience_s`."""
+        """Signal the task's main process.
+
+        If it dies of the signal, as a shell waiting for its command does, its orphans get the signal too and are killed
+        after `patience_s`.
+        """
         await self._request({"do": "signal", "task": task_id, "signal": number, "patience": float(patience_s)})
 
     async def enter(self, task_id: str, attach: bool) -> Surroundings:
-        """Where the task's program was started; `attach`: with a socket for one who attaches to it."""
+        """Return the task's environment and working directory. With `attach`, also open a socket for one client."""
         frame = await self._request({"do": "enter", "task": task_id, "attach": attach})
         variables = tuple(to_bytes(f"{name}={value}") for name, value in frame["env"].items())
         return Surroundings(
@@ -321,18 +337,19 @@ class LauncherLink:
         )
 
     async def kill(self, task_id: str) -> None:
-        """SIGKILL to everything that belongs to the task."""
+        """Send SIGKILL to all processes of the task."""
         await self._request({"do": "kill", "task": task_id})
 
     async def freeze(self, task_id: str) -> None:
-        """SIGSTOP to everything that belongs to the task."""
+        """Send SIGSTOP to all processes of the task."""
         await self._request({"do": "freeze", "task": task_id})
 
     async def thaw(self, task_id: str) -> None:
-        """SIGCONT to everything that belongs to the task."""
+        """Send SIGCONT to all processes of the task."""
         await self._request({"do": "thaw", "task": task_id})
 
     async def _request(self, frame: Frame, descriptors: tuple[int, ...] = ()) -> dict[str, Any]:
+        """Send a request, passing `descriptors` along, and return the response."""
         with trio.move_on_after(REQUEST_LIMIT_S):
             await self._ready.wait()
         if self._stream is None:
@@ -346,7 +363,7 @@ class LauncherLink:
         try:
             with trio.fail_after(REQUEST_LIMIT_S):
                 async with self._send_lock:
-                    with trio.CancelScope(shield=True):  # half a frame would be the end of the leader_session
+                    with trio.CancelScope(shield=True):  # A partly sent frame would corrupt the connection.
                         if descriptors:
                             rights = (socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", descriptors))
                             data = data[await self._stream.socket.sendmsg([data], [rights]) :]

@@ -1,18 +1,18 @@
-"""Picks the line of a task's standard error that explains its failure. Part of the launcher: standard library only.
+"""Picks the line of a task's standard error that explains its failure.
 
-It is the last one, except where a runtime prints a stack trace or a footer after its message.
+That is the last line, unless a runtime prints a stack trace or a footer after its message.
 """
 
 from __future__ import annotations
 
 import re
 
-# How such an ending begins its last line, and how the message before it begins. Compiled only when a task ends.
+# Pairs of patterns: the last line of a trace or footer, and the message before it. Compiled only when a task exits.
 _ENDINGS = (
     (
         r"Node\.js v\d|\s+at \S.*(:\d+|\))$|\s+\.\.\. \d+ (more|common)",
         r"(Caused by: )?[\w.$]*(Error|Exception)\b",
-    ),  # Java too
+    ),  # Node.js and Java
     (r"npm (error|ERR!) A complete log", r"npm (error|ERR!) (Missing script|code )"),
     (r"\s+\^$|(DETAIL|HINT|CONTEXT): |\s+Is the server running", r"(?i).*\b(error|fatal): "),  # psql
     (r"\s+\S+\.go:\d+|exit status 2$", r"panic: |fatal error: "),  # Go
@@ -22,7 +22,7 @@ _ENDINGS = (
 
 
 def error_line(lines: list[str]) -> str:
-    """Of the last lines that are not blank, the oldest first; "" of none."""
+    """Return the line that best explains a failure, or "". `lines` are the last non-blank lines, oldest first."""
     *before, last = lines or [""]
     for ending, message in _ENDINGS if before else ():
         if re.match(ending, last):

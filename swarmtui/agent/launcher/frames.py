@@ -1,32 +1,29 @@
 """The protocol between a node and its launcher: JSON objects with a four-byte length prefix.
 
-Standard library only, and little of it: the launcher imports this file, and one launcher runs for every node.
+A request has its name in `do` and a number `n` that the response repeats. A failed request gets `error`.
 
-Requests carry a number `n` that the answer repeats:
+    spawn    task, argv, env, cwd, output, input (see `streams`), limits (`cgroups.Limits`), owner
+             Start a task. The response has `pid`, or `step` and `errno` if it fails.
+    enter    task, attach
+             The response has `env`, `cwd`, `terminal`, `reads` (stdin is open) and, with `attach`, `socket`.
+    signal   task, signal, patience
+             Signal the main process. If it dies of that, signal its orphans and kill them after `patience` seconds.
+    kill, freeze, thaw   task
+             Send SIGKILL, SIGSTOP or SIGCONT to all processes of the task.
+    record   task, output
+             Store a container's stdout and stderr from two pipes, which are passed along with the request.
+    finally  argv
+             Set the command to run when the node dies; [] clears it.
 
-    spawn   task, argv, env, cwd, output,  -> pid | error, step, errno
-            input (see `launcher_streams`), limits (`cgroups.Limits`)
-    enter   task, attach                   -> env, cwd, terminal (whether it has one), reads (whether it
-                                              can be written to) and, to attach, socket (`launcher_attach`) | error
-    signal  task, signal, patience         -> (to the task's first process; if it dies of it, to those that it leaves, and
-                                              so many seconds are theirs before they are killed) | error
-    kill    task                           -> (SIGKILL to all its processes) | error
-    freeze  task, thaw task                -> (SIGSTOP, SIGCONT to all its processes) | error
-    record  task, output                   -> (keeps what comes out of two pipes, which travel with the request: standard
-                                              output and standard error of a task that is no process of ours) | error
-    finally argv                           -> (the program to run when the node has died; []: none)
+The launcher also sends two notifications:
 
-and the launcher says of itself, once a task and all it left behind have ended, or both its pipes:
+    exit     task, status (exit code, or minus the signal), last (line of stderr), left (surviving processes), reason
+             All processes of the task have exited, or both recorded pipes have closed.
+    lost     task, reason
+             The task's output could not be stored. Sent at most once per task.
 
-    exit    task, status (0.., or minus the signal), last (line of standard error), left (processes that would not die),
-            reason (why the launcher ended it, or what it could not end: a sentence, or "")
-
-and once, when something that a task wrote could not be kept:
-
-    lost    task, reason
-
-What becomes bytes for the kernel (argv, env, cwd, output) travels as `to_text` has it: the encoding of the node's locale is not
-the launcher's.
+Strings for the kernel (argv, env, cwd, output) are encoded with `to_text`, because the node and the launcher may use
+different locales.
 """
 
 from __future__ import annotations
@@ -36,10 +33,10 @@ import os
 import struct
 
 TYPE_CHECKING = False
-if TYPE_CHECKING:  # importing typing would double the time that a launcher takes to start
+if TYPE_CHECKING:  # Importing typing would double the launcher's start-up time.
     from typing import Any
 
-FRAME_BYTES_MAX = 4 * 1024 * 1024  # an environment and an argument vector as large as Linux would take fit
+FRAME_BYTES_MAX = 4 * 1024 * 1024  # enough for the largest environment and arguments that Linux accepts
 _LENGTH = struct.Struct(">I")
 
 if TYPE_CHECKING:
@@ -49,8 +46,10 @@ else:
 
 
 def to_text(text: str) -> str:
-    """For a frame: the bytes that the kernel is to see, read as UTF-8. What the locale has no bytes for is UTF-8 then, as it
-    was in the user's file."""
+    """Encode a string for a frame, such that `to_bytes` gives the bytes that the node's locale would produce.
+
+    A string that the locale cannot encode becomes UTF-8, as it was in the user's file.
+    """
     try:
         data = os.fsencode(text)
     except UnicodeEncodeError:
@@ -59,12 +58,12 @@ def to_text(text: str) -> str:
 
 
 def to_bytes(text: str) -> bytes:
-    """What `to_text` made a text of. Raises UnicodeError."""
+    """Decode the result of `to_text` into bytes for the kernel. Raises UnicodeError."""
     return text.encode("utf-8", "surrogateescape")
 
 
 class BadFrame(Exception):
-    """The other side does not speak this language; there is no way to find the next frame."""
+    """The peer violated the protocol, and the connection cannot continue."""
 
 
 def pack(frame: Frame) -> bytes:
@@ -75,14 +74,16 @@ def pack(frame: Frame) -> bytes:
 
 
 class FrameReader:
-    """Bytes in, whole frames out."""
+    """Splits a byte stream into frames."""
 
     def __init__(self) -> None:
         self._buffer = bytearray()
 
     def feed(self, data: bytes) -> list[Frame | None]:
-        """The frames that are complete now; None for one that holds no JSON object. Raises BadFrame for a length beyond
-        the limit."""
+        """Return the frames that `data` completes, with None for any that is not a JSON object.
+
+        Raises BadFrame if a length exceeds the limit.
+        """
         self._buffer += data
         frames: list[Frame | None] = []
         while len(self._buffer) >= _LENGTH.size:

@@ -1,7 +1,7 @@
-"""Enforces one task's resource limits. Part of the launcher: standard library only.
+"""Enforces one task's resource limits.
 
-Each resource is left to a cgroup where one can be had. The others are watched: a tree with too much memory or too many processes is
-killed, and one that has used more than its share of the processors is stopped until it has earned that back.
+Each limit is enforced by a cgroup where possible, and otherwise by polling: a task with too much memory or too many
+processes is killed, and one that has used too much CPU time is paused until it is within its budget again.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from swarmtui.agent.launcher.trees import send
 from swarmtui.platforms.process_table import Process, Table
 
 LOOK_S = 0.1
-LOOK_SHARE_MAX = 0.05  # of a processor: where looks cost more, they become rarer
-LOOKS_OVER_MAX = 2  # in a row: between vfork and exec a child seems to have all its parent's memory once more
+LOOK_SHARE_MAX = 0.05  # the share of one core that polling may use; the interval grows to stay below it
+LOOKS_OVER_MAX = 2  # consecutive polls; between vfork and exec, the parent's memory is counted twice
 
 
 class CpuBudget:
@@ -30,7 +30,10 @@ class CpuBudget:
         self._at, self._used_s, self._left_s = now, 0.0, 0.0
 
     def is_exceeded(self, used_s: float, now: float) -> bool:
-        """`used_s` is the sum of a tree, which dips and jumps when a process ends in the midst of a look."""
+        """Charge the CPU time used since the last call, and return whether the budget is overdrawn.
+
+        `used_s` is the task's total. It can dip and jump when a process exits during a scan, so the charge is clamped.
+        """
         passed_s = now - self._at
         spent_s = min(max(used_s - self._used_s, 0.0), passed_s * self._machine_cpus)
         self._left_s = min(self._left_s + passed_s * self._cpus - spent_s, LOOK_S * self._cpus)
@@ -39,7 +42,7 @@ class CpuBudget:
 
 
 class Limiter:
-    """`starting` around the task's start, `excess` and `throttle` at each look, `close` at its end."""
+    """Enforces one task's limits. Spawn the task within `starting`, and call `excess` and `throttle` at each poll."""
 
     def __init__(self, mark: str, limits: Limits, now: float) -> None:
         self._mark, self._limits = mark, limits
@@ -52,7 +55,7 @@ class Limiter:
 
     @contextlib.contextmanager
     def starting(self) -> Iterator[Callable[[int], None]]:
-        """Gives what is to be called with the pid of the first process, before its exec."""
+        """Yield a callback that must be called with the PID of the main process before its exec."""
         try:
             yield self._before_exec
         except BaseException:
@@ -70,7 +73,7 @@ class Limiter:
                 self._watch_instead(resource, error)
 
     def _after_exec(self) -> None:
-        """The launcher waits for exec, which would take seconds with a thousandth of a processor."""
+        """Set the CPU limit only now: the launcher blocks until exec, which takes seconds under a tiny limit."""
         if self._has_cgroup(CPU):
             try:
                 self._cgroup.limit(CPU, self._limits[CPU])
@@ -88,12 +91,12 @@ class Limiter:
             )
 
     def killed_by_kernel(self) -> str:
-        """Why it has killed one of the task's processes; "" if it has not."""
+        """Return an out-of-memory message if the kernel killed one of the task's processes, or else ""."""
         killed = self._has_cgroup(MEMORY) and self._cgroup.ran_out_of_memory()
         return out_of_memory(self._limits[MEMORY]) if killed else ""
 
     def excess(self, processes: list[Process]) -> str:
-        """Why the task must end; "" if it need not."""
+        """Return a message about the limit that the task has exceeded, or "" if it is within its limits."""
         if PIDS in self.watched and sum(process.threads for process in processes) > self._limits[PIDS]:
             return f"too many processes and threads (limit {self._limits[PIDS]})"
         is_over = MEMORY in self.watched and launcher_usage.exceeds_memory(processes, self._limits[MEMORY])
@@ -103,7 +106,7 @@ class Limiter:
     def throttle(self, processes: list[Process], table: Table, now: float) -> None:
         if CPU in self.watched and self._budget.is_exceeded(launcher_usage.cpu_s(processes, table), now):
             self._is_throttled = True
-            send(processes, signal.SIGSTOP)  # at each look: some may be new, or were resumed
+            send(processes, signal.SIGSTOP)  # Repeat at each poll, because processes may be new or resumed.
         else:
             self.let_run(processes)
 

@@ -1,11 +1,10 @@
-"""The launcher: parent of all tasks of one node, and the one that kills them all when the node dies.
+"""The launcher's event loop and request handlers.
 
-Started by `launcher.start_launcher` as a program of its own, from memory (`launcher_program`): standard library
-only (and psutil on macOS), its own files and `platforms`, one thread, about 10 MB. Its standard input is a socket to the
-node; end-of-file there means that the node is dead, whatever killed it. It then kills every process below itself and ends.
+`client.start_launcher` starts this as a separate single-threaded program of about 10 MB. Its standard input is a socket
+to the node. End-of-file there means that the node is dead, and the launcher then kills all its descendants and exits.
 
-It waits in poll() and wakes for a request, a task's output, or SIGCHLD, and every few seconds to see whether a process can
-still be had (`launcher_shortage`); tasks with limits it looks at more often (`launcher_limits`). Idle it costs next to nothing.
+The loop blocks in poll() until there is a request, task output or SIGCHLD. While tasks run, it also wakes up for the
+periodic checks of `shortage` and `limits`.
 """
 
 from __future__ import annotations
@@ -36,22 +35,22 @@ from swarmtui.util.descriptors import nonblocking_pipe, raise_limit
 TASKS_MAX = 2000
 THROTTLE_PAUSE_S = 0.05
 RECEIVE_BYTES = 256 * 1024
-GIVEN_MAX = 2  # descriptors that one request brings
+GIVEN_MAX = 2  # descriptors passed with one request
 
 
 TYPE_CHECKING = False
-if TYPE_CHECKING:  # importing typing would double the time that a launcher takes to start
+if TYPE_CHECKING:  # Importing typing would double the launcher's start-up time.
     from typing import TypeVar
 
     T = TypeVar("T")
 
 
 class BadRequest(Exception):
-    """Answered to the node as the request's error."""
+    """An invalid request. The message is returned to the node."""
 
 
 class Recording:
-    """The output of a task that is no process of ours."""
+    """The output of a container task, which has no process under the launcher."""
 
     def __init__(self, task: str, recorder: Recorder) -> None:
         self.task, self.recorder = task, recorder
@@ -64,7 +63,7 @@ class Launcher:
         self._frames = launcher_frames.FrameReader()
         self._tasks = Tasks(self._tell_end)
         self._pipes: dict[int, Running | Recording] = {}
-        self._given: list[int] = []  # descriptors that came with requests not yet read
+        self._given: list[int] = []  # descriptors received for requests that are not handled yet
         self._last_program: list[str] = []
         self._poll = select.poll()
         self._polled: set[int] = set()
@@ -76,7 +75,7 @@ class Launcher:
         self._watch(self._woken)
 
     def run(self) -> None:
-        """Serves the node until it is gone, then takes everything with it."""
+        """Serve requests until the node is gone, then kill all tasks."""
         try:
             while self._turn():
                 continue
@@ -88,6 +87,7 @@ class Launcher:
                 self._start_last_program(self._last_program)
 
     def _turn(self) -> bool:
+        """Run one iteration of the event loop. Return False once the node is gone."""
         now = time.monotonic()
         throttled = self._choose_pipes(now)
         ready = {descriptor for descriptor, _ in self._poll.poll(self._patience_ms(now, throttled))}
@@ -102,20 +102,20 @@ class Launcher:
             if not running.recorder.read(descriptor):
                 self._forget_pipe(descriptor)
             if running.recorder.failure and not running.output_lost:
-                running.output_lost = True  # said once: a disk that is nearly full fails and works in turn
+                running.output_lost = True  # Report only once: writes to a nearly full disk fail intermittently.
                 with contextlib.suppress(OSError):
                     self._tell({"lost": running.task, "reason": running.recorder.failure})
             if isinstance(running, Recording) and not running.recorder.streams:
                 self._tell_exit(running.task, running.recorder, 0, 0, "")
         for descriptor, running in self._pipes.items():
-            if running.recorder.flush_at and descriptor in self._polled:  # else the rest may be waiting in the pipe
+            if running.recorder.flush_at and descriptor in self._polled:  # A throttled pipe may hold the line's rest.
                 running.recorder.flush(now)
         self._attachments.serve(ready)
         self._tasks.look()
         return True
 
     def _patience_ms(self, now: float, throttled: bool) -> float | None:
-        """How long poll may wait: for ever without a task, else until one is ending, has to be slowed down or looked at."""
+        """Return the time until the next check or flush is due, or None if there is none."""
         look_at = self._tasks.next_look()
         waits = [] if look_at is None else [look_at - now]
         for descriptor in self._polled & self._pipes.keys():
@@ -125,7 +125,7 @@ class Launcher:
         return max(0.0, min(waits)) * 1000 + 1 if waits else None
 
     def _choose_pipes(self, now: float) -> bool:
-        """Watches the pipes of tasks that may write more, and leaves the others alone. True if there are others."""
+        """Poll only the pipes of tasks that are not throttled. Return True if any task is throttled."""
         throttled = False
         for descriptor, running in self._pipes.items():
             if running.recorder.throttled(now) or self._attachments.hold_up(running.task, now):
@@ -152,17 +152,17 @@ class Launcher:
     # ------------------------------------------------------------------------------------------------- requests
 
     def _serve_node(self) -> bool:
-        """Answers what the node asked. False: the node is gone, or does not speak the language any more."""
+        """Handle the node's pending requests. Return False if the node is gone or has violated the protocol."""
         try:
             data, given, _, _ = socket.recv_fds(self._node, RECEIVE_BYTES, GIVEN_MAX)
             for descriptor in given:
-                os.set_inheritable(descriptor, False)  # macOS has no MSG_CMSG_CLOEXEC
+                os.set_inheritable(descriptor, False)  # macOS has no MSG_CMSG_CLOEXEC.
             self._given += given
             if not data:
                 return False
             for frame in self._frames.feed(data):
                 self._tell(self._answer(frame))
-        except ConnectionError:  # the node died before it had read an answer
+        except ConnectionError:  # The node died with a response unread.
             return False
         except (OSError, launcher_frames.BadFrame) as error:
             print(f"launcher: the connection to the node ended: {error}", file=sys.stderr, flush=True)
@@ -210,7 +210,7 @@ class Launcher:
         return {"n": number}
 
     def _find(self, frame: Frame, *, ending: bool = False) -> Running:
-        """The task that is meant. `ending`: also one whose first process has ended, and others not yet."""
+        """Return the task that the request names. With `ending`, also accept one whose main process has exited."""
         task = _want(frame, "task", str)
         running = self._tasks.by_name.get(task)
         if running is None or (running.status is not None and not ending):
@@ -218,6 +218,7 @@ class Launcher:
         return running
 
     def _spawn(self, frame: Frame) -> int:
+        """Validate a spawn request, start the task's process and begin recording its output. Return the PID."""
         task, output, cwd = _want(frame, "task", str), _want(frame, "output", str), _want(frame, "cwd", str)
         argv, env = _want(frame, "argv", list), _want(frame, "env", dict)
         texts = [*argv, *env, *env.values()]
@@ -260,7 +261,7 @@ class Launcher:
         return pid
 
     def _record(self, task: str, output: str) -> None:
-        """The pipes of a request come before its text, and so in the order of the requests."""
+        """Record output from the next two received descriptors, which arrive in the same order as their requests."""
         out_read, err_read = self._given[:GIVEN_MAX]
         del self._given[:GIVEN_MAX]
         streams = {out_read: "stdout", err_read: "stderr"}
@@ -270,7 +271,7 @@ class Launcher:
             self._pipes[descriptor] = recording
 
     def _start_last_program(self, argv: list[str]) -> None:
-        """It is not waited for: whoever killed the node may kill its launcher next."""
+        """Start the cleanup command without waiting for it, because the launcher may be killed next."""
         null = (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0)
         try:
             os.posix_spawn(argv[0], argv, os.environ, file_actions=[null])
@@ -286,7 +287,7 @@ class Launcher:
     def _tell_exit(self, task: str, recorder: Recorder, status: int | None, left: int, reason: str) -> None:
         recorder.finish()
         how = {"status": status, "last": recorder.last_error_line, "left": left}
-        with contextlib.suppress(OSError):  # the node has just died: the next turn reads its end-of-file
+        with contextlib.suppress(OSError):  # The node has just died, which the next iteration detects.
             self._tell({"exit": task, **how, "reason": reason})
 
 
@@ -299,10 +300,10 @@ def _want(frame: Frame, key: str, kind: type[T]) -> T:
 
 def main() -> None:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGPIPE):
-        signal.signal(number, signal.SIG_IGN)  # only the node's end, or SIGKILL, ends a launcher
-    signal.pthread_sigmask(signal.SIG_SETMASK, ())  # the shell that ran `up` may block SIGCHLD, which we live by
-    raise_limit()  # each task has two pipes and a file
+        signal.signal(number, signal.SIG_IGN)  # The launcher exits only when the node does, or on SIGKILL.
+    signal.pthread_sigmask(signal.SIG_SETMASK, ())  # The shell that ran `up` may have blocked SIGCHLD.
+    raise_limit()  # Each task needs two pipes and a file.
     become_subreaper()
-    signal_on_parent_exit(signal.SIGCONT)  # if stopped together with the parent, we must still clean up
+    signal_on_parent_exit(signal.SIGCONT)  # Wake up and clean up even if paused together with the node.
     with socket.socket(fileno=0) as node:
         Launcher(node).run()

@@ -1,8 +1,7 @@
-"""Writes a task's output to a rotated JSON Lines file. Part of the launcher: standard library only.
+"""Writes a task's output to a rotated JSON Lines file, which the node reads with `task.output`.
 
-The launcher reads the pipes, not the node: a task that prints without end then costs the node's event loop, and with it
-the elections, nothing. Such a task is slowed down: each may fill OUTPUT_BYTES_PER_S of files, and what does not fit waits
-in its pipe. `output` (the node's side) reads the files back.
+The launcher reads the pipes so that a task that floods its output cannot stall the node's event loop and cause
+elections. Each task is throttled to OUTPUT_BYTES_PER_S; beyond that it blocks on its pipe.
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ import contextlib
 import os
 import time
 from itertools import islice
-from json.encoder import encode_basestring_ascii as quote  # the C one, where there is one
+from json.encoder import encode_basestring_ascii as quote  # implemented in C where available
 
 from swarmtui.agent.launcher.error_line import error_line
 from swarmtui.util.screen_text import one_line
@@ -22,21 +21,21 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-OUTPUT_NAME = "output.jsonl"  # then output.jsonl.1 and .2, older
+OUTPUT_NAME = "output.jsonl"  # rotated to output.jsonl.1 and .2
 OUTPUT_FILES_MAX = 3
 OUTPUT_FILE_BYTES_MAX = 10 * 1024 * 1024
-OUTPUT_BYTES_PER_S = 8 * 1024 * 1024  # of each task, as written: with its time a line of two bytes takes sixty
+OUTPUT_BYTES_PER_S = 8 * 1024 * 1024  # per task, as stored: a line of 2 bytes takes about 60 as JSON
 OUTPUT_BURST_BYTES = 2 * OUTPUT_BYTES_PER_S
-LINE_BYTES_MAX = 16 * 1024  # a longer line is cut into pieces, as Docker does; all but its last are marked `partial`
-READ_BYTES = 16 * 1024  # at once from one pipe: small, so that other tasks and requests get their turn
-FLUSH_AFTER_S = 1.0  # text that waits this long for its newline, such as a prompt, is stored as a `partial` piece
+LINE_BYTES_MAX = 16 * 1024  # Longer lines are split, as in Docker; all pieces but the last are `partial`.
+READ_BYTES = 16 * 1024  # per read; small, so that one task cannot starve the others
+FLUSH_AFTER_S = 1.0  # how long an unfinished line, such as a prompt, waits before it is stored as `partial`
 LAST_LINE_CHARACTERS_MAX = 200
 ERROR_LINES_KEPT = 60  # enough to reach the message above a stack trace
 PARTIAL = ',"partial":true'
 
 
 class Recorder:
-    """The output of one task: two pipes in, one rotated file out."""
+    """Copies one task's output from its pipes to a rotated file."""
 
     def __init__(
         self,
@@ -46,19 +45,19 @@ class Recorder:
         *,
         is_terminal: bool = False,
     ) -> None:
-        self.streams = streams  # descriptor to name, of those still open
-        self.is_terminal = is_terminal  # which puts a return before each line's end, and both streams into one
-        self.show: Callable[[bytes], None] | None = None  # is given all that comes
-        self.failure = ""  # why nothing is written any more: the disk
+        self.streams = streams  # the names of the open streams, keyed by descriptor
+        self.is_terminal = is_terminal  # A terminal merges both streams and ends lines with CR LF.
+        self.show: Callable[[bytes], None] | None = None  # called with all data that is read
+        self.failure = ""  # why the last write failed, if it did
         self._path = os.path.join(directory, OUTPUT_NAME)
         self._file_bytes_max = file_bytes_max
         self._partial = dict.fromkeys(streams.values(), b"")
         self._flushed = dict.fromkeys(streams.values(), 0)  # bytes of `_partial` that are already stored
-        self.flush_at: dict[str, float] = {}  # by stream, when `flush` is due
+        self.flush_at: dict[str, float] = {}  # when `flush` is due, keyed by stream name
         self._error_lines: list[str] = []
         self._file = -1
         self._size = 0
-        self._torn = False  # the file ends within a line: the disk was full
+        self._torn = False  # whether the file ends in mid-line because the disk was full
         self._allowance = float(OUTPUT_BURST_BYTES)
         self._refilled_at = time.monotonic()
 
@@ -68,17 +67,17 @@ class Recorder:
 
     @property
     def unfinished(self) -> bytes:
-        """What was written since the last line's end."""
+        """The output since the last newline."""
         return b"".join(self._partial.values())
 
     def throttled(self, now: float) -> bool:
-        """True while this task has written more than its share; its pipes are then left alone."""
+        """Return whether the task has exceeded its output rate, in which case its pipes must not be read."""
         self._allowance = min(OUTPUT_BURST_BYTES, self._allowance + (now - self._refilled_at) * OUTPUT_BYTES_PER_S)
         self._refilled_at = now
         return self._allowance <= 0
 
     def read(self, descriptor: int) -> bool:
-        """Takes what a pipe holds, at most READ_BYTES. False at its end: it is closed then."""
+        """Read once from a pipe and store the complete lines. At end-of-file, close the pipe and return False."""
         try:
             data = os.read(descriptor, READ_BYTES)
         except BlockingIOError:
@@ -103,7 +102,7 @@ class Recorder:
         return True
 
     def flush(self, now: float) -> None:
-        """Stores text that has waited too long for its newline."""
+        """Store text that has waited too long for its newline."""
         for name in [name for name, due in self.flush_at.items() if due <= now]:
             del self.flush_at[name]
             if piece := _complete_part(self._partial[name][self._flushed[name] :]):
@@ -111,9 +110,9 @@ class Recorder:
                 self._store(name, [(piece, True)])
 
     def finish(self) -> None:
-        """Takes what is left in the pipes, without waiting for processes that may still hold them, and closes everything."""
+        """Drain the pipes without waiting for processes that still hold them, then close the pipes and the file."""
         for descriptor in list(self.streams):
-            for _ in range(1024 * 1024 // READ_BYTES):  # a pipe holds at most a megabyte
+            for _ in range(1024 * 1024 // READ_BYTES):  # A pipe holds at most 1 MiB.
                 before = self._size, self._partial[self.streams[descriptor]]
                 if not self.read(descriptor) or before == (self._size, self._partial[self.streams[descriptor]]):
                     break
@@ -131,6 +130,7 @@ class Recorder:
             self._partial[name] = b""
 
     def _write(self, name: str, lines: list[tuple[bytes, bool]]) -> None:
+        """Store lines, omitting the part that `flush` already stored, and remember the last lines of stderr."""
         if name == "stderr" or self.is_terminal:
             spoken = (words for line, _ in reversed(lines) if (words := one_line(_text_of(line)[0]).rstrip()))
             self._error_lines += reversed(
@@ -153,11 +153,11 @@ class Recorder:
             self._rotate_for(len(data))
             self._append(data)
             self.failure = ""
-        except OSError as error:  # the disk is full or gone: the task goes on, its output is lost
+        except OSError as error:  # If the disk is full or gone, the output is lost but the task keeps running.
             self.failure = os.strerror(error.errno or 0)
 
     def _append(self, data: bytes) -> None:
-        """A full disk takes the beginning of a line and not its end: what comes next begins on a line of its own."""
+        """Append to the file, starting a new line if a full disk cut off the previous write."""
         if self._torn:
             data = b"\n" + data
         while data:
@@ -167,7 +167,7 @@ class Recorder:
             data = data[written:]
 
     def _rotate_for(self, more: int) -> None:
-        """Opens the file, moving the older ones on when this one would grow beyond its size."""
+        """Open the file, rotating it first if `more` bytes would exceed its size limit."""
         if self._file >= 0 and self._size + more > self._file_bytes_max:
             os.close(self._file)
             self._file = -1
@@ -182,7 +182,7 @@ class Recorder:
 
 
 def _text_of(line: bytes) -> tuple[str, str]:
-    """The text of a line, and where that does not say all of it the field with its bytes."""
+    """Decode a line. Return its text and, if decoding loses bytes, a JSON field with the raw line."""
     kept = line.rstrip(b"\r")
     try:
         text = kept.decode()
@@ -194,17 +194,17 @@ def _text_of(line: bytes) -> tuple[str, str]:
 
 
 def _complete_part(data: bytes) -> bytes:
-    """Leaves out an incomplete UTF-8 character at the end, and returns that may belong to the line ending."""
+    """Strip a trailing incomplete UTF-8 character, and carriage returns that may belong to the line ending."""
     _, length = codecs.utf_8_decode(data, "replace", False)
     return data[:length].rstrip(b"\r")
 
 
 def _pieces(line: bytes) -> list[tuple[bytes, bool]]:
-    """A line in pieces that are short enough, no letter cut in two: with each whether the line goes on."""
+    """Split a line at character boundaries into pieces of at most LINE_BYTES_MAX. Return (piece, is_partial) pairs."""
     pieces = []
     while len(line) > LINE_BYTES_MAX:
         end = LINE_BYTES_MAX
-        while end > LINE_BYTES_MAX - 4 and line[end] & 0xC0 == 0x80:  # within a letter of UTF-8
+        while end > LINE_BYTES_MAX - 4 and line[end] & 0xC0 == 0x80:  # a UTF-8 continuation byte
             end -= 1
         pieces.append((line[:end], True))
         line = line[end:]

@@ -1,18 +1,19 @@
 """Runs one program and kills all its descendants, even detached ones, when it has to stop.
 
-Started by `commands.machine.child` as a program of its own (`python -S -E program_parent.py LIBRARIES CONTROL GROUP PATH ARGV...`).
-Like the launcher (`launcher_process`), whose ways of finding whole trees it uses, it has one thread and few imports. LIBRARIES is
-`platforms.processes.LIBRARY_PATH`. CONTROL is a socket to the command that ordered the program:
+`commands.machine.child` starts this file as `python -S -E program_parent.py LIBRARIES CONTROL GROUP PATH ARGV...`. Like
+the launcher, it has one thread and few imports. LIBRARIES is `platforms.processes.LIBRARY_PATH`, and CONTROL is a
+socket to the parent command:
 
-    --> signal NUMBER     to the program and all of its session that it has started
-    --> left SECONDS      so long it may go on, unless more is said
-    --> end-of-file       all is over: that command is gone, however it ended, or wants it so
-    <-- ended STATUS      as `waitstatus_to_exitcode` has it; or `refused ERRNO`: it could not be started
+    --> signal NUMBER     signal the program and its descendants in the same session
+    --> left SECONDS      kill everything after this time, unless the deadline is renewed
+    --> end-of-file       kill everything now
+    <-- ended STATUS      from `waitstatus_to_exitcode`, sent once the killing is done
+    <-- refused ERRNO     the program could not be started
 
-When the program ends by itself, what it left in its session is killed; a daemon, which has made a session of its own, goes on.
-At end-of-file, and when the time is over, everything is killed. The answer comes when that is done.
+When the program exits by itself, the rest of its session is killed, but a daemon with its own session keeps running.
 
-It shares its parent's terminal and is not stopped by it: a program that Ctrl-Z stopped must end in time as well.
+This process shares its parent's terminal but is not suspended by Ctrl-Z, so the deadline also holds for a suspended
+program.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ import subprocess
 import sys
 import time
 
-if __name__ == "__main__":  # run as a file: find the package, but let no file beside it pass for a standard module
+if __name__ == "__main__":  # Find the package, and keep sibling files from shadowing standard modules.
     sys.path[0:1] = []
     sys.path.append(os.path.abspath(os.path.join(__file__, "../../../..")))
     sys.path.extend(filter(None, [sys.argv.pop(1)]))
@@ -39,28 +40,28 @@ from swarmtui.platforms.processes import scan
 from swarmtui.util.descriptors import nonblocking_pipe
 
 SIGNALS_HEARD = (signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP, signal.SIGTSTP)
-REST_GRACE_S = 1.5  # for what the program leaves behind, if it was asked to end
-LOOK_S = 0.02  # between two looks at that
+REST_GRACE_S = 1.5  # grace period for the remaining processes, if the program was signalled
+LOOK_S = 0.02  # between scans for remaining processes
 RECEIVE_BYTES = 4096
-EMPTY_LOOKS_MAX = 3  # at a process table that changes under our eyes
+EMPTY_LOOKS_MAX = 3  # empty scans after which a changing process table is trusted
 
 
 class Supervisor:
     def __init__(self, control: socket.socket, own_group: bool, path: str, argv: list[str]) -> None:
         self._control = control
         self._ends_at = float("inf")
-        self._asked = False  # it was sent a signal that may end it
+        self._asked = False  # whether the program was sent a signal other than SIGCONT
         self._received = b""
         woken, wake = nonblocking_pipe()
         self._woken = woken
-        self._poll = select.poll()  # select() refuses descriptors beyond 1,023, and our parent may have as many open
+        self._poll = select.poll()  # select() rejects descriptors above 1023, which the parent may pass.
         for descriptor in (control.fileno(), woken):
             self._poll.register(descriptor, select.POLLIN)
         given_mask = signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD, *SIGNALS_HEARD})
-        signal.signal(signal.SIGCHLD, lambda *_: None)  # our parent may ignore it
+        signal.signal(signal.SIGCHLD, lambda *_: None)  # The parent may have set SIGCHLD to be ignored.
         for number in SIGNALS_HEARD:
-            if signal.getsignal(number) is not signal.SIG_IGN:  # what `nohup` ignores, the program ignores
-                signal.signal(number, self._on_signal)  # and no SIG_IGN, which the program would inherit
+            if signal.getsignal(number) is not signal.SIG_IGN:  # Keep the effect of `nohup`.
+                signal.signal(number, self._on_signal)  # The program would inherit SIG_IGN.
         signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
         self._program = subprocess.Popen(
             argv,
@@ -70,7 +71,7 @@ class Supervisor:
         )
 
     def run(self) -> int:
-        """Until it has ended and nothing is left of it that may not be. Its exit code."""
+        """Wait for the program to exit, kill what it leaves behind, and return its exit code."""
         code = self._run()
         if code is None:
             launcher_trees.kill_all(os.getpid())
@@ -78,7 +79,7 @@ class Supervisor:
         return code
 
     def _run(self) -> int | None:
-        """None: all is over."""
+        """Return the program's exit code, or None if everything must be killed now."""
         while (code := self._reap()) is None:
             if not self._listen(None):
                 return None
@@ -95,11 +96,11 @@ class Supervisor:
         return code
 
     def _on_signal(self, *_: object) -> None:
-        """The terminal told its whole group, the program too."""
+        """Note a signal from the terminal, which the program has received too."""
         self._asked = True
 
     def _listen(self, patience_s: float | None) -> bool:
-        """Waits for an order or the end of a child. False: all is over."""
+        """Wait for a command or a child's exit. Return False at end-of-file or when the deadline has passed."""
         left_s = self._ends_at - time.monotonic()
         waits = [each for each in (patience_s, left_s) if each is not None and each != float("inf")]
         control = self._control.fileno()
@@ -125,18 +126,18 @@ class Supervisor:
             launcher_trees.send(self._rest()[0], int(value))
 
     def _rest(self) -> tuple[list[Process], bool]:
-        """What lives of the program and its session, and whether the look can have missed nothing."""
+        """Return the program's live processes in this session, and whether the scan is certainly complete."""
         table = scan()
         own = os.getpid()
         session = os.getsid(0)
         children = [process for process in table.values() if process.parent == own]
-        if not ADOPTS_ORPHANS:  # its orphans went to process 1, and can be found only by their group
+        if not ADOPTS_ORPHANS:  # Orphans went to PID 1 and can be found only by their process group.
             children += [process for process in table.values() if process.group == self._program.pid]
         found = below(children, table)
         return [each for each in found if each.session == session and not each.zombie], not table.vanished
 
     def _reap(self) -> int | None:
-        """Collects every child that has ended. The exit code of the program, if it was among them."""
+        """Reap all exited children. Return the program's exit code if it was among them."""
         code = None
         with contextlib.suppress(ChildProcessError):
             while (ended := os.waitpid(-1, os.WNOHANG))[0]:
@@ -146,8 +147,7 @@ class Supervisor:
 
 
 def _begin_with(mask: set[int], parent: int):  # type: ignore[no-untyped-def]  # importing typing takes longer than all the rest
-    """What the copy does before it becomes the program: it blocks what our parent blocks and, on Linux, ends with us
-    even if we are killed."""
+    """Return a `preexec_fn` that restores the inherited signal mask and, on Linux, ties the child's life to ours."""
 
     def begin() -> None:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
@@ -158,7 +158,7 @@ def _begin_with(mask: set[int], parent: int):  # type: ignore[no-untyped-def]  #
 
 def main(control: str, own_group: str, path: str, *argv: str) -> None:
     become_subreaper()
-    signal_on_parent_exit(signal.SIGCONT)  # if stopped together with the parent, we must still clean up
+    signal_on_parent_exit(signal.SIGCONT)  # Wake up and clean up even if paused together with the parent.
     with socket.socket(fileno=int(control)) as orders:
         orders.set_inheritable(False)
         try:
@@ -167,7 +167,7 @@ def main(control: str, own_group: str, path: str, *argv: str) -> None:
             answer = f"refused {error.errno}"
         else:
             answer = f"ended {supervisor.run()}"
-        with contextlib.suppress(OSError):  # the command is gone
+        with contextlib.suppress(OSError):  # The parent is gone.
             orders.sendall(answer.encode())
     os._exit(0)
 

@@ -1,10 +1,9 @@
-"""Finds the task responsible when the system runs out of processes. Part of the launcher: standard library only.
+"""Finds the task responsible when the system runs out of processes.
 
-`pids.max`, systemd's `TasksMax` and `ulimit -u` hold for many programs together, and a task that forks without end takes
-from all of them what is left: no task starts any more, on no node. The launcher that has such a task tries now and then
-whether a process can be had. If none can for a while, the task that began the most of late is ended, and its error says why:
-the more it began, the sooner, so that of several launchers the one that has the culprit acts first, and others no more. A
-large task that has been so for long did not bring the shortage about, and lives on.
+`pids.max`, systemd's `TasksMax` and `ulimit -u` are shared limits, so one fork bomb keeps every node from starting
+tasks. Each launcher therefore tries to fork periodically. If that keeps failing, it kills the task that recently
+started the most processes and threads. The more a task started, the sooner it is killed, so that among several
+launchers the one with the real culprit acts first. A task that has been large for a long time is not killed.
 """
 
 from __future__ import annotations
@@ -13,22 +12,22 @@ import contextlib
 import errno
 import os
 
-LOOK_S = 2.0  # between two tries, while tasks run
-LOOK_AGAIN_S = 0.5  # after a refusal
-NEW_S = 60.0  # what was begun so shortly before the last process of all counts
-SUSPECT_THREADS_MIN = 100  # processes and threads; a task that began fewer is never ended
-SUSPECT_THREAD_SECONDS = 1000  # 100 of them are borne for ten seconds, 1,000 for one
+LOOK_S = 2.0  # between test forks, while tasks run
+LOOK_AGAIN_S = 0.5  # after a failed fork
+NEW_S = 60.0  # Processes count as new if started this soon before the newest one.
+SUSPECT_THREADS_MIN = 100  # A task that started fewer processes and threads is never killed.
+SUSPECT_THREAD_SECONDS = 1000  # A task with 100 new threads is killed after 10 s of shortage, one with 1,000 after 1 s.
 
 
 class Shortage:
-    """`look` when `look_at` has come."""
+    """Tracks how long forking has been failing. Call `look` when `look_at` is due."""
 
     def __init__(self) -> None:
         self.look_at = 0.0
         self._since: float | None = None
 
     def look(self, now: float) -> float:
-        """For how long no process could be had: 0 if one can."""
+        """Try to fork. Return for how many seconds that has been failing, or 0 on success."""
         if _may_fork():
             self._since = None
             self.look_at = now + LOOK_S
@@ -38,17 +37,17 @@ class Shortage:
         return now - self._since
 
     def begin_anew(self) -> None:
-        """A task was ended for it: whether that helped has to be seen."""
+        """Restart the timer after a task was killed, to see whether that helped."""
         self._since = None
 
 
 def is_culprit(threads: int, lasted_s: float) -> bool:
-    """Whether a task that began so many processes and threads is to be ended, none having been had for so long."""
+    """Whether to kill a task that started this many processes and threads, after a shortage of `lasted_s`."""
     return threads >= SUSPECT_THREADS_MIN and threads * lasted_s >= SUSPECT_THREAD_SECONDS
 
 
 def _may_fork() -> bool:
-    """The only way to know is to do it: a third of a millisecond."""
+    """Whether a fork succeeds. Trying takes about 0.3 ms and is the only way to know."""
     try:
         pid = os.fork()
     except OSError as error:

@@ -1,9 +1,8 @@
-"""Starts a task's process. Part of the launcher: standard library only, one thread only.
+"""Starts a task's process with fork and exec.
 
-fork and exec by hand, because six things must happen between them: its cgroup, a session of its own, the signal that the kernel sends
-when the launcher is gone (Linux), the default handling of all signals and none of them blocked (both are inherited through
-exec: from the launcher, and from the shell that ran `up`), the limit of open files that the user had, and the task's label.
-Plain fork is safe here, and only here: the launcher never has a second thread.
+Between the two calls, the child joins its cgroup, starts a session, arranges to die with the launcher (Linux), resets
+the signal handlers and mask that exec would preserve, restores the user's limit on open files, and sets the task's
+label. A plain fork is safe here because the launcher never has a second thread.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ SIGNALS_RESET = tuple(signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP})
 
 
 class SpawnFailed(Exception):
-    """`step` is what could not be done (fork, chdir or exec), `number` the errno."""
+    """A program could not be started. `step` is fork, chdir or exec, and `number` is the errno."""
 
     def __init__(self, step: str, number: int) -> None:
         super().__init__(f"{step}: {os.strerror(number)}")
@@ -41,11 +40,13 @@ def spawn(
     has_terminal: bool = False,
     before_exec: Callable[[int], None] | None = None,
 ) -> int:
-    """Starts a program, argv[0] being the path to it, and gives its pid once exec has succeeded. `streams` are its standard ones, the
-    first -1 for none; with `has_terminal` that is the terminal of its session. The new process waits while `before_exec` is called
-    with its pid."""
+    """Start the program at the path `argv[0]`, and return its PID once exec has succeeded. Raises SpawnFailed.
+
+    `streams` are stdin (-1 for /dev/null), stdout and stderr. With `has_terminal`, stdin becomes the controlling
+    terminal. The child waits while `before_exec` is called with its PID.
+    """
     launcher = os.getpid()
-    word_read, word_write = os.pipe()  # closed by a successful exec; else it brings the reason
+    word_read, word_write = os.pipe()  # carries the child's error; a successful exec closes it
     try:
         try:
             pid = os.fork() if before_exec is None else _fork_and_hold(before_exec)
@@ -68,7 +69,7 @@ def spawn(
 
 
 def _fork_and_hold(meanwhile: Callable[[int], None]) -> int:
-    """As fork, but the child goes on only when the parent has called `meanwhile`."""
+    """Fork, and block the child until the parent has called `meanwhile` with its PID."""
     held, holding = os.pipe()
     try:
         try:
@@ -84,9 +85,9 @@ def _fork_and_hold(meanwhile: Callable[[int], None]) -> int:
 
 
 def die_with(parent: int) -> None:
-    """Makes this new process end when its parent does, where the system can."""
+    """Have this process killed when its parent exits, if the system supports that."""
     signal_on_parent_exit(signal.SIGKILL)
-    if os.getppid() != parent:  # it has died already, so no signal will come
+    if os.getppid() != parent:  # The parent has already died, so no signal will come.
         os._exit(127)
 
 
@@ -100,7 +101,7 @@ def _child(
     label: int,
     word: int,
 ) -> None:
-    """Runs in the new process and never returns."""
+    """Set up the forked child and exec the program. Never returns."""
     step = "fork"
     try:
         os.setsid()
@@ -120,7 +121,7 @@ def _child(
         os.execve(argv[0], argv, env)
     except OSError as error:
         os.write(word, f"{step} {error.errno or 0}".encode())
-    except (ValueError, TypeError):  # a null byte in an argument, and the like
+    except (ValueError, TypeError):  # For example, an argument contains a null byte.
         os.write(word, f"{step} {errno.EINVAL}".encode())
     finally:
         os._exit(127)

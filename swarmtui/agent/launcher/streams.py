@@ -1,9 +1,9 @@
-"""The standard streams of a task's program, and our ends of them. Part of the launcher: standard library only.
+"""Opens the standard streams of a task's program, and the launcher's ends of them.
 
-input         standard input         both outputs
-""            /dev/null              a pipe each
-"pipe"        a pipe                 a pipe each
-"terminal"    one terminal for all three
+kind          stdin        stdout and stderr
+""            /dev/null    a pipe each
+"pipe"        a pipe       a pipe each
+"terminal"    one pseudo-terminal for all three
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import os
 
 from swarmtui.agent.launcher.attach import set_size
 
-ROWS, COLUMNS = 24, 80  # of a terminal that nobody has attached to yet
+ROWS, COLUMNS = 24, 80  # terminal size until a client attaches
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
 
 
 class Streams:
-    """Open within `with`, where the program is started; what `keep` was not asked for is closed at its end."""
+    """A context manager that opens the streams. On exit it closes all descriptors except those returned by `keep`."""
 
     def __init__(self, kind: object, owner: int = 0) -> None:
         self._kind = kind
-        self._owner = owner  # the uid that the program changes to, if any
+        self._owner = owner  # the UID that the program switches to, or 0
         self.is_terminal = kind == "terminal"
-        self.theirs = (-1, -1, -1)  # the program's, in order; the first -1 for none
+        self.theirs = (-1, -1, -1)  # the program's stdin (-1 for none), stdout and stderr
         self._outputs: dict[int, str] = {}
         self._entry = -1
         self._opened: list[int] = []
@@ -38,9 +38,9 @@ class Streams:
                 self._open_terminal()
             else:
                 self._open_pipes()
-            if self._owner:  # opening /dev/stderr checks who owns the pipe or terminal
+            if self._owner:  # Opening /dev/stderr checks who owns the pipe or terminal.
                 for descriptor in set(self.theirs) - {-1}:
-                    with contextlib.suppress(OSError):  # without CAP_CHOWN the descriptors still work
+                    with contextlib.suppress(OSError):  # Without CAP_CHOWN the descriptors still work.
                         os.fchown(descriptor, self._owner, -1)
         except BaseException:
             self.__exit__()
@@ -72,7 +72,9 @@ class Streams:
         return pair
 
     def keep(self) -> tuple[dict[int, str], int]:
-        """The names of the outputs by descriptor, and where the input is written to, -1 if nowhere."""
+        """Take over the launcher's ends. Return the output names keyed by descriptor, and the input descriptor or
+        -1.
+        """
         for descriptor in (*self._outputs, self._entry):
             if descriptor >= 0:
                 os.set_blocking(descriptor, False)

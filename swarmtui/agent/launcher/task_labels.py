@@ -1,16 +1,15 @@
-"""Labels a task's processes in a way that programs do not overwrite. Part of the launcher: standard library only.
+"""Labels a task's processes in a way that programs do not overwrite. Linux only.
 
-Servers that show their state in the process table (nginx, PostgreSQL, all that call setproctitle) write over their environment,
-the mark in it included, and `env -i` starts without one. Limits of resources stay: every descendant has them, whatever it runs
-and whichever session it makes. So each task starts with a limit of real-time processor use that no program ever reaches (146
-thousand years and more) and whose lower bits tell cluster, node and task. Linux only; elsewhere the environment has to do.
+The SWARMTUI_TASK variable can get lost: nginx, PostgreSQL and other callers of setproctitle overwrite their
+environment, and `env -i` clears it. Resource limits, however, are inherited by every descendant. So each task starts
+with an unreachably high RLIMIT_RTTIME (over 146,000 years) whose low bits encode its cluster, node and task.
 """
 
 from __future__ import annotations
 
 import resource
 
-IS_LABEL = 1 << 62  # microseconds
+IS_LABEL = 1 << 62  # the bit that is set in every label
 SIZES = (16_777_213, 262_139, 1_048_573)  # cluster, node, task: the largest primes of 24, 18 and 20 bits
 BITS = (24, 18, 20)
 
@@ -18,7 +17,7 @@ _LIMIT = getattr(resource, "RLIMIT_RTTIME", None)
 
 
 def label_for(mark: str) -> int:
-    """Of a mark `cluster/node/task`; 0 if it is none."""
+    """Return the label for a mark of the form `cluster/node/task`, or 0 for any other string."""
     parts = mark.split("/")
     return _join(parts) if len(parts) == len(SIZES) else 0
 
@@ -31,19 +30,19 @@ def _join(parts: list[str]) -> int:
 
 
 def set_label(label: int) -> None:
-    """On this process, and all that it will start. Where the user has such a limit, that one stays."""
+    """Label this process and its future descendants, unless the user has set a hard RLIMIT_RTTIME."""
     if _LIMIT is None or not label:
         return
     hard = resource.getrlimit(_LIMIT)[1]
     if hard == resource.RLIM_INFINITY:
         try:
             resource.setrlimit(_LIMIT, (label, hard))
-        except (OSError, ValueError, OverflowError):  # smaller numbers on this system
+        except (OSError, ValueError, OverflowError):  # This system's limits have fewer bits.
             return
 
 
 def label_of(pid: int) -> int:
-    """0 if it has none, is gone, or is another user's."""
+    """Return a process's label, or 0 if it has none, has exited or belongs to another user."""
     if _LIMIT is None or not hasattr(resource, "prlimit"):
         return 0
     try:
@@ -54,7 +53,7 @@ def label_of(pid: int) -> int:
 
 
 def is_of(label: int, cluster_id: str, node_id: str = "") -> bool:
-    """Whether the task of this label is one of this cluster's, and of this node's if one is given."""
+    """Whether the label belongs to a task of this cluster and, if `node_id` is given, of this node."""
     known = 2 if node_id else 1
     rest = sum(BITS[known:])
     return bool(label) and label >> rest == _join([cluster_id, node_id, ""]) >> rest

@@ -1,8 +1,8 @@
-"""Tracks each task until its last process exits. Part of the launcher: standard library only.
+"""Tracks each task until its last process exits.
 
-A task's end is told when nothing of it is left: what its first process leaves behind is killed, or first told to stop, where
-that process died of the stop signal. Two things are not waited for: processes that became another user's, and those that
-the kernel holds.
+When the main process exits, the remaining processes are killed. If it died of the stop signal, they first get that
+signal and the rest of the grace period. The exit is reported once none is left, not counting processes that now belong
+to another user or are stuck in the kernel.
 """
 
 from __future__ import annotations
@@ -23,15 +23,15 @@ from swarmtui.platforms.parenthood import peek_exited_child
 from swarmtui.platforms.process_table import Process, Table
 from swarmtui.platforms.processes import scan
 
-LINGER_S = 5.0  # how long the end of a task waits for processes that not even SIGKILL ends (stuck in the kernel)
-ENDING_PAUSE_S = 0.002  # between two looks at what an ended task left behind; doubles up to
+LINGER_S = 5.0  # how long to wait for killed processes that are stuck in the kernel
+ENDING_PAUSE_S = 0.002  # initial pause between scans for an exited task's remaining processes
 ENDING_PAUSE_MAX_S = 0.1
-EMPTY_LOOKS_MAX = 3  # at a process table that changes under our eyes: the end of a task is not to wait for strangers
+EMPTY_LOOKS_MAX = 3  # empty scans after which a process table that keeps changing is trusted
 PIDS_SHOWN_MAX = 5
 
 
 class Running:
-    """One task: its first process, what records its output, and once that process has ended, how."""
+    """The launcher's record of one task, from its spawn until its last process has exited."""
 
     def __init__(
         self,
@@ -44,41 +44,43 @@ class Running:
     ) -> None:
         self.task, self.root, self.recorder = task, root, recorder
         self.limiter = limiter
-        self.excess = ""  # the limit that it went over, a sentence
+        self.excess = ""  # message about the limit that the task exceeded
         self.is_frozen = False
-        self.surroundings = surroundings or {}  # `env` and `cwd` that it was started with
-        self.input = entry  # where its standard input can be written to; -1: nowhere
+        self.surroundings = surroundings or {}  # the `env` and `cwd` that it was started with
+        self.input = entry  # write end of its stdin, or -1
         self.has_terminal = recorder.is_terminal
-        self.input_ends = False  # once it has taken all
-        self.unheard = b""  # written to it, and not taken yet
+        self.input_ends = False  # whether to close stdin once the pending input is written
+        self.unheard = b""  # input that is not written yet
         self.status: int | None = None
         self.output_lost = False
-        self.reason = ""  # why it was ended here, a sentence
+        self.reason = ""  # why the launcher killed the task, or what it could not kill
         self.ended_at = 0.0
         self.look_at = 0.0
         self.pause_s = ENDING_PAUSE_S
         self.empty_looks = 0
-        self.stop_signal = 0  # that it was asked to end with
+        self.stop_signal = 0  # the last signal that the node requested
         self.patient_until = 0.0
-        self.orphans: set[int] = set()  # processes that it left when it died of that signal, and that were told since
+        self.orphans: set[int] = set()  # orphans to which the stop signal was forwarded
 
     def end(self, status: int, now: float) -> None:
         self.status, self.ended_at, self.look_at = status, now, now
 
     def end_limits(self) -> None:
-        """A task that went over one has failed, whatever its first process made of the death of a child."""
+        """Remove the task's cgroup, and fail the task if it exceeded a limit, even if its main process exited with
+        0.
+        """
         if self.limiter is not None:
             if excess := self.excess or self.limiter.killed_by_kernel():
                 self.status, self.reason = -signal.SIGKILL, f"non-zero exit (137): {excess}"
             self.limiter.close()
 
     def died_of_stop(self, status: int | None, now: float) -> bool:
-        """As a shell does that waits for its command: what it leaves may still end in order."""
+        """Whether the main process died of the stop signal, as a shell does, and the grace period still lasts."""
         return status == -self.stop_signal != 0 and now < self.patient_until
 
 
 class Tasks:
-    """`ended` is called with each task that has ended, and how many of its processes are left."""
+    """All tasks of the launcher. `ended` is called with each finished task and its number of surviving processes."""
 
     def __init__(self, ended: Callable[[Running, int], None]) -> None:
         self.by_name: dict[str, Running] = {}
@@ -86,7 +88,7 @@ class Tasks:
         self._pid = os.getpid()
         self._group = os.getpgrp()
         self._by_pid: dict[int, Running] = {}
-        self._given_up: set[int] = set()  # processes that tasks left and that do not end
+        self._given_up: set[int] = set()  # processes of finished tasks that could not be killed
         self._shortage = launcher_shortage.Shortage()
         self._limits_at = float("inf")
 
@@ -96,14 +98,14 @@ class Tasks:
             self._limits_at = min(self._limits_at, time.monotonic() + launcher_limits.LOOK_S)
 
     def next_look(self) -> float | None:
-        """When `look` is due; None while there is no task."""
+        """Return when `look` is next due, or None if there are no tasks."""
         if not self.by_name:
             return None
         ending = [running.look_at for running in self.by_name.values() if running.status is not None]
         return min([self._shortage.look_at, self._limits_at, *ending])
 
     def look(self) -> None:
-        """Sees to tasks that are ending, to limits, and whether a process can still be had."""
+        """Run the periodic checks that are due: limits, exiting tasks, and process shortage."""
         if time.monotonic() >= self._limits_at:
             self._enforce_limits()
         self._finish_ended(time.monotonic())
@@ -121,11 +123,11 @@ class Tasks:
             processes = self._members(running, table) if limiter.watched else []
             if excess := limiter.excess(processes):
                 running.excess = excess
-                self.kill(running)  # all of it: the kernel takes one process, and would leave half a service
+                self.kill(running)  # The OOM killer takes only one process, which would leave half a service.
             elif running.is_frozen:
                 continue
             elif running.stop_signal:
-                limiter.let_run(processes)  # or it would sleep through its grace period
+                limiter.let_run(processes)  # A throttled task could not use its grace period.
             else:
                 limiter.throttle(processes, table, now)
         pause_s = max(launcher_limits.LOOK_S, (time.process_time() - began_s) / launcher_limits.LOOK_SHARE_MAX)
@@ -134,14 +136,15 @@ class Tasks:
     # -------------------------------------------------------------------------------------------------- signals
 
     def stop(self, running: Running, number: int, patience_s: float) -> None:
-        """To the first process alone, as Docker does: it knows in which order its workers are to end."""
+        """Signal only the main process, as Docker does, so that it can stop its workers in order."""
         os.kill(running.root.pid, number)
         running.stop_signal, running.patient_until = number, time.monotonic() + patience_s
 
     def kill(self, running: Running) -> None:
         launcher_trees.kill(self._members(running), self._group)
         running.patient_until = 0.0
-        if running.status is None and launcher_trees.out_of_reach(running.root):  # it ends when it likes
+        # It cannot be killed, so stop waiting.
+        if running.status is None and launcher_trees.out_of_reach(running.root):
             self._by_pid.pop(running.root.pid, None)
             running.end(-signal.SIGKILL, time.monotonic())
 
@@ -154,7 +157,7 @@ class Tasks:
         launcher_trees.thaw(running.root, self._others(running), self._pid)
 
     def kill_all(self) -> str:
-        """Everything below this process. Returns what is beyond reach, a sentence."""
+        """Kill all descendants of the launcher. Return a message about any that could not be killed, or ""."""
         beyond = launcher_trees.kill_all(self._pid, [running.root for running in self.by_name.values()])
         for running in self.by_name.values():
             running.end_limits()
@@ -169,7 +172,7 @@ class Tasks:
     # ----------------------------------------------------------------------------------------------------- ends
 
     def reap(self) -> None:
-        """Collects every child that has ended: tasks, and orphans that became ours."""
+        """Reap all exited children: main processes and adopted orphans."""
         with contextlib.suppress(ChildProcessError):
             while True:
                 pid, status = os.waitpid(self._look_at_next(), os.WNOHANG)
@@ -181,8 +184,10 @@ class Tasks:
                     running.end(os.waitstatus_to_exitcode(status), time.monotonic())
 
     def _look_at_next(self) -> int:
-        """The next child to collect, -1 if it may be any. What a task's first process leaves in its group is killed before,
-        at once, seen or not: until that process is collected, the number of the group is surely the task's."""
+        """Return the PID of the next child to reap, or -1 for any. If it is a main process, kill its group first.
+
+        The group ID cannot be reused until that process is reaped, so this is safe without a scan.
+        """
         if (ended := peek_exited_child()) is None:
             return -1
         pid, status = ended
@@ -193,13 +198,14 @@ class Tasks:
         return pid
 
     def _is_proven_empty(self, running: Running, table: Table | None) -> bool:
-        """Nothing was found, and nothing can have slipped past the look (or it has looked for long enough)."""
+        """Whether a scan found no process of the task and can be trusted, because it was complete or repeated
+        enough.
+        """
         still = table is not None and not table.vanished
         return running.empty_looks > 0 and (still or running.empty_looks >= EMPTY_LOOKS_MAX)
 
     def _finish_ended(self, now: float) -> None:
-        """Kills what ended tasks left behind; those that left nothing (any more), or nothing that we may end, are
-        reported."""
+        """Kill the remaining processes of exited tasks, and report each task that has no killable process left."""
         due = [one for one in self.by_name.values() if one.status is not None and one.look_at <= now]
         table = scan() if due else None
         for running in due:
@@ -222,13 +228,13 @@ class Tasks:
             self._ended(running, len(left))
 
     def _explain(self, running: Running, left: list[Process]) -> None:
-        """A daemon leaves the group of the process that began it, which ends well: to people it looks as if nothing had run."""
+        """Record a hint if the program daemonized itself, because its successful exit would otherwise be puzzling."""
         daemons = [one.pid for one in left if one.group != running.root.pid]
         if daemons and running.status == 0 and not running.stop_signal and not running.reason:
             running.reason = f"{_named(daemons)} went into the background and stopped with the task; run the program in the foreground"
 
     def _give_up(self, running: Running, beyond: list[int], stuck: list[int]) -> None:
-        """They may live on for long: no other task is to be asked for them."""
+        """Stop waiting for processes that cannot be killed, and keep them from being attributed to another task."""
         self._given_up.update(beyond, stuck)
         if beyond:
             running.reason = _beyond_text(beyond)
@@ -236,7 +242,7 @@ class Tasks:
             running.reason = f"killed, but disk or network I/O is still blocking {_named(stuck)}"
 
     def _pass_on_stop(self, running: Running, left: list[Process], now: float) -> None:
-        """To those that the first process has left alone; their own children are theirs to tell."""
+        """Forward the stop signal to the orphans of the main process, which then stop their own children."""
         orphans = [one for one in left if one.parent in (1, self._pid) and one.pid not in running.orphans]
         launcher_trees.send(orphans, running.stop_signal)
         running.orphans.update(one.pid for one in orphans)
@@ -245,7 +251,7 @@ class Tasks:
         running.ended_at = now
 
     def _end_culprit(self) -> None:
-        """Where no process can be had any more, the task that took most of the last ones."""
+        """If the system is out of processes, kill the task that recently started the most."""
         lasted_s = self._shortage.look(time.monotonic())
         running = [one for one in self.by_name.values() if one.status is None]
         if not lasted_s or not running:
@@ -262,7 +268,7 @@ class Tasks:
 
 
 def _beyond_text(pids: list[int]) -> str:
-    """Processes that no signal of ours reaches."""
+    """Return the message about processes that now belong to another user."""
     numbers = " ".join(map(str, pids[:PIDS_SHOWN_MAX]))
     runs = "runs" if len(pids) == 1 else "run"
     return (

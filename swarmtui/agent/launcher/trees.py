@@ -1,22 +1,18 @@
-"""Finds, kills and freezes the processes of a task. Part of the launcher: standard library only.
+"""Finds, kills and freezes the processes of a task.
 
-A task is the process that the launcher forked, and everything that came from it. The launcher is a child subreaper, so
-a process that loses its parent becomes the launcher's own child and is never lost. Whose it was is told, in this order, by
+A task consists of the main process that the launcher forked and all its descendants. The launcher is a child subreaper,
+so it adopts every orphan. A process is attributed to a task by the first of these that applies:
+1. It descends from the task's main process.
+2. It is in the task's session. Each task starts its own, and a session ID is not reused while it has members.
+3. Its environment has the task's *mark*, the value of SWARMTUI_TASK.
+4. It has the task's label (`task_labels`).
 
-1. descent: an ancestor is the task's first process;
-2. the session: every task starts in its own (setsid), and a session's number is not used again while it has a member;
-3. the mark `SWARMTUI_TASK` in its environment, for those that made a session of their own;
-4. where that is gone, the label that every task starts with (`task_labels`).
+An orphan with none of these is attributed to a task if no other live task is older than the orphan. At the latest it is
+killed when the launcher exits. macOS has no subreaper, so there orphans go to PID 1 and are found only by session or
+mark.
 
-An orphan without any of these belongs to no certain task. It is taken for a task's when no other task
-that lives was there before it; the end of the launcher takes it in any case.
-
-macOS has no subreaper, so the orphans of all programs go to process 1. There only the session or the mark makes one ours.
-
-A number may be another process's the moment its owner has been reaped. So no signal is sent by number alone: a process
-must be the one that was seen (the same start), and a group must have one such process.
-
-A process that became another user's (`sudo`) is beyond us: it is found, and no signal of ours reaches it.
+A PID can be reused as soon as its process is reaped, so a process's start time is checked before it or its group is
+signalled. A process that switched to another user (`sudo`) is found but cannot be signalled.
 """
 
 from __future__ import annotations
@@ -36,20 +32,20 @@ MARK = "SWARMTUI_TASK"
 FREEZE_PASSES_MAX = 20
 MANY_THREADS = 50
 KILL_ALL_PAUSE_MAX_S = 0.05
-STUCK_AFTER_S = 10.0  # what lives so long after its SIGKILL waits in the kernel, for a disk or a network
+STUCK_AFTER_S = 10.0  # A process that survives SIGKILL for this long is blocked on disk or network I/O.
 STUCK_PAUSE_S = 1.0
-KILL_CHILDREN_S = 0.05  # the short way to the end of all tasks; after it the thorough one
+KILL_CHILDREN_S = 0.05  # time limit for the fast path of `kill_all`
 KILL_CHILDREN_PAUSE_S = 0.001
-EMPTY_LOOKS_MAX = 20  # so many looks at a table that changes under our eyes, all finding nothing, are believed
+EMPTY_LOOKS_MAX = 20  # empty scans after which a process table that keeps changing is trusted
 
 
 def mark_of(pid: int) -> str:
-    """The value of SWARMTUI_TASK that a process was started with, "" if it has none or may not be looked at."""
+    """Return a process's SWARMTUI_TASK, or "" if it has none or its environment is unreadable."""
     return variable_of(pid, MARK)
 
 
 class Root:
-    """A task as this file sees it: its first process (dead or alive), its mark, and when it was started."""
+    """A task's identity: the PID and start time of its main process, which may have exited, and its mark and label."""
 
     __slots__ = ("label", "mark", "pid", "start")
 
@@ -58,7 +54,7 @@ class Root:
         self.label = label_for(mark)
 
     def is_marked(self, *processes: Process) -> bool | None:
-        """Whether the first of them that tells whose it is, is this task's. None: no one tells."""
+        """Whether the first mark (or else label) found among `processes` is this task's. None if they have neither."""
         mark = next((mark for process in processes if (mark := mark_of(process.pid))), "")
         if mark:
             return mark == self.mark
@@ -67,8 +63,7 @@ class Root:
 
 
 def members(root: Root, others: list[Root], launcher: int, table: Table | None = None) -> list[Process]:
-    """The living processes of a task, `others` being the tasks that live besides it. `table` is a fresh scan, if there
-    is one already."""
+    """Return the live processes of a task. `others` are the other live tasks; `table` is a fresh scan, if available."""
     table = scan() if table is None else table
     owned = {other.pid for other in others}
     unclaimed_are_mine = not others
@@ -90,7 +85,7 @@ def members(root: Root, others: list[Root], launcher: int, table: Table | None =
 
 
 def _orphans(table: Table, sessions: Container[int], is_ours: Callable[[str], bool]) -> list[Process]:
-    """Our processes that went to process 1, with their descendants. `is_ours` is given a mark."""
+    """Return the orphans under PID 1 that are in `sessions` or whose mark passes `is_ours`, with their descendants."""
     if ADOPTS_ORPHANS:
         return []
     orphans = [process for process in table.values() if process.parent == 1 and process.pid != os.getpid()]
@@ -99,7 +94,7 @@ def _orphans(table: Table, sessions: Container[int], is_ours: Callable[[str], bo
 
 
 def _top(process: Process, table: Table, launcher: int) -> Process | None:
-    """The ancestor of a process that is a child of the launcher; None if it does not descend from the launcher."""
+    """Return the launcher's child that `process` is or descends from, or None."""
     for _ in range(len(table)):
         if process.parent == launcher:
             return process
@@ -111,8 +106,10 @@ def _top(process: Process, table: Table, launcher: int) -> Process | None:
 
 
 def newcomers(roots: list[Root], launcher: int, within_s: float) -> dict[int, int]:
-    """How many processes and threads each task has begun in the time before the last process of all began, by the pid of
-    its first process."""
+    """Count the processes and threads that each task started within `within_s` before the system's newest process.
+
+    The result is keyed by the PID of the task's main process.
+    """
     table = scan()
     since = max((process.start for process in table.values()), default=0) - int(within_s * TICKS)
     found = {root.pid: 0 for root in roots}
@@ -129,7 +126,7 @@ def newcomers(roots: list[Root], launcher: int, within_s: float) -> dict[int, in
 
 
 def _new_threads(process: Process, since: int) -> int:
-    """Threads have start times as processes have; those of a process that has few are not worth the look."""
+    """Count the process's threads that started at or after `since`. An old process with few threads counts as 0."""
     if process.start >= since:
         return process.threads
     if process.threads < MANY_THREADS:
@@ -138,7 +135,7 @@ def _new_threads(process: Process, since: int) -> int:
 
 
 def out_of_reach(process: Process | Root) -> bool:
-    """It became another user's, as `sudo` does: no signal of ours reaches it."""
+    """Whether the process cannot be signalled because it switched to another user, as with `sudo`."""
     try:
         os.kill(process.pid, 0)
     except OSError as error:
@@ -147,7 +144,7 @@ def out_of_reach(process: Process | Root) -> bool:
 
 
 def kill(processes: list[Process], launcher_group: int) -> None:
-    """SIGKILL, groups first: the kernel kills a group at once, so a chain of forks inside of one cannot run away."""
+    """Kill the processes, groups first: the kernel kills a group atomically, so a fork loop in it cannot escape."""
     killed = {launcher_group, 0, 1}
     for process in processes:
         if process.group not in killed and is_there(process):
@@ -158,7 +155,7 @@ def kill(processes: list[Process], launcher_group: int) -> None:
 
 
 def send(processes: list[Process], number: int) -> None:
-    """A signal to each of them; those that have gone meanwhile are passed over."""
+    """Send a signal to each process that still exists."""
     for process in processes:
         if is_there(process):
             with contextlib.suppress(ProcessLookupError, PermissionError):
@@ -166,13 +163,13 @@ def send(processes: list[Process], number: int) -> None:
 
 
 def is_there(process: Process) -> bool:
-    """It is still in its group, and no other that was given its number."""
+    """Whether the process still exists in the same group, and its PID has not been reused."""
     now = read_process(process.pid)
     return now is not None and (now.start, now.group) == (process.start, process.group)
 
 
 def freeze(root: Root, others: list[Root], launcher: int) -> None:
-    """SIGSTOP to every process of a task: again until a look finds none that it has not stopped."""
+    """Send SIGSTOP to all processes of a task, rescanning until no new one appears."""
     stopped: set[int] = set()
     for _ in range(FREEZE_PASSES_MAX):
         fresh = [process for process in members(root, others, launcher) if process.pid not in stopped]
@@ -187,8 +184,10 @@ def thaw(root: Root, others: list[Root], launcher: int) -> None:
 
 
 def kill_all(launcher: int, roots: Sequence[Root] = ()) -> list[int]:
-    """SIGKILL to every descendant of the launcher, until there is none. Gives up only on those that are out of its reach,
-    and names them: were it to end sooner, its orphans would be lost. `roots` are its tasks."""
+    """Kill all descendants of the launcher. Return the PIDs that belong to another user and cannot be killed.
+
+    This waits as long as it takes, because surviving orphans could not be found after the launcher has exited.
+    """
     own_group = os.getpgrp()
     if ADOPTS_ORPHANS and _kill_children(launcher, own_group):
         return []
@@ -214,9 +213,11 @@ def kill_all(launcher: int, roots: Sequence[Root] = ()) -> list[int]:
 
 
 def _kill_children(launcher: int, own_group: int) -> bool:
-    """Where the kernel lists our children, what is nearly always enough: kill them and their groups until we have no child,
-    for a subreaper without a child has no descendant. A look at the whole process table costs a hundred times as much, at
-    the very moment at which the other managers need the processor for an election. False: not all of them in time."""
+    """Kill the launcher's children and their groups until none is left. Return False if that does not work in time.
+
+    A subreaper without children has no descendants, so this nearly always suffices. Scanning the process table costs a
+    hundred times as much, just when the other managers need the CPU for an election.
+    """
     stop_at = time.monotonic() + KILL_CHILDREN_S
     while time.monotonic() < stop_at:
         if _reap_all():
@@ -229,8 +230,10 @@ def _kill_children(launcher: int, own_group: int) -> bool:
 
 
 def _kill_newest_first(launcher: int) -> None:
-    """Each child of the launcher, the moment it is seen. A process that hops (forks, ends, and its child makes a session
-    and does the same) is an orphan of ours all the time, but gone before a whole scan has been looked through."""
+    """Kill each child of the launcher as soon as it is seen, without finishing the scan first.
+
+    A process that repeatedly forks, exits and calls setsid has a new PID by the time a full scan is done.
+    """
     for pid in pids():
         process = read_process(pid)
         if process is not None and process.parent == launcher and not process.zombie:
@@ -238,7 +241,7 @@ def _kill_newest_first(launcher: int) -> None:
 
 
 def _reap_all() -> bool:
-    """Collects every child that has ended. True if there is no child, living or dead."""
+    """Reap all exited children. Return True if no child is left."""
     try:
         while os.waitpid(-1, os.WNOHANG)[0]:
             continue

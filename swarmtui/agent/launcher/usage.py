@@ -1,4 +1,4 @@
-"""Measures resource usage, cheaply enough to poll ten times a second. Part of the launcher: standard library only."""
+"""Measures resource usage, cheaply enough to poll ten times a second."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from swarmtui.platforms.processes import anonymous_bytes, child_pids, read_proce
 
 
 def scan_below(launcher: int, skipped: set[int]) -> Table:
-    """The launcher's descendants without the trees of `skipped`; the whole table where the kernel lists no children."""
+    """Scan the launcher's descendants except the subtrees of `skipped`, or all processes if that is unsupported."""
     if (pending := child_pids(launcher)) is None:
         return scan()
     table = Table()
@@ -20,14 +20,17 @@ def scan_below(launcher: int, skipped: set[int]) -> Table:
 
 
 def cpu_s(processes: list[Process], table: Table) -> float:
-    """With their children that have ended, whether those were collected yet or not."""
+    """Return the CPU time of the processes, including that of their exited children, reaped or not."""
     pids = {process.pid for process in processes}
     uncollected: list[Process] = [row for row in table.values() if row.zombie and row.parent in pids]
     return sum(process.cpu_s for process in [*processes, *uncollected])
 
 
 def exceeds_memory(processes: list[Process], limit_bytes: int) -> bool:
-    """What forked workers share counts once. To know that the kernel walks all their pages, so the cheap sum comes first."""
+    """Whether the processes use more than `limit_bytes`, counting shared pages once.
+
+    Measuring that makes the kernel walk all their pages, so the cheap upper bound is checked first.
+    """
     if sum(process.resident_bytes for process in processes) <= limit_bytes:
         return False
     return sum(map(anonymous_bytes, processes)) > limit_bytes

@@ -34,7 +34,7 @@ NO_PROCESS = "cannot start a process: too many are running (see ulimit -u, pids.
 
 
 class ProcessExecutor:
-    """Implements `executor.Executor`."""
+    """The `Executor` for processes."""
 
     def __init__(self, around: Surroundings, launcher: LauncherLink, ports: Ports | None = None) -> None:
         self._around = around
@@ -45,10 +45,11 @@ class ProcessExecutor:
     async def prepare(self, task: Task, addresses: Mapping[str, str], tell: Tell = silent) -> ProcessWorkload:
         try:
             return await run_in_thread(self._prepare, task, addresses)
-        except OSError as error:  # no descriptor is left, and the like
+        except OSError as error:  # For example, the node is out of file descriptors.
             raise TaskRejected(f"cannot prepare the task: {error.strerror or error}") from None
 
     def _prepare(self, task: Task, addresses: Mapping[str, str]) -> ProcessWorkload:
+        """Create the task's directory, allocate its port, and build its command line and environment. Blocking."""
         try:
             directory = TaskDirectory(self._tasks, task.id)
             output = directory.make_with_output()
@@ -73,7 +74,7 @@ class ProcessExecutor:
         )
 
     def _choose_port(self, task: Task) -> int:
-        """Returns its $PORT: a free port, or the first target port if all of them are fixed (`8080:3000`)."""
+        """Return the task's $PORT: a free port, the first target port if all are fixed (`8080:3000`), or 0 for none."""
         if task.ports and all(published.target_port for published in task.ports):
             return task.ports[0].target_port
         if not has_own_port(task.ports, task.spec.container_spec):
@@ -96,14 +97,14 @@ def _limits(task: Task) -> Limits:
 
 @attrs.frozen
 class StopOrder:
-    """How a task is asked to end, and for how long."""
+    """A task's stop signal and grace period."""
 
     signal: int
     grace_s: float
 
 
 class ProcessWorkload:
-    """Implements `executor.Workload`."""
+    """The `Workload` of a task that runs as a process."""
 
     def __init__(
         self,
@@ -199,7 +200,7 @@ class ProcessWorkload:
         await self.wait()
 
     async def _try(self, action: TaskAction) -> None:
-        """It may have ended this moment: then there is nothing left to do."""
+        """Apply an action, ignoring failure, because the task may have just exited."""
         try:
             await self._act(action)
         except (LauncherRefused, LauncherLost):
@@ -217,7 +218,7 @@ class ProcessWorkload:
                 await self._launcher.kill(self._task_id)
             case TaskAction.STOP:
                 await self._launcher.signal(self._task_id, self._stop.signal, self._stop.grace_s)
-                if self._paused:  # it could not hear the signal
+                if self._paused:  # A paused process cannot handle the signal.
                     await self._act(TaskAction.RESUME)
             case TaskAction.PAUSE:
                 self._paused = True

@@ -1,7 +1,7 @@
-"""Finds where a task's own processes listen. Processes share the machine's ports, so an answer on a task's port may come from the
-task that it replaces, or from any other program.
+"""Finds the addresses on which a task's own processes listen.
 
-Sockets are listed process by process, because macOS shows the system-wide list only to root. All methods block.
+Processes share the machine's ports, so a response on a task's port may come from its predecessor or any other program.
+Sockets are listed per process, because macOS shows the system-wide list only to root. All methods block.
 """
 
 from __future__ import annotations
@@ -23,19 +23,21 @@ ENGINE_CLIENTS = frozenset({"docker", "docker-compose", "com.docker.cli", "podma
 
 
 class TaskListeners:
-    """`pid` is the task's first process, and `mark` its SWARMTUI_TASK."""
+    """The listening sockets of the task whose main process is `pid` and whose SWARMTUI_TASK is `mark`."""
 
     def __init__(self, pid: int, mark: str) -> None:
         self._root = Root(pid, mark, 0)
         self._last_listener = pid
 
     def find(self, port: int) -> set[str]:
-        """The addresses at which the task accepts connections on this port. Cheap, but misses a process in a session of its own
-        until `search` has found it."""
+        """Return the addresses on which the task listens on `port`.
+
+        This is cheap, but misses a process in a separate session until `search` has found it.
+        """
         return self._among([self._last_listener], port) or self._among(filter(self._is_in_session, psutil.pids()), port)
 
     def search(self, port: int) -> set[str]:
-        """Like `find`, but reads the whole process table."""
+        """Return the same as `find`, but scan the whole process table."""
         table = scan()
         known = [row for row in table.values() if self._is_in_session(row.pid) or self._root.is_marked(row)]
         return self._among((row.pid for row in below(known, table)), port)
@@ -55,7 +57,7 @@ class TaskListeners:
 
 
 def _addresses(pid: int, port: int) -> set[str]:
-    """Where a process listens. If that cannot be known, assume that it does: the alternative would stop a healthy task."""
+    """Return the addresses on which a process listens. If unknown, return all, so that no healthy task is stopped."""
     try:
         process = psutil.Process(pid)
         if process.status() == psutil.STATUS_ZOMBIE:
@@ -65,6 +67,6 @@ def _addresses(pid: int, port: int) -> set[str]:
         bound = bound_addresses(process, port)
     except (psutil.NoSuchProcess, FileNotFoundError, ProcessLookupError):
         return set()
-    except UNREADABLE:  # started by sudo, for example
+    except UNREADABLE:  # For example, sudo started the process.
         return set(loopback.ADDRESSES)
     return {address for one in bound for address in loopback.reaching(one)}

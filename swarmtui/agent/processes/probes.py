@@ -1,6 +1,6 @@
 """Runs one health check of a process: an HTTP request, a TCP connection, a command or a search of its output.
 
-Each returns "" if all is well, else a few words about what is wrong. They may be cancelled at any time, and leave nothing.
+A probe returns "" if it passes, or else a short reason. It cleans up after itself when cancelled.
 """
 
 from __future__ import annotations
@@ -24,22 +24,22 @@ from swarmtui.util import loopback
 from swarmtui.util.threads import run_in_thread
 
 KILL_LIMIT_S = 5.0
-OUTPUT_LINES = 10_000  # that are looked through for the word of readiness at the first look
-DIRECTORY = "health"  # in the task's output directory: what the command of its health check writes
+OUTPUT_LINES = 10_000  # lines of earlier output that the first `output` check searches
+DIRECTORY = "health"  # in the task's output directory; holds the output of the health check's command
 
 Probe = Callable[[], Awaitable[str]]
 
 
 class ProcessPorts:
-    """Connects to a task that runs as a process, and to nothing else. `port` is its $PORT (0: none)."""
+    """Connects to a process task, making sure that no other program answers. `port` is the task's $PORT, or 0."""
 
     def __init__(self, port: int, published: Sequence[PortConfig], listeners: TaskListeners) -> None:
         self._port, self._listeners = port, listeners
-        # Any task of the service may answer on a published port, so a check that names one goes to this task's port instead.
+        # Any replica may answer on a published port, so a check that names one is redirected to this task's port.
         self._targets = {0: port} | {one.published_port: one.target_port or port for one in published}
 
     async def connect(self, named: int) -> tuple[trio.SocketStream, int]:
-        """Implements `port_probes.Connect`."""
+        """Connect to the task on the port that its check names. Implements `port_probes.Connect`."""
         port = self._targets.get(named, named)
         own = await self._own_addresses(port)
         if stream := await loopback.connect(port, (address for address in loopback.ADDRESSES if address in own)):
@@ -47,7 +47,7 @@ class ProcessPorts:
         raise NothingListens(port)
 
     async def unless_taken(self, probe: Probe) -> str:
-        """Fails while another process has the task's port: a command such as `curl` would get that process's answer."""
+        """Run `probe`, but fail if another process has the task's port, because `curl` would have reached that one."""
         if (why := await probe()) or not self._port:
             return why
         try:
@@ -57,7 +57,7 @@ class ProcessPorts:
         return ""
 
     async def _own_addresses(self, port: int) -> set[str]:
-        """Empty if nothing listens. Raises NotConnected if only another process does."""
+        """Return the addresses on which the task listens. Raises NotConnected if only another process listens."""
         if own := await run_in_thread(self._listeners.find, port):
             return own
         if (stream := await loopback.connect(port)) is None:
@@ -69,7 +69,7 @@ class ProcessPorts:
 
 
 def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: Path, launcher: LauncherLink) -> Probe:
-    """What the health check of `program` asks for. `directory` holds the task's output."""
+    """Return the function that runs the program's health check. `directory` holds the task's output."""
     match program.test:
         case (Kind.COMMAND, *argv):
             return partial(ports.unless_taken, _Command(task_id, argv, program, directory / DIRECTORY, launcher).look)
@@ -77,7 +77,7 @@ def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: P
 
 
 def probe_from_outside(test: tuple[str, ...], connect: Connect, directory: Path, open_for_s: float = 0.0) -> Probe:
-    """A check that runs no command. A `tcp` check passes if its connection stays open for `open_for_s`."""
+    """Return a `tcp`, `http` or `output` probe. A `tcp` probe passes if its connection stays open for `open_for_s`."""
     match test:
         case (Kind.TCP, *rest):
             return partial(check_tcp, connect, rest[0] if rest else "0", open_for_s)
@@ -89,7 +89,7 @@ def probe_from_outside(test: tuple[str, ...], connect: Connect, directory: Path,
 
 
 class _Output:
-    """A line of the task's output, once for all."""
+    """A health check that passes for good once the task has printed a given text."""
 
     def __init__(self, path: Path, text: str) -> None:
         self._path, self._text = path, text
@@ -113,14 +113,14 @@ class _Output:
 
 
 class _Command:
-    """A program beside the task, with its environment and directory."""
+    """A health check that runs a command with the task's environment and working directory."""
 
     def __init__(
         self, task_id: str, argv: list[str], program: Program, directory: Path, launcher: LauncherLink
     ) -> None:
         self._name = f"{task_id}.health"
         self._argv, self._program, self._directory = argv, program, directory
-        # Marked as one of its own: it is no part of the task, whose end it is not to bring about.
+        # A separate mark keeps the launcher from killing the task's processes when the command exits.
         self._env = {**program.env, MARK: f"{program.env[MARK]}.health"}
         self._launcher = launcher
 

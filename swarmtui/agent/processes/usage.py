@@ -1,7 +1,7 @@
 """Measures the CPU, memory and disk usage of local tasks, including their child processes.
 
-Memory that several processes share is counted by its share in each (PSS) where the system says so: workers that were forked share
-most of it.
+Shared memory is divided among its users (PSS) where the system supports that, because forked workers share most of
+theirs.
 """
 
 from __future__ import annotations
@@ -18,8 +18,7 @@ from swarmtui.platforms.processes import disk_bytes, proportional_bytes, scan
 
 @attrs.frozen
 class Usage:
-    """Of one task. What grows (`cpu_s`, `read_bytes`, `written_bytes`) is counted from its start, and `at` is when it was read, in
-    seconds by a clock that is never set."""
+    """One sample of a task's usage, taken at the monotonic time `at`. CPU time and I/O are totals since its start."""
 
     at: float
     cpu_s: float = 0.0
@@ -29,11 +28,11 @@ class Usage:
     processes: int = 0
 
     def cpu_percent(self, before: Usage) -> float:
-        """Since an earlier look; 100 is one processor."""
+        """Return the CPU usage since an earlier sample, where 100 is one core."""
         seconds = self.at - before.at
         return max(0.0, 100 * (self.cpu_s - before.cpu_s) / seconds) if seconds > 0 else 0.0
 
-    network_bytes: tuple[int, int] | None = None  # received and sent; of processes nobody counts them
+    network_bytes: tuple[int, int] | None = None  # (received, sent); None for processes
 
 
 def memory_bytes_of_machine() -> int:
@@ -41,19 +40,19 @@ def memory_bytes_of_machine() -> int:
 
 
 def usage_of(pids: Iterable[int]) -> Mapping[int, Usage]:
-    """By the pid of each task's first process, without those that have ended. Blocking, for a look at every process there is."""
+    """Return the usage of each task that still runs, keyed by the PID of its main process. Blocking."""
     table = scan()
     return {pid: _sum(_tree(table[pid], table)) for pid in pids if pid in table}
 
 
 def pids_of_task(pid: int) -> list[int]:
-    """All processes of the task whose first process this is."""
+    """Return the PIDs of the task whose main process is `pid`."""
     table = scan()
     return sorted(process.pid for process in _tree(table[pid], table)) if pid and pid in table else []
 
 
 def _tree(first: Process, table: Table) -> list[Process]:
-    """With those that have lost their parent: they are still of the task's own session."""
+    """Return a task's processes, including the orphans in its session."""
     session = [process for process in table.values() if process.session == first.pid]
     return below([first, *session], table)
 

@@ -1,11 +1,11 @@
 """Gives a task access to `kv` through its own credentials directory, which clients find in SWARMTUI_CLUSTER.
 
-    TASK_DIR/cluster/cluster.json    which managers there are: a link to the cluster's own, so that it stays true
-    TASK_DIR/cluster/task.pem        this node's certificate for its tasks and its key: a link too, for it is renewed
-    TASK_DIR/cluster/ca/ca.pem       whom to believe
+    TASK_DIR/cluster/cluster.json    the list of managers; a symbolic link, so that it stays current
+    TASK_DIR/cluster/task.pem        the node's task certificate and key; a symbolic link, because it is renewed
+    TASK_DIR/cluster/ca/ca.pem       the cluster's CA certificate
 
-The certificate's role is `task`: it reads and writes `kv` and nothing else (`wire.rights`), and its links are broken with
-those of the node. Blocking operations on small files; callers run them in a thread.
+The certificate has the role `task`, which may only read and write `kv` (`wire.rights`). Partitioning the node also cuts
+its tasks' connections. These functions block; callers run them in a thread.
 """
 
 from __future__ import annotations
@@ -23,14 +23,15 @@ AUTHORITY_NAME = "ca.pem"
 
 
 def task_credentials_of(private: Path) -> Path:
-    """Where it lies in a task's private directory."""
+    """Return the credentials directory inside a task's private directory."""
     return private / CREDENTIALS_NAME
 
 
 def make_task_credentials(around: Surroundings, private: Path) -> None:
-    """Makes it, or makes it anew. A node that has no certificate for its tasks (its cluster was made by an older version
-    and was not started with `up` since) leaves that out: then a task reaches nothing. Not synced: no task outlives the
-    machine. Raises OSError."""
+    """Create or refresh the credentials directory. It is not synced, since no task survives a reboot. Raises OSError.
+
+    The certificate is omitted if the node has none, as in an older version's cluster before its next `up`.
+    """
     task_credentials = task_credentials_of(private)
     for directory in (task_credentials, task_credentials / "ca"):
         directory.mkdir(mode=0o700, exist_ok=True)
@@ -43,7 +44,7 @@ def make_task_credentials(around: Surroundings, private: Path) -> None:
 
 
 def _link(link: Path, original: Path) -> bool:
-    """Relative, so that the project's directory may move. False, and no link, if there is no original."""
+    """Create a relative link, so that the project can be moved. Return False if `original` does not exist."""
     link.unlink(missing_ok=True)
     if original.is_file():
         link.symlink_to(os.path.relpath(original, link.parent))

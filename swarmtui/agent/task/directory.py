@@ -1,13 +1,11 @@
 """The layout of a task's directory, `tasks/ID/` under its node's directory.
 
-    status.json     the last state that must be remembered across a restart of the node: started, or how it ended
-    private/        its own directory, 0700: SWARMTUI_TASK_DIR
-    secrets/        its secrets and configs, while it lives: SWARMTUI_SECRETS (see secret_files)
+    status.json     the status that must survive a restart of the node: STARTING or a terminal state
+    private/        the task's own directory, mode 0700 (SWARMTUI_TASK_DIR)
+    secrets/        the task's secrets and configs, while it runs (SWARMTUI_SECRETS)
 
-Its output (`output.jsonl`, see `launcher.output`) goes to the cluster's output directory (`datadir.output_directory`). It is
-here only if that cannot be written, or if the task ran under 0.6.0 or earlier.
-
-Blocking file operations on small files; callers run them in a thread.
+The task's `output.jsonl` goes to the cluster's output directory (`datadir.output_directory`). It is stored here only if
+that is not writable, or if the task ran under 0.6.0 or earlier. These functions block; callers run them in a thread.
 """
 
 from __future__ import annotations
@@ -35,7 +33,7 @@ TASK_ID_LENGTH_MAX = 64
 
 @attrs.frozen
 class TaskDirectory:
-    """The directory of one task. Raises ValueError for an id that is no plain word: it is part of a path."""
+    """The directory of one task. Raises ValueError unless the ID is alphanumeric, because it becomes part of a path."""
 
     tasks: Path
     task_id: str
@@ -67,14 +65,14 @@ class TaskDirectory:
             directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
 
     def make_with_output(self) -> Path:
-        """Creates the directories of a task that is about to start, and returns `output`."""
+        """Create the task's directory and its output directory, and return the latter."""
         self.make()
         if (outside := self._outside()) is not None:
             with suppress(OSError):
                 for directory in (outside.parent, outside):
                     directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
                 return outside
-            (self.path / OUTPUT_NAME).touch(PRIVATE_FILE)  # tells readers to look here
+            (self.path / OUTPUT_NAME).touch(PRIVATE_FILE)  # This makes `output` return the task's directory.
         return self.path
 
     def remove(self) -> None:
@@ -83,14 +81,15 @@ class TaskDirectory:
         shutil.rmtree(self.path, ignore_errors=True)
 
     def save_status(self, status: TaskStatus) -> None:
-        """Replaces the file at once. Not synced: after a crash of the machine an older or no status is as good, because
-        the task is dead in any case and is reported so."""
+        """Replace the status file atomically. No sync is needed: after a power loss the task counts as failed
+        anyway.
+        """
         self.make()
         text = json.dumps({**attrs.asdict(status), "state": status.state.name})
         replace_file(self.path / STATUS_NAME, text.encode(), durable=False)
 
     def load_status(self) -> TaskStatus | None:
-        """What was saved; None if nothing was, or nothing that can be read."""
+        """Return the saved status, or None if it is missing or unreadable."""
         try:
             with open(self.path / STATUS_NAME, encoding="utf-8") as file:
                 fields = json.loads(file.read(STATUS_BYTES_MAX))
@@ -109,11 +108,11 @@ class TaskDirectory:
 
 
 def load_statuses(tasks: Path) -> dict[str, TaskStatus | None]:
-    """Every task that left a directory here, and what it was last known to do: None if it had not been started."""
+    """Return the saved status of each task directory, keyed by task ID. None means that the task never started."""
     found: dict[str, TaskStatus | None] = {}
     for path in sorted(tasks.iterdir()) if tasks.is_dir() else []:
         try:
             found[path.name] = TaskDirectory(tasks, path.name).load_status()
-        except ValueError:  # not ours
+        except ValueError:  # not a task directory
             continue
     return found

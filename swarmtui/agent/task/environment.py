@@ -1,7 +1,8 @@
 """Builds a task's environment and command line.
 
-Later wins: the shell that ran `up`; `.env` beside the cluster file; swarmtui's own; the service's. Two things
-nothing overrides: the mark by which a task's processes are found, and that swarmtui's interpreter comes last in PATH.
+Variables come from these sources, each overriding the previous: the shell that ran `up`, the `.env` beside the cluster
+file, swarmtui, and the service. Finally SWARMTUI_TASK is set, and the directory of swarmtui's interpreter is appended
+to PATH.
 """
 
 from __future__ import annotations
@@ -36,18 +37,17 @@ from swarmtui.parsing.user_files import read_user_file
 from swarmtui.program import command as program_command
 
 ENV_FILE_NAME = ".env"
-CREDENTIALS_NAME = "cluster"  # in a task's private directory: how it reaches `kv` (`task_credentials`)
+CREDENTIALS_NAME = "cluster"  # subdirectory of a task's private directory; see `credentials`
 SHELL = "/bin/sh"
 
 
 @attrs.frozen
 class Surroundings:
-    """Where a node's tasks run: which cluster and node, which directories, and the environment of the node itself, which
-    is that of the shell that ran `up`."""
+    """What all tasks of a node share: the cluster, the node, their directories, and the variables of `up`'s shell."""
 
     manifest: Manifest
     node: NodeEntry
-    directory: Path  # the node's: .swarmtui/nodes/NAME
+    directory: Path  # the node's directory, .swarmtui/nodes/NAME
     environment: Mapping[str, str]
 
     @property
@@ -56,7 +56,7 @@ class Surroundings:
 
     @property
     def base(self) -> Path:
-        """Where tasks start: the directory of the cluster file."""
+        """The default working directory of tasks, which is the directory of the cluster file."""
         return Path(os.path.normpath(self.state_directory / self.manifest.base_directory))
 
     @property
@@ -66,27 +66,29 @@ class Surroundings:
 
     @property
     def node_state(self) -> Path:
-        """A small JSON object, always there: `term` and `index` of the last order that this node obeyed."""
+        """The JSON file with the `term` and `index` of the node's last applied assignment. It always exists."""
         return self.directory / "agent.json"
 
 
 @attrs.frozen
 class Program:
-    """What is executed: `argv[0]` is the path of the program. `notes`: what is wrong with `.env`, which stops nothing. `test`: its
-    health check, ready to be carried out; () if it has none."""
+    """A process that is ready to be spawned. `argv[0]` is the program's path.
+
+    `notes` are warnings for the user, such as errors in `.env`. `test` is the resolved health check, or ().
+    """
 
     argv: tuple[str, ...]
     env: Mapping[str, str]
     cwd: str
     notes: tuple[str, ...] = ()
     test: tuple[str, ...] = ()
-    entry: str = ""  # what its standard input is (`launcher_streams`)
-    uid: int = 0  # the other user that it runs as, if any
+    entry: str = ""  # the kind of standard input; see `launcher.streams`
+    uid: int = 0  # the UID to switch to, or 0
     volumes: tuple[WritableVolume, ...] = ()
 
 
 def make_program(task: Task, around: Surroundings, port: int, private: Path, addresses: Mapping[str, str]) -> Program:
-    """Fills in templates, lays the environments over one another and finds the program. Raises TaskRejected."""
+    """Expand templates, merge the environment and locate the executable. Raises TaskRejected."""
     container = task.spec.container_spec
     if not container.args:
         raise TaskRejected("the service has no command")
@@ -125,7 +127,7 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
         raise TaskRejected(f"working directory {cwd} does not exist")
     argv = [fill(argument) for argument in container.args]
     if is_own_program(argv):
-        argv = program_command(*argv[2:])  # not through PYTHONPATH, which the user's programs would inherit
+        argv = program_command(*argv[2:])  # Avoid PYTHONPATH, which the user's programs would inherit.
     else:
         argv[0] = _find(argv[0], cwd, env["PATH"])
     if container.tty:
@@ -147,7 +149,7 @@ def _entry(container: ContainerSpec) -> str:
 
 
 def _test(test: list[str], cwd: str, path: str) -> tuple[str, ...]:
-    """A health check with its program found; what a shell is to run is a command as well."""
+    """Resolve a health check's executable, and turn a shell line into a command."""
     match test:
         case [Kind.SHELL, line]:
             return (Kind.COMMAND, SHELL, "-c", line)
@@ -157,7 +159,7 @@ def _test(test: list[str], cwd: str, path: str) -> tuple[str, ...]:
 
 
 def fill_for_task(text: str, task: Task, node: NodeEntry, port: int, volume: Callable[[str], str]) -> str:
-    """A text of the spec with its templates filled in. `volume` says where one lies. Raises TaskRejected."""
+    """Expand the templates in a string from the task's spec. `volume` maps a name to its path. Raises TaskRejected."""
     if "{{" not in text:
         return text
     try:
@@ -173,7 +175,7 @@ def fill_for_task(text: str, task: Task, node: NodeEntry, port: int, volume: Cal
         "Node.Platform.Architecture": os.uname().machine,
         "Task.ID": task.id,
         "Task.Name": f"{task.name}.{task.id}",
-        "Task.Slot": str(task.slot or node.id),  # the node is the slot of a global service, as in Docker
+        "Task.Slot": str(task.slot or node.id),  # As in Docker, a global task's slot is its node.
         "Task.Port": str(port),
     }
     labels = task.spec.container_spec.labels
@@ -181,7 +183,7 @@ def fill_for_task(text: str, task: Task, node: NodeEntry, port: int, volume: Cal
 
 
 def _inherited(environment: Mapping[str, str]) -> dict[str, str]:
-    """The shell's, without what an outer swarmtui task would have told it of *its* services."""
+    """Return the shell's variables, without the mark and service addresses of an enclosing swarmtui task."""
     return {
         key: value
         for key, value in environment.items()
@@ -190,7 +192,7 @@ def _inherited(environment: Mapping[str, str]) -> dict[str, str]:
 
 
 def _env_file(path: Path, shell: Mapping[str, str]) -> EnvFile:
-    """What can be read of the file, which no service names: it stops no task."""
+    """Read the implicit `.env` file. Errors become warnings, because no service asked for this file."""
     try:
         read = read_env_file(decode_text(read_user_file(path)), shell)
     except FileNotFoundError:
@@ -202,6 +204,7 @@ def _env_file(path: Path, shell: Mapping[str, str]) -> EnvFile:
 
 
 def _own(task: Task, around: Surroundings, port: int, private: Path, addresses: Mapping[str, str]) -> dict[str, str]:
+    """Return the variables that swarmtui sets for a task."""
     own = {
         "SWARMTUI_NODE": around.node.name,
         "SWARMTUI_SERVICE": task.service_name,
@@ -215,7 +218,7 @@ def _own(task: Task, around: Surroundings, port: int, private: Path, addresses: 
         addresses = {task.service_name: f"127.0.0.1:{task.ports[-1].published_port}", **addresses}
     own |= {_address_variable(service): address for service, address in addresses.items()}
     stack = stack_of(task.spec.container_spec.labels)
-    for service, address in addresses.items():  # its stack's `db` stands above the project's
+    for service, address in addresses.items():  # A `db` in the task's own stack overrides the project's `db`.
         own |= {_address_variable(short): address for short in names_within(stack, service)[1:]}
     if port:
         own["PORT"] = str(port)

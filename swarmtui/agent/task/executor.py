@@ -1,7 +1,7 @@
 """The interface that the process and container executors implement.
 
-An `Executor` turns an assigned task into a `Workload`, which is started once and ends once. Errors before it was started
-are `TaskRejected` (the node cannot run it: swarm's REJECTED), later ones `TaskFailed`; both texts are shown to people.
+An `Executor` turns an assigned task into a `Workload`, which is started at most once. Errors during preparation are
+`TaskRejected` (Swarm's REJECTED), and later ones `TaskFailed`. Both messages are shown to the user.
 """
 
 from __future__ import annotations
@@ -17,32 +17,34 @@ from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig
 
-_SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # the task's output does not explain them
+_SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # The task's output does not explain these.
 _CRASHES = (signals.SIGABRT, signals.SIGBUS, signals.SIGFPE, signals.SIGILL, signals.SIGSEGV)
 
 
 class TaskRejected(Exception):
-    """This task cannot run here; nothing was started. One sentence."""
+    """The task cannot run on this node. Nothing was started."""
 
 
 class TaskFailed(Exception):
-    """It could not be started although all was prepared, or what ran it died. One sentence."""
+    """The prepared task could not be started or signalled."""
 
 
 class TaskAction(enum.StrEnum):
-    """What people do to a running task."""
+    """What a user can do to a running task."""
 
     KILL = "kill"  # SIGKILL to all its processes
-    STOP = "stop"  # its stop signal, its grace period, then kill
+    STOP = "stop"  # the stop signal, and SIGKILL after the grace period
     PAUSE = "pause"  # SIGSTOP to all its processes
     RESUME = "resume"
 
 
 @attrs.frozen
 class Exit:
-    """How a workload ended. `code` as a shell counts: 128 + n if signal n killed it. `reason`: why it was ended although
-    that was not asked for, or what of it could not be ended. `lost`: because what ran it was killed. `cause`: what the engine
-    knows about the code, such as a memory limit."""
+    """How a workload exited. `code` is 128 + n if signal n killed it, as in a shell.
+
+    `reason` says why swarmtui killed it unasked, or which processes could not be killed. `lost` means that the launcher
+    was killed. `cause` is the engine's explanation of the code, such as a memory limit.
+    """
 
     code: int
     last_line: str = ""
@@ -52,7 +54,7 @@ class Exit:
 
     @property
     def error(self) -> str:
-        """Docker's words, followed by the signal or the last line of standard error. "" after success."""
+        """The error message: Docker's wording, followed by the signal or the last line of stderr. "" on success."""
         if self.lost:
             return "task: the launcher of its node was killed, and the task with it"
         if self.reason:
@@ -72,24 +74,28 @@ class Exit:
             return killed
         if signal in _CRASHES:
             return f"{killed}; last output: {self.last_line}"
-        return self.last_line  # programs also choose such codes themselves, as git does with 129
+        return self.last_line  # Programs also choose such codes themselves, as git does with 129.
 
 
 class Tell(Protocol):
-    """Says what goes on with a task beside its steps, to people: `text` is what it does (an image is pulled), `trouble` what keeps
-    it from going on (its engine is away), until that is told anew without."""
+    """A callback that updates a task's status message, for example during an image pull.
+
+    `trouble` names an outside problem, such as an unreachable engine. It lasts until the next call without one.
+    """
 
     def __call__(self, text: str, trouble: str = "") -> None: ...
 
 
 def silent(text: str, trouble: str = "") -> None:
-    """For who does not want to hear it."""
+    """Discard a progress message."""
 
 
 class Workload(Protocol):
-    """One task, prepared. `port` is its own listening port (0: none), `ports` tell of a container which port of this machine leads
-    to which of its own; `check` is its health check, if it has one; `notes` are sentences about what is wrong around it and keeps
-    it from nothing."""
+    """A prepared task.
+
+    `port` is the host port on which it listens, or 0. `ports` maps host ports to a container's ports. `check` is its
+    health check, and `notes` are warnings for the user.
+    """
 
     @property
     def port(self) -> int: ...
@@ -108,45 +114,44 @@ class Workload(Protocol):
 
     @property
     def image_id(self) -> str:
-        """The image of its container; "" if it is a process."""
+        """The ID of the container's image, or "" for a process."""
         ...
 
     @property
     def container(self) -> tuple[str, str]:
-        """The address of its engine and its id there; both "" if it is a process."""
+        """The engine's address and the container's ID, or two empty strings for a process."""
         ...
 
     async def start(self) -> int:
-        """Starts it, once, and gives the pid of its first process, 0 if that is none of this machine's. Raises TaskFailed."""
+        """Start the task and return the PID of its main process, or 0 for a container. Raises TaskFailed."""
         ...
 
     async def probe(self) -> str:
-        """Carries out its health check, once: "" if all is well, else what is wrong. Cancelled, it leaves nothing behind."""
+        """Run the health check once. Return "" if it passes, or else the reason. Safe to cancel."""
         ...
 
     async def wait(self) -> Exit:
-        """Returns when it has ended and nothing that belongs to it is left."""
+        """Wait until the task and all its processes have exited."""
         ...
 
     async def stop(self) -> None:
-        """Its stop signal, its grace period, then SIGKILL to all its processes; returns when it has ended."""
+        """Send the stop signal, then SIGKILL after the grace period, and wait for the exit."""
         ...
 
     async def act(self, action: TaskAction) -> None:
-        """Raises TaskFailed if it does not run."""
+        """Signal the task. Raises TaskFailed if it is not running."""
         ...
 
     def release(self) -> None:
-        """It has ended, or will not be started: gives back what was reserved for it (its port)."""
+        """Release the task's ports, once it has exited or will not be started."""
         ...
 
 
 class Executor(Protocol):
     async def prepare(self, task: Task, addresses: Mapping[str, str], tell: Tell) -> Workload:
-        """Makes everything ready so that starting is instant. `addresses` of published services, "web" to "host:port".
-        Raises TaskRejected."""
+        """Do the slow work before a start. `addresses` maps published services to "host:port". Raises TaskRejected."""
         ...
 
     async def remove(self, task_id: str) -> None:
-        """Deletes what the task left on disk. It does not run any more."""
+        """Delete the files of a task that has exited."""
         ...

@@ -1,7 +1,6 @@
-"""Runs a process as its service's `user` when swarmtui runs as root. Some servers, such as PostgreSQL, refuse to run as
-root.
+"""Runs a process as its service's `user` when swarmtui runs as root. PostgreSQL, for one, refuses to run as root.
 
-`setpriv` of util-linux changes the user and then becomes the program, so that the task's first process is the program itself.
+util-linux's `setpriv` switches the user and then execs the program, so the program remains the task's main process.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ from swarmtui.agent.task.executor import TaskRejected
 
 @attrs.frozen
 class Account:
-    """`name` and `home` are "" for a number that nobody has."""
+    """A user to run as. `name` and `home` are "" for a UID without a passwd entry."""
 
     uid: int
     gid: int
@@ -29,7 +28,9 @@ class Account:
 
 
 def account_of(text: str) -> Account:
-    """`postgres`, `1000`, `postgres:www-data` or `1000:1000`, as Docker writes it. Raises TaskRejected."""
+    """Look up a user in Docker's notation: `postgres`, `1000`, `postgres:www-data` or `1000:1000`. Raises
+    TaskRejected.
+    """
     user, _, group = text.partition(":")
     try:
         found = pwd.getpwuid(int(user)) if user.isdecimal() else pwd.getpwnam(user)
@@ -47,12 +48,12 @@ def account_of(text: str) -> Account:
 
 
 def may_be_others() -> bool:
-    """Only root can run a task as somebody else."""
+    """Whether tasks can run as another user, which requires root."""
     return os.geteuid() == 0
 
 
 def run_as(account: Account, argv: Iterable[str]) -> tuple[str, ...]:
-    """The command that runs `argv` as this user, for root; itself where that is root. Raises TaskRejected."""
+    """Wrap `argv` in a command that runs it as `account`, unless that is the current user. Raises TaskRejected."""
     if account.uid == os.geteuid():
         return tuple(argv)
     program = shutil.which("setpriv", path="/usr/bin:/bin:/usr/sbin:/sbin")
@@ -63,13 +64,12 @@ def run_as(account: Account, argv: Iterable[str]) -> tuple[str, ...]:
 
 
 def variables_of(account: Account) -> Mapping[str, str]:
-    """What programs ask of their environment about who runs them."""
+    """Return the environment variables that describe the user."""
     return {"HOME": account.home, "USER": account.name, "LOGNAME": account.name} if account.name else {}
 
 
 def give(volumes: Iterable[Path], account: Account) -> None:
-    """Lets this user have these volumes of a cluster: they become the user's while they are empty, and the way to them may be passed,
-    though nothing on it be read. Raises OSError."""
+    """Make `account` the owner of each empty volume, and let it traverse the parent directories. Raises OSError."""
     for volume in volumes:
         let_pass((volume.parent, volume.parent.parent))
         if volume.stat().st_uid != account.uid and not any(volume.iterdir()):
@@ -77,7 +77,7 @@ def give(volumes: Iterable[Path], account: Account) -> None:
 
 
 def let_pass(directories: Iterable[Path]) -> None:
-    """Other users may go through them, and not list them. Raises OSError."""
+    """Let other users traverse the directories, but not list them. Raises OSError."""
     for directory in directories:
         mode = directory.stat().st_mode & 0o777
         if not mode & 0o001:

@@ -1,8 +1,7 @@
 """Reads and follows a task's stored output, across log rotations.
 
-The launcher writes (`launcher_output`), here it is read, in worker threads and a little at a time: no more is held than one
-chunk, and the event loop gets its turn after each, however much a task wrote. Following looks at the file ten times a
-second, and only while a client follows.
+`launcher.output` writes the files. They are read in a worker thread, one chunk at a time, which bounds memory and keeps
+the event loop responsive. Following polls the file ten times a second.
 """
 
 from __future__ import annotations
@@ -22,10 +21,10 @@ from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 
 FOLLOW_PAUSE_S = 0.1
-CHUNK_BYTES = 32 * 1024  # that are read and told at once: half a thousand short lines
+CHUNK_BYTES = 32 * 1024  # per read and per message; about 500 short lines
 LOOK_BACK_BYTES = 256 * 1024
 GOES_ON = f"{PARTIAL}}}\n".encode()
-"""How a piece ends that is no line's last; no text can hold it, its quotes are escaped."""
+"""The ending of a partial line's record. It cannot occur in the text, where quotes are escaped."""
 LOST = "some lines were lost to log rotation before they could be read"
 
 _decode = msgspec.json.Decoder(OutputLine).decode
@@ -34,8 +33,10 @@ _decode = msgspec.json.Decoder(OutputLine).decode
 async def read_output(
     task_id: str, directory: Path, tail: int, follow: bool, runs: Callable[[], bool], since: float = 0.0
 ) -> AsyncIterator[OutputLines]:
-    """The last `tail` lines of a task, those written before `since` left out, in chunks; with `follow` also those to come,
-    until it has ended and all is read. One chunk at least, if only to say what is missing."""
+    """Yield the task's last `tail` lines in chunks, omitting those older than `since`.
+
+    With `follow`, continue until `runs` returns False and everything is read. At least one chunk is always yielded.
+    """
     reader = OutputReader(directory / OUTPUT_NAME)
     try:
         await run_in_thread(reader.begin, tail, since)
@@ -50,7 +51,7 @@ async def read_output(
             missing = "" if ran or reader.exists else "the task has no output, or its output was deleted"
             yield OutputLines(task_id, (), missing, caught_up=True)
         while follow:
-            ran = runs()  # asked before reading: what it wrote before it ended is then in the file
+            ran = runs()  # Check before reading, so that the task's last lines are not missed.
             lines, missing = await run_in_thread(reader.more)
             if lines or missing:
                 yield OutputLines(task_id, tuple(lines), missing)
@@ -63,14 +64,14 @@ async def read_output(
 
 
 class OutputReader:
-    """A place in the output of one task. Blocking."""
+    """A cursor in one task's output files. All methods block."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
         self._file: BinaryIO | None = None
-        self._newer: deque[BinaryIO] = deque()  # open already, to be read after it
+        self._newer: deque[BinaryIO] = deque()  # open files to read after `_file`
         self._rest = b""
-        self._past_bytes = 0  # that were there when it began and have not been read yet
+        self._past_bytes = 0  # bytes that existed at `begin` and are still unread
 
     @property
     def exists(self) -> bool:
@@ -78,11 +79,11 @@ class OutputReader:
 
     @property
     def caught_up(self) -> bool:
-        """All that was there when it began has been read."""
+        """Whether all output that existed at `begin` has been read."""
         return self._past_bytes <= 0
 
     def begin(self, count: int, since: float = 0.0) -> None:
-        """Go to the last `count` lines of all files there are, and there to the first that is not older than `since`."""
+        """Seek to the last `count` lines, skipping ahead to approximately the time `since`."""
         self.close()
         files = self._open_last(max(0, count))
         if since:
@@ -93,14 +94,14 @@ class OutputReader:
             self._file = self._newer.popleft()
 
     def _open_last(self, count: int) -> list[BinaryIO]:
-        """The files that hold the last lines, each at its first of them, the oldest first. No more is read than needed."""
+        """Open the files that hold the last `count` lines, oldest first, each positioned at its first such line."""
         newest_first: list[BinaryIO] = []
         for number in range(OUTPUT_FILES_MAX):
             file = self._open(number)
             if file is None:
                 continue
             if newest_first and os.path.sameopenfile(file.fileno(), newest_first[-1].fileno()):
-                file.close()  # rotated between the two looks: the same file under its next number
+                file.close()  # A rotation between the two opens gave us the same file again.
                 continue
             newest_first.append(file)
             count -= _seek_back(file, count)
@@ -109,18 +110,18 @@ class OutputReader:
         return newest_first[::-1]
 
     def more(self) -> tuple[list[OutputLine], str]:
-        """The next lines, at most one chunk, and a sentence if some were rotated away unread."""
+        """Return the next chunk of lines, and a message if lines were lost to rotation."""
         while True:
             if self._file is None:
                 self._file = self._open(0)
                 if self._file is None:
                     self._past_bytes = 0
                     return [], ""
-            # Asked before reading: a file that was moved on is written to no more.
+            # Check before reading: a file that was already rotated gets no more writes.
             place = None if self._newer else self._place()
             lines = self._read()
             if lines or place == 0:
-                self._past_bytes *= bool(lines)  # its end was reached
+                self._past_bytes *= bool(lines)  # No lines means that the end was reached.
                 return lines, ""
             self._file.close()
             self._rest = b""
@@ -141,7 +142,7 @@ class OutputReader:
 
     def _open(self, number: int) -> BinaryIO | None:
         try:
-            return open(self._numbered(number), "rb")  # held as the reader's place
+            return open(self._numbered(number), "rb")
         except OSError:
             return None
 
@@ -149,7 +150,7 @@ class OutputReader:
         return self._path.with_name(f"{self._path.name}.{number}") if number else self._path
 
     def _place(self) -> int | None:
-        """Which of the rotated files is being read: 0 is the newest, None means that it is gone."""
+        """Return the rotation number of the open file (0 is the newest), or None if it was deleted."""
         assert self._file is not None
         own = os.fstat(self._file.fileno())
         for number in range(OUTPUT_FILES_MAX):
@@ -162,7 +163,7 @@ class OutputReader:
         return None
 
     def _read(self) -> list[OutputLine]:
-        """Whole lines from the place on; a line that is being written is left for later."""
+        """Read the next complete lines, keeping an unfinished one for the next call."""
         assert self._file is not None
         lines: list[OutputLine] = []
         while not lines:
@@ -176,14 +177,14 @@ class OutputReader:
 
 
 class TextSearch:
-    """Looks for a text within lines that may come in pieces, ignoring colors."""
+    """Searches for a text in lines that may arrive in pieces, ignoring colors."""
 
     def __init__(self, text: str) -> None:
         self._text = one_line(text)
-        self._tails: dict[str, str] = {}  # by stream, the end of its unfinished line
+        self._tails: dict[str, str] = {}  # the end of each stream's unfinished line
 
     def feed(self, line: OutputLine) -> bool:
-        """True if the text is found with this piece."""
+        """Add a piece of output, and return whether its line contains the text so far."""
         joined = self._tails.pop(line.stream, "") + line.text
         if line.partial:
             self._tails[line.stream] = joined[-LINE_BYTES_MAX:]
@@ -191,16 +192,15 @@ class TextSearch:
 
 
 def _seek_back(file: BinaryIO, count: int) -> int:
-    """Go to where the last `count` whole lines begin, or to the beginning; how many lines lie from there to the end. The
-    pieces of a long line are one."""
+    """Seek to the start of the last `count` lines, and return how many there are. A split line counts once."""
     position, found = file.seek(0, os.SEEK_END), 0
     while position and count:
         start = max(0, position - LOOK_BACK_BYTES)
-        before = min(start, len(GOES_ON))  # read again, to see how the first end in this block ends
+        before = min(start, len(GOES_ON))  # Overlap the blocks, in case GOES_ON straddles their boundary.
         file.seek(start - before)
         block = file.read(position - start + before)
         ends = block.count(b"\n", before) - block.count(GOES_ON, max(0, before - len(GOES_ON) + 1))
-        if found + ends > count:  # in here is the end of the line before them
+        if found + ends > count:  # The first wanted line starts in this block.
             file.seek(start - before + _after_end(block, count - found + 1))
             return count
         position, found = start, found + ends
@@ -209,7 +209,7 @@ def _seek_back(file: BinaryIO, count: int) -> int:
 
 
 def _after_end(block: bytes, number: int) -> int:
-    """Behind the end of a whole line, counted from the last."""
+    """Return the offset just after the `number`th line ending from the end of `block`, skipping partial lines."""
     place = len(block)
     while number:
         end = place
@@ -219,8 +219,10 @@ def _after_end(block: bytes, number: int) -> int:
 
 
 def _drop_older(files: list[BinaryIO], since: float) -> list[BinaryIO]:
-    """Without the files, and the beginning of the first that is left, whose lines are older. Of a clock that was put back,
-    a line may be left out that was written after it."""
+    """Skip the files older than `since`, and bisect the first remaining one to within a chunk of that time.
+
+    If the clock was set back, lines that were written later may be skipped too.
+    """
     while len(files) > 1 and _time_after(files[1], files[1].tell()) < since:
         files.pop(0).close()
     for file in files[:1]:
@@ -236,7 +238,7 @@ def _drop_older(files: list[BinaryIO], since: float) -> list[BinaryIO]:
 
 
 def _time_after(file: BinaryIO, place: int) -> float:
-    """When the first line was written that begins at this place or behind it; the place in the file stays."""
+    """Return the timestamp of the first whole line at or after `place`, without moving the file position."""
     before = file.tell()
     file.seek(place)
     line = next((line for data in file if (line := _parse(data)) is not None), None)
@@ -247,5 +249,5 @@ def _time_after(file: BinaryIO, place: int) -> float:
 def _parse(data: bytes) -> OutputLine | None:
     try:
         return _decode(data)
-    except msgspec.MsgspecError:  # cut off by a crash or a full disk
+    except msgspec.MsgspecError:  # The line was cut off by a crash or a full disk.
         return None

@@ -1,4 +1,4 @@
-"""The `http` and `tcp` health checks, for processes and containers. Each returns "" if it passes, or else the reason."""
+"""The `http` and `tcp` health checks, for processes and containers. Each returns "" on success, or else the reason."""
 
 from __future__ import annotations
 
@@ -14,8 +14,10 @@ from swarmtui.util import loopback
 STATUS_LINE_BYTES_MAX = 8 * 1024
 
 Connect = Callable[[int], Awaitable[tuple[trio.SocketStream, int]]]
-"""Connects to the task itself, given the port that its check names (0: its first port). Returns the connection and the port
-of this machine that it went to. Raises NotConnected."""
+"""A function that connects to the task, given the port that its check names (0 means its first port).
+
+It returns the connection and the host port that it used, or raises NotConnected.
+"""
 
 
 class NotConnected(Exception):
@@ -39,7 +41,7 @@ async def check_tcp(connect: Connect, named: str, open_for_s: float) -> str:
 
 
 async def check_http(connect: Connect, address: str) -> str:
-    """`address` is a path or a URL. Any status below 400 passes."""
+    """Send a GET request to `address`, a path or a URL. Any status below 400 passes."""
     is_path = address.startswith("/")
     parts = urlsplit(f"http://{loopback.IPV4}{address}" if is_path else address)
     path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
@@ -62,7 +64,7 @@ async def check_http(connect: Connect, address: str) -> str:
 
 
 def _port_number(text: str) -> int:
-    """A template can expand to any text. Raises NotConnected."""
+    """Parse a port number, which a template may have expanded to any text. Raises NotConnected."""
     try:
         return as_integer(text, 0, PORT_MAX)
     except ValueError as error:
@@ -70,7 +72,7 @@ def _port_number(text: str) -> int:
 
 
 async def _final_status(stream: trio.SocketStream) -> int:
-    """The number in the first line of the answer, behind those that only say that one is to come; 0 if that is none."""
+    """Return the response's status code, skipping 1xx responses, or 0 if the response is not HTTP."""
     data = b""
     while True:
         while b"\n" not in data and len(data) < STATUS_LINE_BYTES_MAX:

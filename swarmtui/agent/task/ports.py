@@ -1,7 +1,7 @@
 """Allocates task ports from the cluster's range, preferring the slot's previous port.
 
-A port is only *found* free, not held: the task binds it itself a moment later. All nodes of a machine share the range, so
-each begins to look at a place that the task's id decides, and two that look at once hardly meet.
+A port is only checked, not held: the task binds it a moment later. All nodes of a machine share the range, so the
+search starts at a hash of the task ID, which makes collisions unlikely.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ ATTEMPTS_MAX = 500
 
 
 class Ports:
-    """The ports of one node's tasks."""
+    """The port allocator of one node."""
 
     def __init__(self, first: int, last: int) -> None:
         self._first, self._last = first, last
         self._taken: set[int] = set()
 
     def take(self, task_id: str, hint: int) -> int:
-        """A port for this task; released with `release`. Raises TaskRejected if none is found."""
+        """Allocate a free port, preferring `hint`. Raises TaskRejected if none is found."""
         for port in self._candidates(task_id, hint):
             if port not in self._taken and is_free(port):
                 self._taken.add(port)
@@ -43,9 +43,8 @@ class Ports:
 
 
 def is_free(port: int) -> bool:
-    """True if a server could listen there now. Connections of an earlier server that are winding down do not count, as
-    they do not for servers: SO_REUSEADDR."""
+    """Whether a server could bind the port now. Connections in TIME_WAIT do not count, as with SO_REUSEADDR."""
     error = bind_error(loopback.IPV4, port)
     if error in (errno.EMFILE, errno.ENFILE):
-        raise OSError(error, os.strerror(error))  # says nothing about the port
-    return not error and bind_error(loopback.IPV6, port) != errno.EADDRINUSE  # the machine may have no IPv6
+        raise OSError(error, os.strerror(error))  # Running out of descriptors says nothing about the port.
+    return not error and bind_error(loopback.IPV6, port) != errno.EADDRINUSE  # The machine may have no IPv6.

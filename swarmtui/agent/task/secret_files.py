@@ -1,7 +1,4 @@
-"""Stores a task's secrets and configs in `tasks/ID/secrets/` for the task's lifetime.
-
-Blocking file operations on small files.
-"""
+"""Stores a task's secrets and configs in `tasks/ID/secrets/` for the task's lifetime. These functions block."""
 
 from __future__ import annotations
 
@@ -18,11 +15,11 @@ from swarmtui.objects.secret_references import CONFIG, PRIVATE_MODE, SECRETS_DIR
 from swarmtui.objects.specs import ContainerSpec
 
 SECRETS_NAME = "secrets"  # beside the task's private directory
-READABLE_MODE = 0o444  # Docker's; on this machine the directory around it keeps other users out
+READABLE_MODE = 0o444  # Docker's default; the enclosing directory keeps other local users out
 
 
 def write_files(directory: Path, files: Iterable[tuple[TaskFile, bytes | bytearray]]) -> None:
-    """Raises OSError."""
+    """Replace `directory` with one that holds these files. Raises OSError."""
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(mode=0o700)
     for file, value in files:
@@ -34,14 +31,17 @@ def write_files(directory: Path, files: Iterable[tuple[TaskFile, bytes | bytearr
 
 
 def remove_secrets(tasks: Path) -> None:
-    """Of a node whose tasks are all dead."""
+    """Delete the secrets of all tasks of a node. None of them may be running."""
     with suppress(OSError):
         for directory in list(tasks.glob(f"*/{SECRETS_NAME}")):
             shutil.rmtree(directory, ignore_errors=True)
 
 
 def with_real_paths(value: str, spec: ContainerSpec, directory: Path) -> str:
-    """The value of a process's variable. Paths under /run/secrets count anywhere in it, other targets where they are all of it."""
+    """Rewrite secret paths in a variable's value to where the files really are, for a process task.
+
+    A path under /run/secrets is replaced anywhere in the value. Any other target must be the whole value.
+    """
     files = task_files(spec)
     if not files:
         return value
@@ -53,7 +53,7 @@ def with_real_paths(value: str, spec: ContainerSpec, directory: Path) -> str:
 
 
 def hand_to(account: Account, directory: Path, top: Path) -> None:
-    """For a process of another user, who may pass the directories from `top` down and list none. Raises OSError."""
+    """Make `account` the owner of `directory`, and let it traverse the path from `top` down. Raises OSError."""
     if account.uid != os.geteuid() and directory.is_dir():
         for path in (*directory.rglob("*"), directory):
             os.chown(path, account.uid, account.gid, follow_symlinks=False)
@@ -61,12 +61,14 @@ def hand_to(account: Account, directory: Path, top: Path) -> None:
 
 
 def container_mounts(spec: ContainerSpec, directory: Path, user: str) -> list[dict[str, Any]]:
-    """Each file in /run/secrets and at its target, made readable for `user`, who runs the container. Raises OSError."""
+    """Return mounts for each file, in /run/secrets and at its target, and make it readable by `user`. Raises
+    OSError.
+    """
     mounts = []
     for file in task_files(spec):
         path = directory / file.name
         if not path.exists():
-            continue  # `run` has only those of the project's file
+            continue  # `swarmtui run` has only the secrets that the project's file defines.
         _open_to(user, file, path)
         for target in dict.fromkeys((f"{SECRETS_DIRECTORY}/{file.name}", file.target)):
             mounts.append({"Type": "bind", "Source": str(path), "Target": target, "ReadOnly": True})  # noqa: PERF401
@@ -74,8 +76,11 @@ def container_mounts(spec: ContainerSpec, directory: Path, user: str) -> list[di
 
 
 def _open_to(user: str, file: TaskFile, path: Path) -> None:
-    """Only root can give a file away, and only the image knows the number of a user's name: else all in the container may read
-    it. So may they a config, which servers read after they have given up root."""
+    """Make a file readable by the container's user, by changing its owner or else making it world-readable.
+
+    Changing the owner requires root and a numeric user. Configs default to world-readable, because servers read them
+    after dropping privileges.
+    """
     reference = file.reference
     owner = user.partition(":")[0] if reference.uid is None else str(reference.uid)
     owner = "0" if owner in ("", "root") else owner

@@ -12,11 +12,11 @@ from swarmtui.objects.project_paths import after_move
 
 
 def locate(stored: str, state_directory: Path, manifest: Manifest) -> str:
-    """Returns the absolute path. One that is stored absolute follows the project if that was moved."""
+    """Return the absolute form of a stored path, adjusted if the project directory has been moved."""
     project = Path(os.path.normpath(state_directory / manifest.base_directory))
     if not os.path.isabs(stored):
         return str(project / os.path.expanduser(stored))
     former = manifest.project_directories
-    with contextlib.suppress(OSError, MalformedObject):  # a node's own manifest knows of no later move
+    with contextlib.suppress(OSError, MalformedObject):  # The node's copy of the manifest may predate a move.
         former |= decode_json((state_directory / "cluster.json").read_bytes(), Manifest).project_directories
     return str(after_move(Path(os.path.normpath(stored)), project, former))

@@ -1,10 +1,9 @@
 """Finds and kills the task processes that a dead node left running.
 
-The last line of defence, for when a node *and* its launcher were killed at the same moment: then processes that left their
-task's session live on under process 1. Used when a node starts, and by `up` and `down`. A process is ours only if it runs
-as this user and its environment carries `SWARMTUI_TASK=<cluster id>/<node id>/<task id>` or, where a program has written
-over that, it has the label that says the same (`task_labels`); what descends from it goes with it. Pids are never trusted
-alone: psutil compares start times before each signal.
+If a node and its launcher are killed together, the tasks' descendants can live on under PID 1. A starting node, `up`
+and `down` kill them. A process is killed, with its descendants, only if it runs as this user and has
+`SWARMTUI_TASK=<cluster id>/<node id>/<task id>` or the equivalent label (`launcher.task_labels`). psutil checks the
+start time before each signal, in case the PID was reused.
 """
 
 from __future__ import annotations
@@ -31,13 +30,15 @@ __all__ = ["MARK", "find_marked", "kill_marked", "kill_marked_blocking", "mark_f
 
 
 def mark_for(cluster_id: str, node_id: str, task_id: str) -> str:
-    """The value of SWARMTUI_TASK in the environment of a task."""
+    """Return the value of SWARMTUI_TASK for a task."""
     return f"{cluster_id}/{node_id}/{task_id}"
 
 
 def find_marked(cluster_id: str, node_id: str | None = None) -> list[psutil.Process]:
-    """The living processes of this cluster's (or this node's) tasks and their descendants, our own user's only. Never
-    this process or one that it descends from, even if it was itself started inside of a task."""
+    """Return the live processes of this cluster's (or node's) tasks, and their descendants.
+
+    This process and its ancestors are excluded, even if it was started inside a task.
+    """
     table = scan()
     spared = _ancestry(os.getpid(), table)
     marked = [row for row in table.values() if row.pid not in spared and _is_marked(row, cluster_id, node_id or "")]
@@ -51,7 +52,7 @@ def find_marked(cluster_id: str, node_id: str | None = None) -> list[psutil.Proc
             continue
         again = read_process(row.pid)
         if again is not None and again.start == row.start:
-            found.append(process)  # from here on psutil remembers its start time
+            found.append(process)  # From here on, psutil guards against PID reuse.
     return found
 
 
@@ -68,7 +69,7 @@ def _is_marked(row: ProcessRow, cluster_id: str, node_id: str) -> bool:
 
 
 def _ancestry(pid: int, table: Table) -> set[int]:
-    """A process and everything that it descends from."""
+    """Return the PIDs of a process and its ancestors."""
     line = {pid}
     while (row := table.get(pid)) is not None and row.parent not in line:
         pid = row.parent
@@ -77,7 +78,7 @@ def _ancestry(pid: int, table: Table) -> set[int]:
 
 
 def kill_marked_blocking(cluster_id: str, node_id: str | None = None, *, limit_s: float = SWEEP_LIMIT_S) -> list[int]:
-    """SIGKILL to all of them, until none is found or the time is up; their cgroups go too. The pids that were killed."""
+    """Kill what `find_marked` finds, for up to `limit_s`, and remove the tasks' cgroups. Return the killed PIDs."""
     killed: set[int] = set()
     deadline = time.monotonic() + limit_s
     while found := find_marked(cluster_id, node_id):
@@ -99,5 +100,5 @@ def _kill(processes: Iterable[psutil.Process]) -> None:
 
 
 async def kill_marked(cluster_id: str, node_id: str | None = None, *, limit_s: float = SWEEP_LIMIT_S) -> list[int]:
-    """`kill_marked_blocking` off the event loop."""
+    """Run `kill_marked_blocking` in a thread."""
     return await run_in_thread(lambda: kill_marked_blocking(cluster_id, node_id, limit_s=limit_s))

@@ -1,13 +1,14 @@
 """Keeps a task from starting on data that the task it replaces still uses.
 
-All nodes share this machine's volumes, and a paused or partitioned node keeps its tasks while the leader replaces them. The store
-cannot tell such a node from a dead one, so the nodes settle this on disk.
+All nodes share this machine's volumes, and a paused or partitioned node keeps running its tasks while the leader
+replaces them. The store cannot tell such a node from a dead one, so the nodes coordinate through the file system.
 
-From just before its start to its end, a task that can write to a volume has a *claim*: a file in `nodes/NAME/claims/` that its node
-keeps locked. The kernel drops the lock when the node dies, so no claim outlasts a kill or a power cut, and none is copied with
-the project. A task publishes its claim before it looks for a conflicting one, so of two that start at once at least one sees the other.
+From just before its start until its exit, a task that can write to a volume has a *claim*: a file in
+`nodes/NAME/claims/` that its node keeps locked. The kernel drops the lock when the node dies, so no claim survives a
+kill, a power cut or copying the project. A task publishes its claim and then checks for conflicts, so of two tasks that
+start at once, at least one sees the other.
 
-Blocking file operations on small files; callers run them in a thread.
+These functions block; callers run them in a thread.
 """
 
 from __future__ import annotations
@@ -35,26 +36,29 @@ _PATH_WITH_SLOT = r"/\S*(?:\{\{[^}]*\.Task\.Slot|SWARMTUI_SLOT\b)"
 
 @attrs.frozen
 class WritableVolume:
-    """`key` identifies it, and `name` is for messages. `per_slot`: the slot has this volume, or a path in it, to itself."""
+    """A volume that a task can write to. `key` identifies it, and `name` is for messages.
+
+    `per_slot` means that each slot has its own volume, or its own path in the volume.
+    """
 
     key: str
     name: str
     per_slot: bool
 
     def is_private_to(self, task: Task) -> bool:
-        """True if no other replica uses the data that this task keeps here."""
+        """Whether no other replica uses the data that `task` keeps in this volume."""
         return self.per_slot or task.data_owner is DataOwner.SERVICE
 
 
 def has_path_per_slot(container: ContainerSpec, root_pattern: str) -> bool:
-    """True if the spec names a path with the slot's number below this root, such as `/data/{{.Task.Slot}}`."""
+    """Whether the spec names a path below this root that contains the slot number, such as `/data/{{.Task.Slot}}`."""
     texts = (*container.command, *container.args, *container.env, container.dir)
     return any(re.search(root_pattern + _PATH_WITH_SLOT, text) for text in texts)
 
 
 @attrs.frozen
 class Claim:
-    """What a claim's file holds. `created` is the log index that created the task."""
+    """The contents of a claim file. `created` is the log index that created the task."""
 
     task_id: str
     task_name: str
@@ -79,14 +83,14 @@ class Conflict:
 
 
 class VolumeClaims:
-    """The claims of one node, whose directory is `directory`."""
+    """The claims of one node. `directory` is the node's directory."""
 
     def __init__(self, directory: Path, node: NodeEntry) -> None:
         self._directory, self._node = directory, node
-        self._held: dict[str, IO[bytes]] = {}  # by task id
+        self._held: dict[str, IO[bytes]] = {}  # the locked files, keyed by task ID
 
     def try_claim(self, task: Task, volumes: Sequence[WritableVolume]) -> Conflict | None:
-        """Claims the volumes, unless the task has to wait. Raises OSError."""
+        """Claim the volumes, or return the conflict that the task must wait for. Raises OSError."""
         if conflict := self._find_conflict(task, volumes):
             return conflict
         self._publish(task, volumes)
@@ -107,7 +111,7 @@ class VolumeClaims:
         keys = tuple(volume.key for volume in volumes)
         claim = Claim(task.id, task.name_on(node.name), _slot_of(task), task.spec_version, node.id, node.name, keys)
         path.parent.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
-        draft = path.with_name(task.id)  # others would take an unlocked claim for a dead node's
+        draft = path.with_name(task.id)  # Lock before publishing: an unlocked claim looks like a dead node's.
         file = self._held[task.id] = draft.open("wb", buffering=0)
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         file.write(encode_json(claim).encode())
@@ -124,26 +128,28 @@ class VolumeClaims:
         return None
 
     def forget_earlier(self) -> None:
-        """Deletes the files that an earlier run of this node left."""
+        """Delete the claim files that an earlier run of this node left."""
         for path in (self._directory / CLAIMS_NAME).glob("*"):
             with suppress(OSError):
                 path.unlink()
 
 
 def _slot_of(task: Task) -> str:
-    return str(task.slot or task.node_id)  # a global service's slot is its node
+    return str(task.slot or task.node_id)  # A global task's slot is its node.
 
 
 def _must_end_first(claim: Claim, task: Task) -> bool:
     if claim.slot == _slot_of(task):
         return claim.task_id != task.id
-    # The only replica may have had another number before. A younger task is there to stay: the service was scaled up.
+    # A single replica's predecessor may have had another slot. A younger task means that the service was scaled up.
     return task.data_owner is DataOwner.SERVICE and claim.created < task.spec_version
 
 
 def read_claims(nodes: Path, service_name: str) -> list[Claim]:
-    """The claims of the service's tasks on living nodes. By name, because a service that is created again has the same
-    volumes. Raises OSError."""
+    """Return the claims of the service's tasks on live nodes. Raises OSError.
+
+    Claims are matched by service name, because a recreated service has a new ID but the same volumes.
+    """
     claims = []
     for path in sorted(nodes.glob(f"*/{CLAIMS_NAME}/{service_name}@*")):
         with suppress(FileNotFoundError, MalformedObject), path.open("rb") as file:

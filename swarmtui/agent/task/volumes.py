@@ -1,6 +1,6 @@
-"""Named volumes of processes: a directory each under `.swarmtui/volumes/`, which outlives tasks, nodes and `down`.
+"""Named volumes of processes: directories under `.swarmtui/volumes/` that outlive tasks, nodes and `down`.
 
-A service has one by naming it: `{{.Volume "pgdata"}}`, or `$SWARMTUI_VOLUME_PGDATA` in what a shell is to run.
+A service gets a volume by mentioning it, as `{{.Volume "pgdata"}}` or `$SWARMTUI_VOLUME_PGDATA`.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _VARIABLE = re.compile(rf"{PREFIX}([A-Za-z0-9_]+)")
 
 
 def variable_of(name: str) -> str:
-    """`SWARMTUI_VOLUME_PG_DATA` of `pg-data`."""
+    """Return a volume's environment variable: `SWARMTUI_VOLUME_PG_DATA` for `pg-data`."""
     return PREFIX + re.sub("[^A-Z0-9]", "_", name.upper())
 
 
@@ -35,7 +35,7 @@ def _references(container: ContainerSpec) -> tuple[set[str], set[str]]:
 
 
 def writable_volumes(container: ContainerSpec) -> tuple[WritableVolume, ...]:
-    """Those of a process. A volume's variable identifies it, because the spec may mention nothing else."""
+    """Return the volumes that a process can write to, keyed by variable, because the spec may mention only that."""
     names, mentioned = _references(container)
     by_variable = {PREFIX + found: found.lower() for found in mentioned} | {variable_of(name): name for name in names}
     writable = {mount.source for mount in container.mounts if not mount.read_only}
@@ -48,12 +48,12 @@ def writable_volumes(container: ContainerSpec) -> tuple[WritableVolume, ...]:
 
 
 def _root_pattern(name: str, variable: str) -> str:
-    """Matches `{{.Volume "data"}}` and `${SWARMTUI_VOLUME_DATA}`, with a closing quote."""
+    """Return a pattern for `{{.Volume "data"}}` or `${SWARMTUI_VOLUME_DATA}`, with an optional closing quote."""
     return rf"""(?:\.Volume\s+"{re.escape(name)}"\s*-?\}}\}}|{variable}\}}?)["']?"""
 
 
 class Volumes:
-    """Those of a cluster, as a task with these labels sees them: a stack has its own. `make` and `variables` raise OSError."""
+    """The volumes that a task with these labels can see. Each stack has its own."""
 
     def __init__(self, cluster_directory: Path, labels: Mapping[str, str]) -> None:
         self._prefix = prefix_of(stack_of(labels))
@@ -63,7 +63,7 @@ class Volumes:
         return str(self._directory / (self._prefix + name))
 
     def make(self, container: ContainerSpec) -> list[Path]:
-        """Those that a service names are there from now on."""
+        """Create the volumes that the spec mentions, and return their paths. Raises OSError."""
         names, mentioned = _references(container)
         known = {variable_of(name) for name in (*names, *self._names())}
         names |= {found.lower() for found in mentioned if PREFIX + found not in known}
@@ -75,7 +75,7 @@ class Volumes:
         return [Path(self.path(name)) for name in sorted(names)]
 
     def variables(self) -> dict[str, str]:
-        """Where each lies, for the environment of every task."""
+        """Return an environment variable with the path of each existing volume. Raises OSError."""
         return {variable_of(name): self.path(name) for name in self._names()}
 
     def _names(self) -> list[str]:
