@@ -1,1 +1,7 @@
-"""Runs programs in the user's terminal for `run`, `exec` and `attach`."""
+"""Runs programs in the user's terminal for `run`, `exec` and `attach`.
+
+one_off, one_off_container  prepare the process or container of `run`
+attach                      relays between the terminal and a running task
+containers                  calls the container engine directly
+local_terminal              this process's standard streams and terminal modes
+"""

@@ -1,7 +1,4 @@
-"""`attach` relays input and output: this terminal at one end, the task's launcher at the other.
-
-See `agent.launcher.attach` for what passes between them.
-"""
+"""Relays input and output between this terminal and a task. `agent.launcher.attach` describes the protocol."""
 
 from __future__ import annotations
 
@@ -26,11 +23,11 @@ from swarmtui.commands.interactive.local_terminal import (
 
 
 class NotReached(Exception):
-    """One sentence."""
+    """The task or its container engine cannot be reached. The message is meant for the user."""
 
 
 class Typed:
-    """What is typed, without the keys that end it. The first of them are held back until it is clear what they are."""
+    """Detects the detach sequence in keyboard input. A partial match is withheld until it completes or fails."""
 
     def __init__(self, keys: bytes) -> None:
         self._keys = keys
@@ -38,7 +35,7 @@ class Typed:
         self.is_over = False
 
     def take(self, data: bytes) -> bytes:
-        """What of it is for the task."""
+        """Return the part of the input to forward to the task, and set `is_over` on the detach sequence."""
         passed = bytearray()
         for byte in data:
             self._held += bytes((byte,))
@@ -52,7 +49,7 @@ class Typed:
 
 
 class OtherEnd(Protocol):
-    """Is told `type`, `size` and `eof`; says `shown` and at last `exit`."""
+    """The task's side of an attachment. It accepts `type`, `size` and `eof` frames, and yields `shown`, then `exit`."""
 
     async def tell(self, **frame: Any) -> None: ...
     def frames(self) -> AsyncIterator[dict[str, Any]]: ...
@@ -60,7 +57,7 @@ class OtherEnd(Protocol):
 
 @attrs.frozen
 class Task:
-    """A process, by its launcher."""
+    """An attachment to a process task, through its launcher's socket."""
 
     stream: trio.SocketStream
     _one_at_a_time: trio.Lock = attrs.field(factory=trio.Lock)
@@ -74,8 +71,7 @@ class Task:
 
 
 async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -> int:
-    """Until the task has ended: its exit code, as shells tell it; or until `keys` are typed, which is 0. None: nothing is read here.
-    Raises NotReached."""
+    """Attach to the launcher socket at `path` and call `relay_terminal`. Raises NotReached."""
     try:
         stream = await trio.open_unix_socket(path)
     except OSError as error:
@@ -85,7 +81,10 @@ async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -
 
 
 async def relay_terminal(task: OtherEnd, *, is_terminal: bool, keys: bytes | None) -> int:
-    """The same with an end that is reached already."""
+    """Relay until the task exits and return its exit code as a shell would, or return 0 when `keys` are typed.
+
+    If `keys` is None, standard input is not read.
+    """
     is_raw = is_terminal and keys is not None and os.isatty(STANDARD_INPUT)
     status = 0
     sys.stdout.flush()
@@ -114,7 +113,7 @@ async def _frames(stream: trio.SocketStream) -> AsyncIterator[dict[str, Any]]:
 
 
 async def _pass_on(task: OtherEnd, typed: Typed, is_raw: bool, scope: trio.CancelScope) -> None:
-    """What is written here, to the task."""
+    """Forward standard input to the task, and cancel `scope` on the detach sequence."""
     with contextlib.suppress(trio.BrokenResourceError):
         while data := await read_input():
             passed = typed.take(data) if is_raw else data

@@ -1,6 +1,6 @@
 """Calls the container engine directly for terminals, resource usage and the cluster's volumes.
 
-Imported by those alone that meet a container.
+This module is slow to import, so callers import it only when they encounter a container.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ from swarmtui.engine.volume_engines import VOLUME_ENGINES_NAME, volume_engines
 from swarmtui.objects.manifest import Manifest
 
 USAGE_LIMIT_S = 5.0
-SIZES_LIMIT_S = 10.0  # an engine measures all that it has, not our volumes alone
+SIZES_LIMIT_S = 10.0  # the engine measures all its volumes, not only ours
 
 
 @contextlib.asynccontextmanager
 async def engine_at(address: str) -> AsyncIterator[Engine]:
-    """Raises NotReached for whatever the engine does not do."""
+    """Connect to a container engine, translating its errors into NotReached."""
     try:
         async with contextlib.aclosing(Engine(address)) as engine:
             yield engine
@@ -44,7 +44,7 @@ async def engine_at(address: str) -> AsyncIterator[Engine]:
 
 
 async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> None:
-    """Of a stack whose tasks have ended: an engine has addresses for some thirty networks. Raises NotReached."""
+    """Remove the networks of a stopped stack, because an engine has addresses for only about 30. Raises NotReached."""
     for address in node_engines(directory):
         async with engine_at(address) as engine:
             for network in await engine.networks(network_labels(cluster_id, stack)):
@@ -57,28 +57,28 @@ async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> 
 
 @attrs.frozen
 class _Container:
-    """Implements `attached.OtherEnd`."""
+    """Implements `attach.OtherEnd` for a container."""
 
     _engine: Engine
     _id: str
     _attachment: Attachment
 
     async def tell(self, **frame: Any) -> None:
-        with contextlib.suppress(EngineAway, EngineRefused):  # it has ended, which `frames` tells
+        with contextlib.suppress(EngineAway, EngineRefused):  # the container has exited, which `frames` reports
             if "type" in frame:
                 await self._attachment.write(frame["type"].encode("latin-1"))
             elif "size" in frame:
                 await self._engine.resize(self._id, *frame["size"])
 
     async def frames(self) -> AsyncIterator[dict[str, Any]]:
-        with contextlib.suppress(EngineAway):  # which is told in the place of its exit code
+        with contextlib.suppress(EngineAway):  # fetching the exit code then reports the error
             async for _, data in self._attachment:
                 yield {"shown": data.decode("latin-1")}
         yield {"exit": 1}
 
 
 async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None) -> int:
-    """As `attach_terminal`. The exit code is asked for beforehand: a node removes a container as soon as it has ended."""
+    """Attach to a container. Request its exit code first, because the node removes it as soon as it exits."""
     async with (
         engine_at(address) as engine,
         engine.awaiting(id) as exit_code,
@@ -92,7 +92,7 @@ async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None
 
 
 async def usage_of_container(address: str, id: str) -> Usage | None:
-    """None if it has ended, or its engine does not say."""
+    """Return a container's resource usage, or None if it has exited or the engine does not respond."""
     with trio.move_on_after(USAGE_LIMIT_S), contextlib.suppress(NotReached):
         async with engine_at(address) as engine:
             return read_usage(await engine.stats(id))
@@ -100,7 +100,7 @@ async def usage_of_container(address: str, id: str) -> Usage | None:
 
 
 def read_usage(stats: Mapping[str, Any]) -> Usage:
-    """As `docker stats` counts: memory without the cached files that can be dropped, under either version of cgroups."""
+    """Parse the engine's statistics. As in `docker stats`, memory excludes inactive file cache (cgroups v1 and v2)."""
     memory = stats.get("memory_stats") or {}
     details = memory.get("stats") or {}
     disk = (stats.get("blkio_stats") or {}).get("io_service_bytes_recursive") or ()
@@ -128,7 +128,7 @@ async def _own_volumes(engine: Engine, directory: Path, cluster_id: str) -> list
 
 
 async def volume_sizes(directory: Path, cluster_id: str) -> dict[str, int | None]:
-    """This cluster's volumes, and their bytes where the engine tells them in time. Raises NotReached."""
+    """Return the size in bytes of each of the cluster's volumes, or None where it is unknown. Raises NotReached."""
     found: dict[str, int | None] = {}
     for address in volume_engines(directory):
         async with _keeper(address, directory) as engine:
@@ -140,7 +140,7 @@ async def volume_sizes(directory: Path, cluster_id: str) -> dict[str, int | None
 
 
 async def remove_volumes(directory: Path, manifest: Manifest) -> list[str]:
-    """Of a cluster that is down. Returns Compose's volumes, which are kept. Raises NotReached."""
+    """Remove a stopped cluster's volumes. Return Compose's own volumes, which are kept. Raises NotReached."""
     kept = []
     for address in volume_engines(directory):
         async with _keeper(address, directory) as engine:

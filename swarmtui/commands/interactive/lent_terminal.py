@@ -9,7 +9,7 @@ from contextlib import suppress
 
 
 class LentTerminal:
-    """Made before a program gets our standard input. Does nothing unless that is a terminal whose foreground we are."""
+    """Saves the terminal's state before a program uses it. Does nothing unless we are in the terminal's foreground."""
 
     def __init__(self) -> None:
         self._modes = None
@@ -18,12 +18,12 @@ class LentTerminal:
                 self._modes = termios.tcgetattr(0)
 
     def take_back(self) -> None:
-        """Once the program has ended."""
+        """Restore the saved state after the program has exited."""
         if self._modes is None:
             return
         before = signal.signal(signal.SIGTTOU, signal.SIG_IGN)
-        with suppress(OSError, termios.error):  # it has gone
-            if not _is_another_job(os.tcgetpgrp(0)):  # after Ctrl-Z and bg
+        with suppress(OSError, termios.error):  # the terminal was closed
+            if not _is_another_job(os.tcgetpgrp(0)):  # another job has the terminal after Ctrl-Z and bg
                 termios.tcsetattr(0, termios.TCSANOW, self._modes)
                 os.tcsetpgrp(0, os.getpgrp())
         signal.signal(signal.SIGTTOU, before)

@@ -1,7 +1,7 @@
 """Prepares the one-off process of `run` with the same environment as the service's tasks.
 
-It has their variables and directory, a private directory for as long as it runs, and a port of its own: the published one where
-nobody listens there. Where there is a cluster it reaches `kv` as tasks do. It carries no task's mark, so that no node ends it.
+It gets their variables and working directory, a temporary private directory, and a port: the published one if that is
+free. If a cluster exists, it can use `kv` as tasks do. It lacks the variable that marks a task, so no node kills it.
 """
 
 from __future__ import annotations
@@ -38,33 +38,35 @@ OF_CLUSTERS = (
     "SWARMTUI_CLUSTER",
     "SWARMTUI_NODE_STATE",
     "SWARMTUI_NODE",
-)  # what they say is true only where there is one
+)  # removed if there is no cluster
 
 
 class CannotRun(Exception):
-    """One sentence."""
+    """The one-off program cannot be started. The message is meant for the user."""
 
 
 @attrs.frozen
 class Project:
-    """Where the services are described. `manifest` is None where no cluster was made yet. `addresses` of published services, "web" to
-    "host:port"."""
+    """The project in which a one-off program runs.
 
-    base: Path  # the directory that holds `.swarmtui/`, or would
-    file: str  # relative to it, "" if there is none
+    `manifest` is None if no cluster exists yet. `addresses` maps the names of published services to "host:port".
+    """
+
+    base: Path  # the parent of `.swarmtui/`, which need not exist
+    file: str  # the project file, relative to `base`, or ""
     manifest: Manifest | None
     addresses: Mapping[str, str]
     files: Sequence[tuple[TaskFile, bytes]] = attrs.field(default=(), repr=False)  # the service's secrets and configs
 
     def surroundings(self, shell: Mapping[str, str]) -> Surroundings:
-        """As on its first node."""
+        """Return the environment that a task would have on the first node."""
         manifest = self.manifest or _not_made(self.file)
         node = manifest.nodes[0]
         return Surroundings(manifest, node, Layout(self.base / DIRECTORY_NAME).node(node.name).directory, shell)
 
 
 def as_user(user: str, command: Sequence[str]) -> tuple[str, ...]:
-    """The command as tasks of this `user` run, where that can be. Raises CannotRun."""
+    """Wrap a command to run as `user`, if this process may switch users. Raises CannotRun."""
     try:
         return run_as(account_of(user), command) if user and may_be_others() else tuple(command)
     except TaskRejected as error:
@@ -75,7 +77,7 @@ def as_user(user: str, command: Sequence[str]) -> tuple[str, ...]:
 def one_off(
     service: ServiceSpec, command: Sequence[str], project: Project, shell: Mapping[str, str]
 ) -> Iterator[Program]:
-    """What is to be started: `command`, or without one the service's own. Raises CannotRun."""
+    """Yield the program to start: `command`, or the service's own if that is empty. Raises CannotRun."""
     around = project.surroundings(shell)
     private = Path(tempfile.mkdtemp(prefix="swarmtui-run-"), PRIVATE_NAME)
     try:
@@ -87,9 +89,7 @@ def one_off(
         program = make_program(task, around, _port(service, around.manifest), private, project.addresses)
         left_out = {MARK, *(() if project.manifest is not None else OF_CLUSTERS)}
         env = {key: value for key, value in program.env.items() if key not in left_out}
-        argv = (
-            (*program.argv[:-1], *command) if command else program.argv
-        )  # before it may stand what makes it another user's
+        argv = (*program.argv[:-1], *command) if command else program.argv  # keep any wrapper that switches the user
         yield attrs.evolve(program, argv=argv, env=env)
     except TaskRejected as error:
         raise CannotRun(str(error)) from None
@@ -98,13 +98,13 @@ def one_off(
 
 
 def _not_made(file: str) -> Manifest:
-    """As `up` would make it, as far as a program can tell."""
+    """Return a placeholder manifest for a project that has no cluster yet."""
     node = NodeEntry(id="", name="n1", role=NodeRole.MANAGER, address="")
     return Manifest(id="", name="", profile="", created_at=time.time(), nodes=(node,), cluster_file=file)
 
 
 def _task(service: ServiceSpec, command: Sequence[str]) -> Task:
-    """It fits nowhere and is told to nobody. With a command of the user's own, the service's needs not be there."""
+    """Build a task that is never stored or scheduled. With `command`, the service's own program need not exist."""
     template = service.task_template
     args = ("/bin/sh",) if command else template.container_spec.args
     container = attrs.evolve(template.container_spec, args=args, healthcheck=None)

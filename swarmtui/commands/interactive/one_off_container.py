@@ -1,7 +1,8 @@
 """Runs the one-off container of `run`, configured like the service's tasks.
 
-It has their image, variables and named volumes, and where the cluster runs their network. With the service's own command it stands in for
-a service that was stopped: it takes the published ports that are free, and then its name. It is removed when `run` ends, even by SIGKILL.
+It gets their image, variables and named volumes, and their network if the cluster is running. With the service's own
+command it can stand in for a stopped service: it binds the published ports that are free, and then also takes the
+service's network name. It is removed when `run` exits, even by SIGKILL.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ from swarmtui.util import loopback
 
 @attrs.frozen
 class Request:
-    """What is otherwise than in the service. `command` () is its own."""
+    """The settings that differ from the service's. An empty `command` means the service's own."""
 
     command: Sequence[str]
     variables: Mapping[str, str]
@@ -55,7 +56,7 @@ class Request:
 async def one_off_container(
     service: ServiceSpec, request: Request, project: Project, shell: Mapping[str, str], tell: Tell
 ) -> AsyncIterator[tuple[Engine, str]]:
-    """The engine and the id of a container that is made and not yet started. Raises CannotRun."""
+    """Create the container without starting it, and yield its engine and ID. Raises CannotRun."""
     around = project.surroundings(shell)
     task = Task(id=new_id(), service_id=new_id(), service_name=service.name, spec=service.task_template)
     labels = {CLUSTER: around.manifest.id or task.id, TASK: task.id}
@@ -92,7 +93,7 @@ async def one_off_container(
 def _can_publish(port: PortConfig) -> bool:
     host = port.address or loopback.IPV4
     error = bind_error(host, port.published_port, port.protocol)
-    if error == errno.EACCES and port.protocol == "tcp":  # the engine may bind it, but we can only try to connect
+    if error == errno.EACCES and port.protocol == "tcp":  # the engine may be able to bind this privileged port
         return not accepts(host, port.published_port)
     return not error
 
@@ -105,13 +106,16 @@ def _as_requested(config: dict[str, Any], request: Request, labels: Mapping[str,
         **dict.fromkeys(("OpenStdin", "StdinOnce", "AttachStdin", "AttachStdout", "AttachStderr"), True),
         "Tty": request.is_terminal,
         "Env": [f"{key}={value}" for key, value in variables.items()],
-        "Labels": {**config["Labels"], **labels, NODE: ""},  # no node's death ends it
+        "Labels": {**config["Labels"], **labels, NODE: ""},  # so that it is not removed with a dead node's containers
     }
 
 
 @contextlib.asynccontextmanager
 async def _removed_afterwards(address: str, labels: Mapping[str, str], scratch: str) -> AsyncIterator[None]:
-    """By us, or by a shell that reads the end of its input when we are gone. That shell also deletes the secrets in `scratch`."""
+    """Remove the container on exit, even if this process is killed.
+
+    A guard shell waits for the end of its input, then deletes the secrets in `scratch` and removes the container.
+    """
     guard = await trio.lowlevel.open_process(
         ["/bin/sh", "-c", 'read -r _; rm -rf "$1"; shift; exec "$@"', "sh", scratch, *removal_command(address, labels)],
         stdin=subprocess.PIPE,

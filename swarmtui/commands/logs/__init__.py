@@ -1,1 +1,7 @@
-"""Reads and merges the output of tasks."""
+"""Reads and merges the output of tasks for `logs`.
+
+task_output  streams the output from the nodes: start here
+sources      resolves arguments to tasks and line prefixes
+merging      sorts the lines of several tasks by time
+lines        the display options, and the printer
+"""

@@ -14,19 +14,19 @@ from swarmtui.commands.query.time_span import Span, asked_span
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine
 
 PREVIEW_S = 0.25  # how long an unfinished line must stay unchanged before `-f` shows it
-JOINED_CHARACTERS_MAX = 1024 * 1024  # of a long line, whose pieces are shown as one
+JOINED_CHARACTERS_MAX = 1024 * 1024  # longest line that is reassembled from its parts
 
 
 @attrs.frozen
 class LogRequest:
-    """Which lines, and how they are shown."""
+    """The options that select and format log lines."""
 
     span: Span
     tail: int
     follow: bool
     with_time: bool
     raw: bool
-    apart: bool  # the two streams of a task
+    apart: bool  # write the task's standard error to standard error
 
     @classmethod
     def of(cls, arguments: Arguments, now: float, apart: bool) -> LogRequest:
@@ -43,19 +43,21 @@ class LogRequest:
 
     @property
     def last_before_end(self) -> bool:
-        """The last lines before an end that is over: not those that the node holds last."""
+        """Whether --tail counts back from --until, so that the client must apply it instead of the node."""
         return not self.follow and self.span.until is not None and self.tail < OUTPUT_TAIL_MAX
 
 
 @attrs.define
 class LinePrinter:
-    """Shows lines, and the pieces of a long one to people as one."""
+    """Prints log lines. In text formats, it reassembles a long line that arrives in parts."""
 
     _context: Context
     _wanted: LogRequest
-    _begun: dict[tuple[str, str], tuple[Source, OutputLine]] = attrs.field(factory=dict)  # by task and stream
-    _previewed: dict[tuple[str, str], int] = attrs.field(factory=dict)  # characters of `_begun`
-    _shades: dict[str, int] = attrs.field(factory=dict)  # by service
+    # Unfinished lines, by (task ID, stream).
+    _begun: dict[tuple[str, str], tuple[Source, OutputLine]] = attrs.field(factory=dict)
+    # Characters of each unfinished line already shown.
+    _previewed: dict[tuple[str, str], int] = attrs.field(factory=dict)
+    _shades: dict[str, int] = attrs.field(factory=dict)  # colour index by service ID
     any: bool = False
 
     def show(self, source: Source, line: OutputLine) -> None:
@@ -73,7 +75,7 @@ class LinePrinter:
         self._context.out.show(attrs.evolve(shown, shade=shade))
 
     async def preview(self) -> None:
-        """Shows people what is new in unfinished lines, such as a prompt. The whole line still follows when it ends."""
+        """Keep showing new text of unfinished lines, such as a prompt. The whole line is still printed when it ends."""
         while True:
             before = dict(self._begun)
             await trio.sleep(PREVIEW_S)
@@ -84,10 +86,10 @@ class LinePrinter:
                     self._context.out.show(attrs.evolve(shown, value={}, shade=self._shades[source.task.service_id]))
 
     def finish(self) -> None:
-        """What never came to its end."""
+        """Print the lines that were never finished."""
         for source, line in self._begun.values():
             known = _document(source, line, line, self._wanted)
-            self._context.out.show(attrs.evolve(known, value={}))  # programs have read its pieces
+            self._context.out.show(attrs.evolve(known, value={}))  # JSON and templates already got its parts
         self._begun.clear()
 
 

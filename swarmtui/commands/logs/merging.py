@@ -1,7 +1,7 @@
 """Merges the past and live output of several tasks in chronological order.
 
-Past    shown as it comes: a line as soon as no other task can have written before it
-Live    held for a moment, so that the nodes may be heard that answer a little later
+`Past` prints each stored line as soon as no other task can have an earlier one. `Live` delays each new line briefly, so
+that earlier lines from slower nodes can overtake it.
 """
 
 from __future__ import annotations
@@ -18,50 +18,52 @@ import trio
 from swarmtui.commands.logs.sources import Source
 from swarmtui.wire.task_calls import OutputLine
 
-ORDER_S = 0.05  # that a new line is held for those of other tasks which were written before it
-HELD_LINES_MAX = 1000  # of the past of one task
-STALLED_S = 10.0  # for the next lines of a task that has told some
+ORDER_S = 0.05  # how long a live line waits for earlier lines of other tasks
+HELD_LINES_MAX = 1000  # buffered past lines per task
+STALLED_S = 10.0  # timeout for the next lines of a task that has already responded
 
 Show = Callable[[Source, OutputLine], None]
 
 
 @attrs.define(eq=False)
 class _Backlog:
-    """What one task wrote before, as far as it has come and is not shown."""
+    """One task's past lines that have been received but not yet printed."""
 
     source: Source
     lines: deque[OutputLine] = attrs.field(factory=deque)
-    heard: bool = False  # it has said something, if only that there is nothing yet
+    heard: bool = False  # a response has arrived, possibly without lines
     complete: bool = False
-    latest: float = 0.0  # time of the line that was shown last
+    latest: float = 0.0  # time of the latest line queued for printing
     room: trio.Event = attrs.field(factory=trio.Event)
 
     def next_time(self) -> float:
-        """Of its first line. Those of one task stay in their order, whatever its clock did."""
+        """Return the sort time of the first line. It never decreases, so a task's lines keep their order."""
         self.latest = max(self.latest, self.lines[0].time)
         return self.latest
 
 
 class Past:
-    """What tasks wrote before now, shown in the order of its times while it comes, however much it is: of each task no more
-    is held than HELD_LINES_MAX and what comes at once. One that says nothing for longer than somebody's patience is left
-    out, and what it says later belongs to the present."""
+    """Merges the stored output of several tasks by time, while it streams in.
+
+    Memory is bounded: each task buffers at most HELD_LINES_MAX lines plus one response. A task whose node does not
+    respond in time is dropped from the merge, and its later output counts as live.
+    """
 
     def __init__(self, show: Show, sources: Iterable[Source]) -> None:
         self._show = show
         self._backlogs = {source.task.id: _Backlog(source) for source in sources}
-        self._awaited = dict(self._backlogs)  # nobody knows yet what they wrote next
-        self._ready: list[tuple[float, int, _Backlog]] = []  # a heap
+        self._awaited = dict(self._backlogs)  # tasks whose next line has not arrived yet
+        self._ready: list[tuple[float, int, _Backlog]] = []  # heap of (time, tie-breaker, backlog)
         self._numbers = itertools.count()
         self._news = trio.Event()
         self._shown = trio.Event()
 
     def holds_up(self, source: Source) -> bool:
-        """What this task says belongs to the past."""
+        """Whether this task is still part of the merge, so that its lines count as past output."""
         return source.task.id in self._backlogs
 
     async def hold(self, source: Source, lines: Iterable[OutputLine]) -> None:
-        """The next of its lines. Waits until there is room for more."""
+        """Buffer a task's next lines, and wait until there is room for more."""
         backlog = self._backlogs.get(source.task.id)
         if backlog is None:
             return
@@ -76,7 +78,7 @@ class Past:
             await backlog.room.wait()
 
     def is_here(self, source: Source) -> None:
-        """All that this task wrote before has come."""
+        """Record that all of this task's past lines have arrived."""
         backlog = self._backlogs.get(source.task.id)
         if backlog is not None:
             backlog.complete = True
@@ -88,7 +90,7 @@ class Past:
         await self._shown.wait()
 
     async def show_all(self, patience_s: float) -> list[Source]:
-        """Until the past of every task is shown. Those that were left out because nothing (more) came from them."""
+        """Print the past lines of all tasks. Return the tasks that were dropped because they timed out."""
         left_out: list[Source] = []
         while self._backlogs:
             if not self._awaited:
@@ -106,7 +108,7 @@ class Past:
         return left_out
 
     def show_held(self) -> None:
-        """What has come, though somebody may have written before that: nothing more is waited for."""
+        """Print the buffered lines without waiting for possibly earlier ones."""
         while self._ready:
             self._show_next()
 
@@ -133,12 +135,11 @@ class Past:
 
 @attrs.define
 class Live:
-    """What tasks write now: each line is held for a moment, and shown after those that were written before it and came later.
-    Those of one task stay in their order, whatever its clock did."""
+    """Delays live lines by ORDER_S and prints them sorted by time. One task's lines always keep their order."""
 
     show: Show
     _held: list[_HeldLine] = attrs.field(factory=list)
-    _latest: dict[str, float] = attrs.field(factory=dict)  # time of a line, by task
+    _latest: dict[str, float] = attrs.field(factory=dict)  # time of the latest line, by task ID
     _bell: trio.Event = attrs.field(factory=trio.Event)
 
     def hold(self, source: Source, lines: Iterable[OutputLine]) -> None:
@@ -150,7 +151,7 @@ class Live:
             self._bell.set()
 
     async def run(self) -> None:
-        """Until cancelled; then what is held is shown at once."""
+        """Print lines as they become due. On cancellation, print the rest at once."""
         try:
             while True:
                 await self._bell.wait()
@@ -161,7 +162,7 @@ class Live:
             self._show_what_came_by(math.inf)
 
     def _show_what_came_by(self, moment: float) -> None:
-        """And what was written before any of that."""
+        """Print the lines received by `moment`, and all lines that were written before any of them."""
         newest = max((held.time for held in self._held if held.came_at <= moment), default=-math.inf)
         ripe = [held for held in self._held if held.time <= newest]
         self._held = [held for held in self._held if held.time > newest]
@@ -174,6 +175,6 @@ class Live:
 @attrs.frozen
 class _HeldLine:
     came_at: float
-    time: float  # it was written, or the line before it
+    time: float  # when it was written, but not before the task's previous line
     source: Source
     line: OutputLine

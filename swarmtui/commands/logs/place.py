@@ -1,6 +1,6 @@
 """Remembers how far a task's output was read, so that a new connection neither repeats nor skips lines.
 
-A time alone is not enough: the lines of one burst share theirs, and may arrive in several answers.
+A timestamp is not enough, because the lines of one burst share theirs and may arrive in several responses.
 """
 
 from __future__ import annotations
@@ -14,17 +14,17 @@ from swarmtui.wire.task_calls import OutputLine
 
 @attrs.define
 class Place:
-    """How far the output of one task was told: the time of its last line, and how many were written at that time."""
+    """A position in a task's output: the time of the last line read, and the number of lines read with that time."""
 
-    time: float  # also from where on it is wanted
+    time: float
     told: int = 0
-    _passed: int = 0  # of those that come again
+    _passed: int = 0  # repeated lines that remain to be skipped after a reconnect
 
     def begin_again(self) -> None:
         self._passed = self.told
 
     def pass_over(self, lines: Sequence[OutputLine]) -> list[OutputLine]:
-        """Without those that were told before."""
+        """Advance the position and return the lines that were not read before."""
         fresh = []
         for line in lines:
             if self._passed and line.time == self.time:

@@ -20,8 +20,7 @@ STACK_PREFIX = "stack/"
 
 @attrs.frozen
 class Source:
-    """A task whose output is wanted, where it lies, and what is written in front of its lines. `since`: what it wrote before is left
-    out, in seconds since the epoch."""
+    """A task whose output is requested, with its node and line prefix. Output before the time `since` is skipped."""
 
     task: Task
     name: str
@@ -33,8 +32,10 @@ class Source:
 def sources_of(
     words: Sequence[str], view: View, arguments: Arguments, kinds: Collection[Kind] = EVERY_KIND, since: float = 0.0
 ) -> list[Source]:
-    """The tasks that ran or run and are meant by these words (all tasks without a word), oldest first. `since` is when the cluster
-    started, before which only a task that is named itself, or the newest of a named slot, is meant."""
+    """Return the started tasks that these arguments select, or all of them without arguments, oldest first.
+
+    Output from before `since`, the cluster's start time, is included only for explicitly named tasks and slots.
+    """
     names = {node.id: node.name for node in view.status.nodes}
     if not words:
         return as_sources(view.tasks, names, arguments, since)
@@ -51,7 +52,7 @@ def sources_of(
 
 
 def with_stacks_expanded(words: Sequence[str], view: View, kinds: Collection[Kind] = EVERY_KIND) -> list[str]:
-    """Replaces the name of a stack by its services. Any other name wins over it; `stack/NAME` always means the stack."""
+    """Replace each stack name with its services. Other objects take precedence, unless written as `stack/NAME`."""
     if Kind.NODE not in kinds:  # `service logs` takes one service or task, as in Docker
         return list(words)
     taken = {*NODE_ROLES, *node_names(view).values(), *(service.name for service in view.services)}
@@ -72,7 +73,7 @@ def _age(source: Source) -> tuple[int, str]:
 def as_sources(
     tasks: Iterable[Task], names: Mapping[str, str], arguments: Arguments, since: float = 0.0
 ) -> list[Source]:
-    """Those of these tasks that ran since then or run, oldest first. `names` of nodes, by id."""
+    """Return the tasks that have run at any time after `since`, oldest first. `names` maps node IDs to names."""
     ran = {
         task.id: task
         for task in tasks

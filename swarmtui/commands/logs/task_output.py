@@ -1,8 +1,7 @@
 """Shows merged task output for `logs` and `service logs`, with prefixes such as `web.2@n3`.
 
-Output lies with the node that ran the task. Every task's lines are gathered and shown in the order of their times; with
-`-f` what comes later is shown as it comes, in order as far as it comes within a moment; tasks that replace others are followed
-as they appear.
+Output is stored on the node that ran the task. The lines of all tasks are fetched and printed in time order. With `-f`,
+new lines follow in approximate order, and replacement tasks are picked up as they appear.
 """
 
 from __future__ import annotations
@@ -30,13 +29,13 @@ from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
 
 NEW_TASKS_POLL_S = 0.25
-PAST_PATIENCE_S = 2.0  # for what was written before to come from every node; a paused one says nothing
-FOLLOWED_PATIENCE_S = 0.5  # the same where it is shown later if it comes later
-LATE_S = 0.25  # for a line that was written before --until to arrive
-RETRY_S = 0.5  # after the connection to a node has ended
+PAST_PATIENCE_S = 2.0  # for each node's first response; a paused node never sends one
+FOLLOWED_PATIENCE_S = 0.5  # shorter with -f, where late lines are still printed
+LATE_S = 0.25  # for lines written just before --until to arrive
+RETRY_S = 0.5  # before reconnecting to a node
 
 Stream = Callable[[str, TaskOutput], AsyncIterator[OutputLines]]
-"""Reads a task's output on the node with this name."""
+"""Streams a task's output from the named node."""
 
 
 def parse_tail(text: str) -> int:
@@ -78,8 +77,10 @@ async def show_logs(
     *,
     as_docker: bool = False,
 ) -> None:
-    """Shows the output of these targets since the last start of the cluster, once or following it. `as_docker`: all that there is,
-    and what was written to standard error on standard error."""
+    """Print the output of these targets since the cluster last started, and with -f follow it.
+
+    With `as_docker`, print all stored output, and write the tasks' standard error to standard error.
+    """
     wanted = LogRequest.of(arguments, context.wall(), as_docker)
     lines = LinePrinter(context, wanted)
     is_all = as_docker or arguments.flag("all") or wanted.span.since is not None
@@ -93,7 +94,7 @@ async def show_logs(
         await _follow(context, wanted, view, find(view), find, lines)
     elif words:
         await _ask_once(context, wanted, find(await fetch_view(context, "node", "service", "task")), lines.show)
-    else:  # no word is to be understood, for which every node would be asked
+    else:  # without targets to resolve, skip the status, which polls every node
         tables = await fetch(context, "node", "task")
         await _ask_once(context, wanted, as_sources(tables.tasks, tables.node_names, arguments, started_at), lines.show)
     lines.finish()
@@ -102,7 +103,7 @@ async def show_logs(
 
 
 async def show_stored_logs(context: Context, arguments: Arguments, stream: Stream, started_at: float) -> None:
-    """`logs` for a cluster that is not running, where there is nothing to follow."""
+    """Run `logs` on a stopped cluster, ignoring -f."""
     wanted = attrs.evolve(LogRequest.of(arguments, context.wall(), apart=False), follow=False)
     lines, view = LinePrinter(context, wanted), await fetch_view(context, "node", "service", "task")
     since = 0.0 if arguments.flag("all") or wanted.span.since is not None else started_at
@@ -112,7 +113,7 @@ async def show_stored_logs(context: Context, arguments: Arguments, stream: Strea
 
 
 async def _started_at(context: Context) -> float:
-    """When the cluster was started last, in seconds since the epoch; 0 if nobody can say, or the clock was put back since."""
+    """Return the time at which the cluster last started, or 0 if it is unknown or lies in the future."""
     try:
         started_at = (await context.cluster.host.report()).started_at
     except Exception as error:
@@ -178,7 +179,7 @@ async def _follow(
             if said.caught_up:
                 past.is_here(source)
                 await past.until_shown()
-        past.is_here(source)  # it has ended, or cannot be read
+        past.is_here(source)  # the stream has ended or failed
 
     async def look_for_new() -> None:
         while True:
@@ -198,12 +199,14 @@ async def _follow(
                 nursery.start_soon(lines.preview)
             await notes.past_is_over()
             nursery.start_soon(look_for_new)
-    past.show_held()  # what of it was here when the time was over
+    past.show_held()  # --until may have cancelled the merge
 
 
 async def _sources_now(context: Context, before: View, find: Callable[[View], list[Source]]) -> list[Source]:
-    """The tasks meant now. What cannot be asked now is asked again; what was named and is gone leaves nothing to follow.
-    Raises NoHost or NoCluster when nothing runs any more."""
+    """Resolve the targets again, returning nothing if that fails for now or the target is gone.
+
+    Raises NoHost or NoCluster once the cluster has stopped.
+    """
     try:
         tables = await fetch(context, "node", "service", "task")
         return find(attrs.evolve(before, nodes=tables.nodes, services=tables.services, tasks=tables.tasks))
@@ -216,21 +219,23 @@ async def _sources_now(context: Context, before: View, find: Callable[[View], li
 
 
 def _never_again() -> tuple[type[Exception], ...]:
-    """What the client raises when the cluster was taken down or deleted."""
-    from swarmtui.client.errors import NoCluster, NoHost  # of what is loaded by then
+    """Return the errors that mean that the cluster was stopped or deleted."""
+    from swarmtui.client.errors import NoCluster, NoHost
 
     return NoCluster, NoHost
 
 
 @attrs.define
 class _Notes:
-    """Why there is no output: once for all the tasks that fail alike in one place, one after the other. Of the past that is not worth a
-    word where others of the same service have said something."""
+    """Explains why tasks have no output, printing each distinct note once.
+
+    Notes about past output are held back, and dropped if another task of the same service has output.
+    """
 
     _context: Context
     _said: set[str] = attrs.field(factory=set)
-    _heard: set[str] = attrs.field(factory=set)  # ids of tasks and services that wrote something
-    _held: list[tuple[Source, str]] | None = attrs.field(factory=list)  # None: what is told now is new
+    _heard: set[str] = attrs.field(factory=set)  # IDs of the tasks and services that have output
+    _held: list[tuple[Source, str]] | None = attrs.field(factory=list)  # None once the past output has been printed
 
     def hear(self, source: Source) -> None:
         self._heard.update((source.task.id, source.task.service_id))
@@ -255,7 +260,7 @@ class _Notes:
                 self._context.out.show(Note(text))
 
     async def _errors(self, services: set[str]) -> dict[str, str]:
-        """By task, in one question: they may have failed since they were found."""
+        """Fetch the current error of each task by ID, since tasks may have failed after they were selected."""
         if not services:
             return {}
         try:
@@ -270,8 +275,10 @@ class _Notes:
 async def _answers(
     context: Context, notes: _Notes, wanted: LogRequest, source: Source, stream: Stream
 ) -> AsyncIterator[OutputLines]:
-    """What one task wrote, with the lines that are wanted; what is missing becomes one note. Where a connection ends while a
-    task is followed, the next goes on behind the last line that came."""
+    """Stream one task's lines within the time span, reporting missing output as a note.
+
+    With -f, reconnect after a lost connection and resume after the last line received.
+    """
     place = Place(source.since if wanted.span.since is None else wanted.span.since)
     tail = OUTPUT_TAIL_MAX if wanted.last_before_end else wanted.tail
     trouble = ""

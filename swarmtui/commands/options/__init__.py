@@ -1,1 +1,9 @@
-"""The options of `service create` and `service update`."""
+"""Defines groups of command options and applies them.
+
+service                        the options of `service create` and `service update`
+health, mode, secrets, update  parts of those options; `unsupported` lists the ones that Docker has in addition
+project, compose               the options that select a project, and others that Compose's commands share
+up                             the options of `up` as one typed object
+one_off                        the options of `run` and `exec`
+share                          the options that share the screen with browsers
+"""

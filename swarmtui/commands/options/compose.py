@@ -10,7 +10,7 @@ PULL_POLICIES = ("always", "missing", "never")
 
 
 def parse_seconds(text: str) -> float:
-    """A duration, or a number of seconds as Compose takes it."""
+    """Parse a duration or, as in Compose, a plain number of seconds."""
     return parse_duration_s(f"{text}s" if text.isdecimal() else text)
 
 

@@ -1,4 +1,4 @@
-"""The health check options of `service create` and `service update`. Docker's."""
+"""Docker's health check options for `service create` and `service update`."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ _FIELDS = {
 
 
 def with_health(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
-    """`container` with the health check that was written; what was not stays. Raises WrongUsage."""
+    """Apply the given health check options to `container`, keeping the other settings. Raises WrongUsage."""
     written = {field: arguments.get(name) for field, name in _FIELDS.items() if arguments.get(name) is not None}
     if arguments.flag("no_healthcheck"):
         if written:

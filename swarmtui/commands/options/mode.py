@@ -29,7 +29,7 @@ JOB: tuple[Parameter, ...] = (
 
 
 def created_mode(arguments: Arguments) -> ServiceMode:
-    """Without its settings. Raises WrongUsage."""
+    """Return the mode of a new service, before --replicas and the job options are applied. Raises WrongUsage."""
     if arguments.get("schedule") == "":
         raise WrongUsage('--schedule is empty: expected a schedule such as "0 3 * * *"')
     mode = new_mode(arguments.text("mode") or ReplicatedMode.WORD, has_schedule=bool(arguments.get("schedule")))
@@ -39,7 +39,7 @@ def created_mode(arguments: Arguments) -> ServiceMode:
 
 
 def with_job_options(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
-    """Raises WrongUsage, also for what other options have asked of a job."""
+    """Apply the job options. Raises WrongUsage if they or any other setting are invalid for this mode."""
     mode = spec.mode
     if isinstance(mode, JobMode) and arguments.get("schedule") == "":
         mode = with_setting(mode, "timezone", "")

@@ -45,7 +45,7 @@ def wants_terminal(arguments: Arguments) -> bool:
 
 
 def check_process_options(arguments: Arguments, service: str) -> None:
-    """Refuses the options that cannot be applied to a process."""
+    """Reject the options that apply only to containers, and --user without root."""
     for name in ("volume", "detach", "privileged"):
         if arguments.flag(name):
             raise WrongUsage(f"--{name} applies only to containers, and {service} is a process; omit it")
@@ -70,7 +70,7 @@ def with_overrides(service: ServiceSpec, arguments: Arguments, start: Path) -> S
             mounts[mount.target] = attrs.evolve(mount, source=os.path.abspath(start / os.path.expanduser(mount.source)))
         spec = attrs.evolve(spec, dir=arguments.text("workdir") or spec.dir, mounts=tuple(mounts.values()))
         if (entrypoint := arguments.get("entrypoint")) is not None:
-            spec = attrs.evolve(spec, command=tuple(entrypoint) or ("",), args=())  # [""] clears the image's
+            spec = attrs.evolve(spec, command=tuple(entrypoint) or ("",), args=())  # [""] clears the image's entrypoint
     else:
         check_process_options(arguments, service.name)
         if arguments.get("entrypoint") is not None:

@@ -1,4 +1,4 @@
-"""`--secret` and `--config` of `service create`, and their `-add` and `-rm` of `service update`, as Docker has them."""
+"""Docker's `--secret` and `--config` for `service create`, and their `-add` and `-rm` forms for `service update`."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarmtui.project.compose.secrets import REFERENCE_KEYS, read_reference
 
 
 def parse_reference(text: str) -> FileReference:
-    """`NAME`, or `source=NAME,target=FILE,uid=0,gid=0,mode=0400`."""
+    """Parse `NAME` or `source=NAME,target=FILE,uid=0,gid=0,mode=0400`."""
     pairs = [pair.partition("=")[::2] for pair in text.split(",")] if "=" in text else [("source", text)]
     fields = {"source" if key == "src" else key: value for key, value in pairs}
     problems = Problems()
@@ -40,7 +40,7 @@ UPDATE_FILES = tuple(one for kind in KINDS for one in (_adding(kind, f"--{kind}-
 
 
 def with_files(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
-    """What is added has no id yet (`binding`). Raises WrongUsage, CommandFailed."""
+    """Add and remove secrets and configs. `binding` fills in the IDs later. Raises WrongUsage or CommandFailed."""
     secrets, configs = _edited(container.secrets, SECRET, arguments), _edited(container.configs, CONFIG, arguments)
     changed = attrs.evolve(container, secrets=secrets, configs=configs)
     if fault := next(reference_faults(changed), ""):
@@ -49,7 +49,7 @@ def with_files(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
 
 
 async def binding(context: Context, arguments: Arguments) -> Callable[[ServiceSpec], ServiceSpec]:
-    """A function that finds what these options have added to a spec."""
+    """Return a function that fills in the IDs of the secrets and configs that these options add to a spec."""
     if not any(_added(kind, arguments) for kind in KINDS):
         return lambda spec: spec
     from swarmtui.client.secrets import binder

@@ -1,7 +1,6 @@
-"""Defines the options of `service create` and `service update` and applies them to a spec. Names and meanings are Docker's.
+"""Defines Docker's options for `service create` and `service update`, and applies them to a spec.
 
-`create` builds a spec from its options; `update` changes only what was written, so that an option left out keeps what is
-there. Both are pure functions of a spec and arguments.
+`create` builds a new spec from its options. `update` changes only the fields whose options were given.
 """
 
 from __future__ import annotations
@@ -65,7 +64,7 @@ def parse_env(text: str) -> str:
 
 
 def parse_published(text: str) -> PortConfig:
-    """Docker's short form, or its long one: `published=8080,target=80,protocol=tcp,mode=ingress`."""
+    """Parse a port in Docker's short form, or in its long form `published=8080,target=80,protocol=tcp,mode=ingress`."""
     if _ANY_PUBLISHED_PORT.search(text):
         raise ValueError(f"{text!r}: a free port is chosen only for a project's file; give a port, as in 8080:auto")
     if "=" not in text:
@@ -85,7 +84,7 @@ def parse_attempts(text: str) -> int:
     return int(text)
 
 
-# What both commands have. Update has no default for any: an option left out changes nothing.
+# The options of both commands. None has a default, because `update` must leave omitted settings unchanged.
 COMMON: tuple[Parameter, ...] = (
     option("-w --workdir", "Working directory (default: the cluster file's directory)", metavar="DIR"),
     option("--replicas", "Number of tasks", metavar="N", reader=parse_replicas),
@@ -173,8 +172,7 @@ def created_spec(
     surroundings: Surroundings = NOWHERE,
     say: Callable[[str], None] = lambda text: None,
 ) -> Spec:
-    """The spec that `service create` asks for. `say` is told what of it may be meant otherwise. Raises WrongUsage,
-    CommandFailed."""
+    """Build the spec for `service create`, passing warnings to `say`. Raises WrongUsage or CommandFailed."""
     args = arguments.texts("command")
     if not args:
         raise WrongUsage("missing command; put it after --, for example: service create --name web -- sleep 1000")
@@ -208,7 +206,7 @@ def created_spec(
 
 
 def updated_spec(spec: Spec, arguments: Arguments, surroundings: Surroundings = NOWHERE) -> Spec:
-    """`spec` with what was written changed. Raises WrongUsage."""
+    """Apply the options of `service update` to `spec`. Raises WrongUsage."""
     container = spec.task_template.container_spec
     args = arguments.texts("command") or tuple(arguments.values.get("args") or ())
     _check_command(args)
@@ -252,14 +250,14 @@ def _with_replicas(spec: Spec, replicas: int) -> Spec:
 
 
 def _with_room_for_all(spec: Spec) -> Spec:
-    """Refuses tasks that could never start: all but one would find their port taken."""
+    """Return the spec, or raise if its replicas would compete for one fixed port."""
     if why := why_one_task(spec):
         raise CommandFailed(f"{spec.name}: {why}")
     return spec
 
 
 def _with_common(spec: Spec, arguments: Arguments) -> Spec:
-    """The options that create and update share."""
+    """Apply the options that `create` and `update` share."""
     replicas = arguments.get("replicas")
     if replicas is not None:
         spec = _with_replicas(spec, replicas)
@@ -297,7 +295,7 @@ def _with_common(spec: Spec, arguments: Arguments) -> Spec:
 
 
 def _written(instance: Any, arguments: Arguments, **options: str) -> Any:
-    """`instance` with the fields whose options were written."""
+    """Copy `instance`, setting each field whose option was given. `options` maps field names to option names."""
     changes = {field: arguments.get(name) for field, name in options.items() if arguments.get(name) is not None}
     return attrs.evolve(instance, **changes)
 
@@ -311,7 +309,10 @@ def _with_ports(spec: Spec, ports: tuple[PortConfig, ...]) -> Spec:
 
 
 def _edited_ports(ports: Iterable[PortConfig], arguments: Arguments) -> tuple[PortConfig, ...]:
-    """As docker: a published port is removed by its target port; here also by the published one, since most have none."""
+    """Apply --publish-add and --publish-rm.
+
+    Docker removes by target port. The published port matches too, because most processes have no fixed target port.
+    """
     added: Sequence[PortConfig] = arguments.values.get("publish_add") or ()
     removed = set(arguments.values.get("publish_rm") or ())
     replaced = {(port.published_port, port.protocol) for port in added}
@@ -334,7 +335,7 @@ def _edited(values: Sequence[str], arguments: Arguments, name: str) -> tuple[str
 
 
 def _labels(labels: Mapping[str, str], arguments: Arguments, name: str) -> dict[str, str]:
-    """Removing a label that is not there is an error, as in docker's node update."""
+    """Add and remove labels. Removing a missing label is an error, as in `docker node update`."""
     removed = arguments.texts(f"{name}_rm")
     for key in removed:
         if key not in labels:
@@ -344,7 +345,7 @@ def _labels(labels: Mapping[str, str], arguments: Arguments, name: str) -> dict[
 
 
 def _env_of_words(entries: Iterable[str], surroundings: Surroundings) -> tuple[str, ...]:
-    """As docker: KEY alone is the variable of whoever orders, and left out where there is none."""
+    """Expand --env entries as Docker does: a bare KEY is copied from the caller's environment, or dropped if unset."""
     here = surroundings.environment
     written = (
         entry if "=" in entry else f"{entry}={here[entry]}" for entry in entries if "=" in entry or entry in here

@@ -18,7 +18,7 @@ FOREGROUND_OPTIONS = ("exit_code_from", "abort_on_container_exit", "abort_on_con
 
 @attrs.frozen(kw_only=True)
 class UpOptions:
-    """Raises WrongUsage for options that conflict."""
+    """The parsed options of `up`. The constructor raises WrongUsage if they conflict."""
 
     # Which project and services
     file: tuple[str, ...] = ()
@@ -91,7 +91,7 @@ class UpOptions:
 
     @property
     def allows_slow_starts(self) -> bool:
-        """Whether health checks and one-shot services extend the timeout. They never extend one that the user typed."""
+        """Whether health checks and one-shot services may extend the timeout. An explicit timeout is never extended."""
         return self.wait_timeout is None or self.for_run
 
     @property

@@ -1,4 +1,4 @@
-"""The rolling update and rollback options of `service create` and `service update`. Docker's."""
+"""Docker's rolling update and rollback options for `service create` and `service update`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ from swarmtui.parsing.tables import as_choice
 
 
 def parse_ratio(text: str) -> float:
-    """`0.25`."""
     try:
         ratio = float(text)
     except ValueError:
@@ -89,7 +88,7 @@ _FIELDS = {
 
 
 def with_policies(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
-    """`spec` with what was written of both; what was not stays."""
+    """Apply the given update and rollback options to `spec`, keeping the other settings."""
     return attrs.evolve(
         spec,
         update_config=_written(spec.update_config, arguments, "update"),
@@ -103,14 +102,14 @@ def _written(config: UpdateConfig, arguments: Arguments, of: str) -> UpdateConfi
 
 
 def changed_options(arguments: Arguments) -> list[str]:
-    """Returns the names of the given options of `service update` that change the spec."""
+    """Return the names of the given `service update` options that change the spec."""
     others = {"rollback", "service", "detach", "quiet", "yes"}
     values = {name: arguments.get(name) for name in arguments.values if name not in others}
     return [name for name, value in values.items() if value is not None and value is not False]
 
 
 def refuse_besides_rollback(arguments: Arguments) -> None:
-    """A rollback restores a whole spec, which would overwrite any other change."""
+    """Reject other changes alongside --rollback, which restores a whole spec and would overwrite them."""
     if others := changed_options(arguments):
         option = "the command" if others[0] == "command" else f"--{others[0].replace('_', '-')}"
         raise WrongUsage(f"--rollback cannot be combined with other changes: leave out {option}")

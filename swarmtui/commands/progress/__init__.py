@@ -1,1 +1,1 @@
-"""Works out the progress lines of `up` (`starting`) and `down` (`stopping`). `interpreter.progress` draws them."""
+"""Computes the progress lines of `up` (`starting`) and `down` (`stopping`). `interpreter.progress` draws them."""

@@ -18,7 +18,7 @@ from swarmtui.objects.states import TaskState
 
 
 class UpProgress:
-    """Keeps the latest lines, and shows them all whenever one is set."""
+    """Holds the current progress lines, and shows all of them whenever one changes."""
 
     def __init__(self, out: Output, cluster_name: str) -> None:
         self._out = out
@@ -42,7 +42,7 @@ class UpProgress:
 
 
 def nodes_line(ready: int, lost: int, total: int) -> ProgressLine:
-    """`lost` nodes will not become ready by themselves."""
+    """Build the cluster's line. `lost` counts the nodes that will not become ready without help."""
     detail = f"{ready} of {total} nodes ready"
     if ready + lost < total:
         return ProgressLine("", SlotMark.MOVING, "starting", detail)
@@ -59,7 +59,10 @@ def trouble_line(trouble: Trouble) -> ProgressLine:
 def service_line(
     service: Service, own: Sequence[Task], standing: Convergence, waits: str, *, must_complete: bool, quiet_pull: bool
 ) -> ProgressLine:
-    """For a service without trouble. `waits` says what its tasks wait for, and `must_complete` that others wait for its exit."""
+    """Build the line of a service that has no trouble.
+
+    `waits` describes what its tasks are waiting for. `must_complete` is true if other services wait for it to exit.
+    """
     name, count = service.name, f"{standing.running} of {standing.wanted} tasks" if standing.wanted > 1 else ""
     if standing.is_over and not standing.running:
         return ProgressLine(name, SlotMark.RUNNING, "completed")

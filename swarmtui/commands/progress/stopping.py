@@ -1,6 +1,6 @@
-"""The progress of `down`: one line for each service that runs, and one for the cluster.
+"""The progress of `down`: one line for each running service, and one for the cluster.
 
-The managers stop along with the tasks, so they are asked only once. After that, each task's own directory says when it has ended.
+The managers stop along with the tasks, so they are queried only once. After that, each task's status file is polled.
 """
 
 from __future__ import annotations
@@ -25,17 +25,17 @@ REFRESH_S = 0.1
 class DownProgress:
     def __init__(self, out: Output, directory: Path, cluster_name: str) -> None:
         self._out, self._layout, self._name = out, Layout(directory), f"cluster {cluster_name}"
-        self._running: dict[str, list[TaskDirectory]] = {}  # by service
+        self._running: dict[str, list[TaskDirectory]] = {}  # keyed by service name
 
     async def find_services(self, cluster: Cluster) -> None:
-        """Finds none if no manager answers."""
+        """Record the running tasks of each service, or nothing if no manager responds."""
         try:
             records = (await cluster.records("task")).records
         except Exception as error:
             if exit_code_of(error) is None:
                 raise
             return
-        # Imported only now, so that the order to shut down is not delayed.
+        # These imports come late so that they do not delay the shutdown request.
         from swarmtui.agent.task.directory import TaskDirectory
         from swarmtui.objects.records import Task
         from swarmtui.objects.states import TaskState

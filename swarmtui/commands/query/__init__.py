@@ -1,1 +1,13 @@
-"""Reads the cluster for commands: resolves targets, judges health, and builds listings."""
+"""Reads the cluster's state for commands, and interprets and formats it.
+
+views                            fetches tables and status: start here
+targets, running_task            resolve arguments to nodes, services and tasks
+target_effects, confirmation     predict a command's effect and ask the user to confirm it
+convergence, service_health      how far a service is from its desired state, and what is wrong with it
+quorum_advice                    how to restore a lost quorum
+headline, status_text            the output of `status`
+listings, listing_options        Docker's `ls` and `ps` tables; `container_state` adds Compose's states
+filters, time_span, event_lines  `--filter`, `--since`, `--until`, and the lines of `events`
+inspect_json, inspect_container  `inspect` as JSON; `pretty` formats it as text
+port_notes, drain_losses         warnings about ports and drains
+"""

@@ -1,7 +1,7 @@
 """Asks for confirmation before a command loses the quorum or stops a service's last task.
 
-Nobody is asked where no person can answer, or where a script gives the order: its author has decided. So it takes a terminal
-on both ends, and a process that leads the terminal's foreground group, as the shell makes it for what is typed.
+Scripts are never prompted. A prompt requires a terminal for both input and output, and that this process leads the
+terminal's foreground process group, as it does when started from an interactive shell.
 """
 
 from __future__ import annotations
@@ -20,26 +20,26 @@ from swarmtui.commands.query.target_effects import effect_of
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.wire.host_calls import HostReport
 
-LOOK_LIMIT_S = 3.0  # for what the order would do to be known; nodes can be switched whatever answers
+LOOK_LIMIT_S = 3.0  # for predicting the effect; node commands must work even if the cluster does not respond
 
 
 async def obey(context: Context, command: Command, arguments: Arguments) -> None:
-    """Runs the command, once the person who typed it agrees. Raises CommandFailed if not."""
+    """Run a command, first prompting an interactive user if it is risky. Raises CommandFailed if the user declines."""
     if command.effect is not None and not arguments.flag(YES.name) and context.confirm is not None and is_typed():
         await _agree(context, command, arguments)
     await command.run(context, arguments)
 
 
 def is_typed() -> bool:
-    """A person typed this order into a shell: no script runs it."""
+    """Whether this process was started from an interactive shell rather than by a script."""
     try:
         return os.getpgrp() == os.getpid() == os.tcgetpgrp(sys.stdin.fileno())
-    except (OSError, ValueError):  # no terminal, or closed
+    except (OSError, ValueError):  # standard input is closed or not a terminal
         return False
 
 
 async def _agree(context: Context, command: Command, arguments: Arguments) -> None:
-    """Whoever thinks it over may answer another question than the one that it is by then, and is asked again."""
+    """Prompt for a risky effect, and prompt again if the effect changed while the user was deciding."""
     assert context.confirm is not None
     answered = ""
     while True:
@@ -53,7 +53,7 @@ async def _agree(context: Context, command: Command, arguments: Arguments) -> No
 
 
 async def _effect_now(context: Context, command: Command, arguments: Arguments) -> Effect:
-    """Nothing where nobody can tell: the order itself says what is wrong."""
+    """Predict the command's effect. If the cluster cannot be read, predict none and let the command report that."""
     with trio.move_on_after(LOOK_LIMIT_S):
         try:
             view = await fetch_view(context, "node", "service", "task")
@@ -67,7 +67,7 @@ async def _effect_now(context: Context, command: Command, arguments: Arguments) 
 
 
 def cuts_of(report: HostReport, now: float) -> frozenset[frozenset[str]]:
-    """The pairs of nodes (names) between which no answer is possible: one direction that is cut is enough."""
+    """Return the pairs of node names whose link is cut in at least one direction."""
     names = {node.node_id: node.name for node in report.nodes}
     return frozenset(
         frozenset((names[id], names[fault.peer_id]))

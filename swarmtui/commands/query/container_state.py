@@ -1,4 +1,4 @@
-"""Describes a task in the words that `docker compose ps` uses for a container."""
+"""Maps a task to the container states of `docker compose ps`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarmtui.objects.states import TaskState
 
 class ContainerState(enum.StrEnum):
     CREATED = "created"
-    RESTARTING = "restarting"  # it waits to replace a task that ended by itself
+    RESTARTING = "restarting"  # waiting to replace a task that exited
     RUNNING = "running"  # whether or not it is healthy
     EXITED = "exited"
     DEAD = "dead"  # its node is down
@@ -29,7 +29,7 @@ def container_state(task: Task, down_nodes: Collection[str]) -> ContainerState:
 
 
 def without_replaced(tasks: Iterable[Task]) -> list[Task]:
-    """Leaves out the tasks that have ended and have a successor in their slot, as Compose has one container per replica."""
+    """Drop the finished tasks that have a successor in their slot, since Compose has one container per replica."""
     tasks = sorted(tasks, key=lambda task: (task.desired_state <= TaskState.RUNNING, task.spec_version))
     newest = {(task.service_id, task.slot or task.node_id): task.id for task in tasks}
     current = set(newest.values())

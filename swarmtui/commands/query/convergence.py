@@ -1,6 +1,6 @@
-"""Computes how far a service is from its desired state. Pure; `service_wait` waits for it.
+"""Computes how far a service is from its desired state. Does no I/O; `waiting.services` polls it.
 
-A slot is there when a task of the *wanted* spec runs in it.
+A slot has converged when it runs a task with the service's current spec.
 """
 
 from __future__ import annotations
@@ -24,28 +24,31 @@ from swarmtui.util.natural_order import natural
 
 @attrs.frozen
 class Convergence:
-    """Where a service stands. `stuck` are the reasons of the `unplaceable` slots, which no node fits; `failures` those of
-    the `ended` slots, whose task ended and is not restarted, if it failed. `outdated` slots run what was wanted before; `updating`:
-    such are being replaced, or have just been."""
+    """A service's progress towards its desired state, counted in slots.
+
+    `unplaceable` slots fit on no node, for the reasons in `stuck`. In `ended` slots the task has finished and will not
+    be restarted; `failures` has the errors of those that failed. `outdated` slots still run an earlier spec, and
+    `updating` is true while an update is replacing such tasks or monitoring their replacements.
+    """
 
     service: str
     slots: tuple[SlotProgress, ...]
     running: int
     wanted: int
-    surplus: int  # tasks that still start or run, and are wanted no more
+    surplus: int  # tasks that are starting or running but should stop
     unplaceable: int = 0
     stuck: tuple[str, ...] = ()
     ended: int = 0
     failures: tuple[str, ...] = ()
     outdated: int = 0
     updating: bool = False
-    queued: int = 0  # slots of a job that is at work, whose turn is to come
-    kept: int = 0  # unplaceable slots whose old task runs on
-    is_restart: bool = False  # the outdated slots wait for a restart, which a failed slot holds up
+    queued: int = 0  # slots of a running job that are waiting for their turn
+    kept: int = 0  # unplaceable slots whose old task is still running
+    is_restart: bool = False  # the outdated slots await a rolling restart, which a failed slot blocks
 
     @property
     def serving(self) -> int:
-        """How many slots do their work, the old way or the new."""
+        """The number of slots with a running task, whether up to date or not."""
         return self.running + self.outdated + self.kept
 
     @property
@@ -54,20 +57,22 @@ class Convergence:
 
     @property
     def is_over(self) -> bool:
-        """Nothing more will come: what does not run has ended, and the restart policy wants no other."""
+        """Whether some tasks have ended for good and no other slot can make progress."""
         held = self.outdated if self.is_restart and self.failures else 0
         return self.ended > 0 and not self.surplus and self.running + self.ended + held >= self.wanted
 
     @property
     def is_settled(self) -> bool:
-        """Reached, or as far as it can come: whatever is missing has no node that fits, has ended for good, or is updated
-        only after a slot that no node fits."""
+        """Whether the service has converged or can get no further.
+
+        Each missing slot is then unplaceable, has ended for good, or waits for the update of an unplaceable slot.
+        """
         accounted = self.running + self.unplaceable + self.ended + (self.outdated if self.unplaceable else 0)
         return self.is_reached or (not self.surplus and accounted + self.queued >= self.wanted)
 
     @property
     def what_failed(self) -> str:
-        """`2 of 3 tasks failed and are not restarted: task: non-zero exit (1)`; "" if none did."""
+        """A summary of the tasks that failed for good, or "" if there are none."""
         if not self.failures:
             return ""
         reasons = "; ".join(dict.fromkeys(self.failures))
@@ -75,7 +80,7 @@ class Convergence:
 
 
 def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> Convergence:
-    """Where `service` stands, from its tasks. Those on a node that is down are as good as gone."""
+    """Compute a service's convergence from its tasks. Tasks on down nodes count as gone."""
     if service.is_job and not service.stopped:
         return _of_job(service, tasks)
     nodes = list(nodes)
@@ -83,7 +88,7 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
     by_id = {node.id: node for node in nodes}
     own = [_with_loss(task, by_id.get(task.node_id)) for task in tasks if task.service_id == service.id]
     own = without_removed_slots(service, own)
-    # The order is the log's, not a clock's. A slot whose newest task is on a node that is down waits for a replacement.
+    # Order by log index, not by time. A slot whose newest task is on a down node waits for a replacement.
     newest_of: dict[str, Task] = {}
     for task in sorted(own, key=lambda task: -task.spec_version):
         newest_of.setdefault(_slot_name(task, by_id), task)
@@ -137,7 +142,7 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
 
 
 def _with_loss(task: Task, node: Node | None) -> Task:
-    """A replica that is never restarted has ended with its node, though no agent reports that."""
+    """Mark a never-restarted replica as ended if its node is down or drained, since no agent reports that."""
     is_final = task.desired_state is TaskState.SHUTDOWN and task.spec.restart_policy.condition is RestartCondition.NONE
     if node is None or not task.slot or not is_final:
         return task
@@ -151,9 +156,9 @@ def _with_loss(task: Task, node: Node | None) -> Task:
 
 
 def _of_job(service: Service, tasks: Iterable[Task]) -> Convergence:
-    """It is settled as soon as it is at work."""
+    """Compute the convergence of a job, which counts as settled as soon as it has started."""
     run = run_of(service, tasks)
-    wanted = run.total if run.is_over else max(1, run.total)  # a global one has no slots at first
+    wanted = run.total if run.is_over else max(1, run.total)  # a global job has no slots at first
     running, ended = sum(map(_runs, run.active)), wanted if run.is_over else run.completed + run.failed
     accounted = running + ended + len(run.stuck)
     return Convergence(
@@ -171,7 +176,7 @@ def _of_job(service: Service, tasks: Iterable[Task]) -> Convergence:
 
 
 def _slot_name(task: Task, nodes: Mapping[str, Node]) -> str:
-    """Its number, or the node that a global service's task stands for."""
+    """Return the slot number or, for a task of a global service, the node name."""
     node = nodes.get(task.node_id)
     return str(task.slot or (node.name if node is not None else "") or task.node_id)
 
@@ -181,13 +186,13 @@ def _runs(task: Task) -> bool:
 
 
 def _is_over(task: Task, service: Service, node: Node | None) -> bool:
-    """It ended, and stays in its slot as the last one until an update replaces it: the managers restart no other there."""
+    """Whether the task has ended and will not be restarted, so that it keeps its slot until an update."""
     stays = task.status.state.is_terminal and task.desired_state is TaskState.SHUTDOWN
     return stays and is_clean(task, service, node) and bool(task.slot or _takes_global_task(node, service))
 
 
 def _gets_successor(task: Task, service: Service) -> bool:
-    """Its service was told to start again, or was scaled up into a slot whose old tasks Docker had kept."""
+    """Whether an ended task will be replaced, as after `start` or a scale-up into a slot with old Docker tasks."""
     return is_revived(task, service) or (0 < task.version < service.version and not may_be_final(task, service))
 
 
@@ -229,7 +234,7 @@ def _slot_progress(name: str, service: Service, tasks: Sequence[Task], nodes: Ma
 
 
 def ways_on(service: Service, own: Sequence[Task], standing: Convergence) -> str:
-    """What to do with an update that has paused."""
+    """Suggest how to roll back, resume or retry a paused update."""
     has_new_version = service.previous_spec is not None and not service.restarted
     back = f"roll back with: swarmtui service rollback {service.name}, or " if has_new_version else ""
     if standing.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:

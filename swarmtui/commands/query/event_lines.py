@@ -14,7 +14,7 @@ from swarmtui.parsing.tables import nearest
 
 FILTERS: dict[str, Match[Event]] = {
     "kind": lambda event, value: event.kind == value,
-    "type": lambda event, value: event.kind == value,  # docker's word
+    "type": lambda event, value: event.kind == value,  # Docker's name for the kind
     "node": lambda event, value: event.node == value,
     "object": lambda event, value: event.object == value or event.object.startswith(f"{value}."),
     "text": lambda event, value: value.lower() in event.text.lower(),
@@ -22,16 +22,16 @@ FILTERS: dict[str, Match[Event]] = {
 
 
 def event_filter(arguments: Arguments) -> Callable[[Event], bool]:
-    """Returns the test for --filter. Raises WrongUsage."""
+    """Return the predicate for --filter. Raises WrongUsage."""
     wanted: tuple[tuple[str, str], ...] = arguments.values.get("filter") or ()
     for key, value in wanted:
         if key in ("kind", "type") and value not in EVENT_KINDS:
             raise WrongUsage(f"invalid filter {key}={value}; {nearest(value, EVENT_KINDS)}")
-    filtered((), wanted, FILTERS)  # a wrong key is refused before anything is waited for
+    filtered((), wanted, FILTERS)  # reject unknown keys now, not at the first event
     return lambda event: bool(filtered((event,), wanted, FILTERS))
 
 
 def event_line(event: Event) -> str:
-    """`12:01:07.412 n1  election  won term 7 …`"""
+    """Format an event as `12:01:07.412 n1  election  won term 7 …`."""
     moment = datetime.fromtimestamp(event.time).strftime("%H:%M:%S.%f")[:-3]
     return f"{moment} {event.node:<5} {event.kind:<8} {one_line(event.text)}"

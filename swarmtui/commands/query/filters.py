@@ -18,14 +18,14 @@ VALUES: Mapping[str, tuple[str, ...]] = {
     "desired-state": ("running", "shutdown", "accepted", "ready", "complete", "remove"),
     "status": tuple(ContainerState),
 }
-"""What these keys can be: anything else would match nothing, and look like an answer."""
+"""The valid values of these keys. Others are rejected, because an empty result would hide the typo."""
 
 T = TypeVar("T")
 Match = Callable[[T, str], bool]
 
 
 def parse_filter(text: str) -> tuple[str, str]:
-    """`name=web` as a pair."""
+    """Parse `KEY=VALUE`."""
     key, equals, value = text.partition("=")
     if not equals or not key.strip():
         raise ValueError(f"invalid filter {text!r}: expected KEY=VALUE")
@@ -33,7 +33,7 @@ def parse_filter(text: str) -> tuple[str, str]:
 
 
 def filtered(objects: Iterable[T], wanted: Iterable[tuple[str, str]], matches: Mapping[str, Match[T]]) -> list[T]:
-    """The objects that match. A key that is not in `matches` is WrongUsage, and a value that no object can have."""
+    """Return the objects that match the filters. Raises WrongUsage for an unknown key or an impossible value."""
     alternatives: dict[str, list[str]] = {}
     for key, value in wanted:
         if key not in matches:
@@ -50,7 +50,7 @@ def filtered(objects: Iterable[T], wanted: Iterable[tuple[str, str]], matches: M
 
 
 def label_matches(labels: Mapping[str, str], wanted: str) -> bool:
-    """`tier` (any value) or `tier=front`."""
+    """Whether the labels match a filter such as `tier=front`, or `tier` for any value."""
     key, equals, value = wanted.partition("=")
     return key in labels and (not equals or labels[key] == value)
 
@@ -73,7 +73,7 @@ SERVICE_FILTERS: Mapping[str, Match[Service]] = {
 
 
 def task_filters(names: Mapping[str, str], node_names: Mapping[str, str]) -> Mapping[str, Match[Task]]:
-    """`names`: the shown name of every task by id; `node_names` by node id."""
+    """Return the filters for tasks. `names` and `node_names` map task and node IDs to display names."""
 
     def on_node(task: Task, value: str) -> bool:
         return value in (task.node_id, node_names.get(task.node_id)) or bool(value and task.node_id.startswith(value))

@@ -1,4 +1,4 @@
-"""The state of the cluster and its services in a word or two, for `status` and the console alike. Pure."""
+"""Summarises the state of the cluster and its services in a word or two, for `status` and the console."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from swarmtui.commands.query.service_health import Trouble
 
 @attrs.frozen
 class Replicas:
-    """How many of a service's tasks run. `completed` have done their work and are not to run again."""
+    """A service's task counts. `completed` tasks have finished successfully and will not run again."""
 
     service: str
     running: int
     wanted: int
     completed: int = 0
-    is_job: bool = False  # then nothing is missing between two of its tasks
+    is_job: bool = False  # a job is never short of tasks
 
     @property
     def is_short(self) -> bool:
@@ -36,7 +36,7 @@ class Cause(enum.Enum):
 
 @attrs.frozen
 class Headline:
-    """`HEALTHY`, `web CRASHING`, `2 SERVICES INCOMPLETE`."""
+    """A summary such as `HEALTHY`, `web CRASHING` or `2 SERVICES INCOMPLETE`."""
 
     cause: Cause
     word: str
@@ -47,8 +47,10 @@ class Headline:
 
 
 def headline(quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Replicas]) -> Headline:
-    """Picks what needs the user first: no writes, a service in trouble, missing managers, missing tasks.
-    `troubles` come worst first."""
+    """Pick the most urgent of: no writes, a service in trouble, missing managers, missing tasks.
+
+    `troubles` must be sorted worst first.
+    """
     if troubles and quorum.health.takes_writes:
         kind = troubles[0].kind
         names = {trouble.service for trouble in troubles if trouble.kind is kind}

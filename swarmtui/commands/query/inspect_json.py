@@ -1,8 +1,8 @@
 """Converts objects to the Docker Engine API's JSON format, for `inspect`.
 
-Names and nesting follow API 1.44 (the types of github.com/moby/moby api/types/swarm). What is worked out when read and
-is no part of the object (a node's ManagerStatus, a service's ServiceStatus) is added by the caller. A secret's
-data never appears. Keys of `kv`, which Docker does not have, take the shape of a config.
+Names and nesting follow API 1.44 (github.com/moby/moby, api/types/swarm). The caller adds the fields that are not
+stored in the object, such as a node's ManagerStatus. A secret's data never appears. `kv` keys, which Docker does not
+have, take the shape of a config.
 """
 
 from __future__ import annotations
@@ -50,11 +50,11 @@ from swarmtui.objects.specs import (
 )
 
 NEVER = "0001-01-01T00:00:00Z"  # Go's zero time
-DURATION_S_MAX = 292 * 365 * 86_400.0  # what 63 bits of nanoseconds hold
+DURATION_S_MAX = 292 * 365 * 86_400.0  # the longest duration that fits in a signed 64-bit count of nanoseconds
 
 
 def to_engine(record: Record) -> dict[str, Any]:
-    """The record as the Engine API shows it: a JSON-able dict, its keys in the API's order."""
+    """Convert a record to the Engine API's JSON object, with the keys in the API's order."""
     return {
         "ID": record.id,
         "Version": {"Index": record.version},
@@ -65,7 +65,7 @@ def to_engine(record: Record) -> dict[str, Any]:
 
 
 def with_defaults(service: Service, cluster: Cluster) -> Service:
-    """The service with what the cluster's settings add where its spec says nothing: docker's insertDefaults=true."""
+    """Fill in the cluster's defaults for unset fields, like Docker's insertDefaults=true."""
     before = service.previous_spec
     return attrs.evolve(
         service,
@@ -83,7 +83,7 @@ def _spec_with_defaults(spec: ServiceSpec, cluster: Cluster) -> ServiceSpec:
 
 
 def engine_time(seconds: float) -> str:
-    """RFC 3339 in UTC; 0, and what no calendar holds, is Go's zero time."""
+    """Format a time as RFC 3339 in UTC. Zero and out-of-range times become Go's zero time."""
     if not seconds:
         return NEVER
     try:
@@ -97,7 +97,7 @@ def engine_time(seconds: float) -> str:
 
 
 def service_spec_to_engine(spec: ServiceSpec) -> dict[str, Any]:
-    """The API's ServiceSpec, and what it depends on."""
+    """Convert to the API's ServiceSpec, extended with DependsOn."""
     shown: dict[str, Any] = {
         "Name": spec.name,
         "Labels": dict(spec.labels),
@@ -113,9 +113,9 @@ def service_spec_to_engine(spec: ServiceSpec) -> dict[str, Any]:
 
 
 def task_spec_to_engine(spec: TaskSpec) -> dict[str, Any]:
-    """The API's TaskSpec. A task here has the shape of a container's."""
+    """Convert to the API's TaskSpec. A process is shown as if it were a container."""
     restart: dict[str, Any] = {"Condition": spec.restart_policy.condition.value}
-    if spec.restart_policy.delay_ns is not None:  # absent: the cluster's default (`with_defaults`)
+    if spec.restart_policy.delay_ns is not None:  # None means the cluster's default (`with_defaults`)
         restart["Delay"] = spec.restart_policy.delay_ns
     restart["MaxAttempts"] = spec.restart_policy.max_attempts
     restart["Window"] = spec.restart_policy.window_ns
@@ -147,7 +147,6 @@ def _networks(spec: ContainerSpec) -> dict[str, Any]:
 
 
 def node_spec_to_engine(spec: NodeSpec) -> dict[str, Any]:
-    """The API's NodeSpec."""
     return {
         "Name": spec.name,
         "Labels": dict(spec.labels),
@@ -189,7 +188,7 @@ def _reference(kind: str, reference: FileReference) -> dict[str, Any]:
 
 
 def _healthcheck(health: HealthConfig) -> dict[str, Any]:
-    """Numbers that were not given are left out, as the API does."""
+    """Convert a health check, omitting unset numbers as the API does."""
     numbers = {
         "Interval": health.interval_ns,
         "Timeout": health.timeout_ns,
@@ -201,7 +200,7 @@ def _healthcheck(health: HealthConfig) -> dict[str, Any]:
 
 
 def _dependency(dependency: Dependency) -> dict[str, Any]:
-    """Compose's words, for the API has none."""
+    """Convert a dependency using Compose's names, since the API has no dependencies."""
     return {
         "Service": dependency.service,
         "Condition": dependency.condition.value,
@@ -220,7 +219,7 @@ def _mode(mode: ServiceMode) -> dict[str, Any]:
         return {"Replicated": {"Replicas": mode.replicas}}
     if not isinstance(mode, JobMode):
         return {"Global": {}}
-    times = {"Schedule": mode.schedule, "TimeZone": mode.timezone} if mode.schedule else {}  # the API has none
+    times = {"Schedule": mode.schedule, "TimeZone": mode.timezone} if mode.schedule else {}  # our extension
     if isinstance(mode, ReplicatedJobMode):
         counts = {"MaxConcurrent": mode.max_concurrent or mode.replicas, "TotalCompletions": mode.replicas}
         return {"ReplicatedJob": {**counts, **times}}
@@ -270,7 +269,7 @@ def _node(node: Node) -> dict[str, Any]:
 
 
 def manager_fields(node: Node, status: str) -> dict[str, Any]:
-    """`status` is the node's MANAGER STATUS in `node ls`. A worker has none."""
+    """Return the ManagerStatus field, if any. `status` is the node's MANAGER STATUS in `node ls`."""
     fields = {
         **({"Leader": True} if status == "Leader" else {}),
         "Reachability": "unreachable" if status == "Unreachable" else "reachable",
@@ -369,7 +368,7 @@ def _key_value(pair: KeyValue) -> dict[str, Any]:
 
 
 def _nanoseconds(seconds: float) -> int:
-    """As the Engine has durations: 64 bits of nanoseconds, which is the end of what a longer one can say."""
+    """Convert seconds to the API's nanoseconds, clamped to the 64-bit range."""
     return round(min(seconds, DURATION_S_MAX) * SECOND_NS) if seconds > 0 else 0
 
 

@@ -28,7 +28,7 @@ CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state"
 
 
 def wanted_filters(arguments: Arguments) -> list[tuple[str, str]]:
-    """Those of FILTER, and of STATUS where the command has it."""
+    """Return the filters given with --filter and --status."""
     states = arguments.values.get(STATUS.name) or ()
     return [*(arguments.values.get(FILTER.name) or ()), *(("status", state) for state in states)]
 
@@ -44,7 +44,7 @@ def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) ->
 
 
 def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: Iterable[Task]) -> None:
-    """Docker's table of these tasks, by the options FILTER, NO_TRUNC and NO_RESOLVE where the command has them."""
+    """Print Docker's table of these tasks, honouring --filter, --no-trunc and --no-resolve."""
     resolve = not arguments.flag("no_resolve")
     wanted = filter_tasks(arguments, tables, list(tasks))
     now, by_service = context.wall(), tables.tasks_by_service()
@@ -60,7 +60,7 @@ def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: It
 
 
 def look_up(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], list[str]]:
-    """What `find` finds for each word, and for those that it refuses, why."""
+    """Call `find` for each argument. Return the objects found, and the error messages of the other arguments."""
     found: list[T] = []
     missing: list[str] = []
     for word in words:
@@ -72,7 +72,7 @@ def look_up(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], li
 
 
 def fail_for(context: Context, missing: Sequence[str]) -> None:
-    """After what was found is shown: says what was not. Raises SomeFailed if there is anything to say."""
+    """Print the errors from `look_up`, and raise SomeFailed if there are any."""
     for text in missing:
         context.out.show(Failure(text))
     if missing:

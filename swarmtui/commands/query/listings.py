@@ -1,7 +1,7 @@
-"""Builds Docker's tables of nodes, services and tasks. Pure.
+"""Builds Docker's tables of nodes, services and tasks. Does no I/O.
 
-Sources of the words: docker/cli cli/command/{node,service,task}/formatter.go of version 28. Where a table shows something
-else than JSON (an indented name, a marked id), it is in the row's `cells`.
+The texts follow docker/cli 28, cli/command/{node,service,task}/formatter.go. Where the table differs from the JSON, as
+for an indented name or a starred ID, the table's text is in the row's `cells`.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ TASK_COLUMNS = (
 
 @attrs.frozen
 class Shown:
-    """How rows are written: the time they are seen at, whether ids are cut, whether the state may be old."""
+    """The settings for formatting rows: the current time, whether to truncate IDs, and whether the state is stale."""
 
     now: float
     no_trunc: bool = False
@@ -66,7 +66,7 @@ class Shown:
     on_docker: bool = False
 
     def image(self, name: str) -> str:
-        """Docker pins the digest of every tagged image, and hides it unless --no-trunc is given."""
+        """Hide the digest that Docker pins to every tagged image, unless --no-trunc is given."""
         tagged = name.partition("@")[0]
         return tagged if self.on_docker and not self.no_trunc and ":" in tagged.rpartition("/")[2] else name
 
@@ -76,7 +76,7 @@ class Shown:
 
 
 def node_listing(nodes: Iterable[Node], status: ClusterStatus, shown: Shown, answering: str = "") -> Listing:
-    """`node ls`. `answering` is the id of the node that answered, docker's "self"."""
+    """Build the table of `node ls`. `answering` is the ID of the manager that responded, Docker's "self"."""
     rows = []
     for node in sorted(nodes, key=lambda node: natural(node.name)):
         is_self = node.id == answering
@@ -95,7 +95,7 @@ def node_listing(nodes: Iterable[Node], status: ClusterStatus, shown: Shown, ans
 
 
 def manager_status(node: Node, status: ClusterStatus) -> str:
-    """Leader, Reachable, Unreachable or Unknown; nothing for a worker."""
+    """Return Leader, Reachable, Unreachable or Unknown for a manager, and "" for a worker."""
     seen = next((entry for entry in status.nodes if entry.id == node.id), None)
     if seen is None or seen.role != "manager":
         return ""
@@ -107,7 +107,7 @@ def manager_status(node: Node, status: ClusterStatus) -> str:
 
 
 def service_listing(services: Iterable[Service], tasks: Sequence[Task], nodes: Iterable[Node], shown: Shown) -> Listing:
-    """`service ls`."""
+    """Build the table of `service ls`."""
     down = down_nodes(nodes)
     rows = []
     for service in sorted(services, key=lambda service: natural(service.name)):
@@ -126,7 +126,7 @@ def service_listing(services: Iterable[Service], tasks: Sequence[Task], nodes: I
 
 
 def replicas_words(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> str:
-    """`3/5`, `3/5 (max 2 per node)`, `0/5 (stopped)`, `0/1 (1/1 completed)`."""
+    """Format the REPLICAS column: `3/5`, `3/5 (max 2 per node)`, `0/5 (stopped)` or `0/1 (1/1 completed)`."""
     own = list(own)
     running, wanted = listed_counts(service, own, down)
     if service.stopped:
@@ -147,8 +147,11 @@ def task_listing(
     resolve: bool = True,
     reasons: Mapping[str, str] = {},
 ) -> Listing:
-    """`service ps`, `node ps`, `ps`: by name, what is to run before what is over, newest first, all but the first
-    of a slot indented. `reasons`, by id, stand beside wanted tasks that say nothing themselves."""
+    """Build the table of `ps`, `service ps` and `node ps`.
+
+    Tasks are sorted by name, then current before finished, then newest first. All but the first of a slot are indented.
+    `reasons`, keyed by task ID, fills the ERROR column of current tasks that have no error of their own.
+    """
     tasks, nodes = list(tasks), list(nodes)
     node_names = {node.id: node.name for node in nodes}
     down = down_nodes(nodes)
@@ -191,25 +194,25 @@ def task_listing(
 
 
 def shown_name(task: Task, node_names: Mapping[str, str]) -> str:
-    """`web.2`; of a global service `agent.n6`, by the node's name where it is known."""
+    """Return a task's display name: `web.2`, or `agent.n6` for a global service if the node's name is known."""
     return task.name_on(node_names.get(task.node_id, ""))
 
 
 def _service_ports(service: Service, shown: Shown) -> str:
-    """Docker assigns a host-mode port without a number to each task separately."""
+    """Format a service's ports, omitting the host-mode ports that Docker assigns to each task separately."""
     if not shown.on_docker:
         return local_port_words(service.spec)
     return port_words(EndpointSpec(tuple(port for port in service.spec.endpoint_spec.ports if port.published_port)))
 
 
 def local_port_words(spec: ServiceSpec) -> str:
-    """The ports of a service of a local cluster, where a port without an address is on loopback only."""
+    """Format the ports of a service in a local cluster, where the default address is loopback."""
     assigned = f"{LOOPBACK}:{number_words(ports)}/tcp" if (ports := slot_ports(spec)) else ""
     return ", ".join(filter(None, (assigned, port_words(spec.endpoint_spec, LOOPBACK))))
 
 
 def number_words(numbers: Sequence[int]) -> str:
-    """`5000`, `5000-5002` or `5001,5011`."""
+    """Format sorted numbers as `5000`, `5000-5002` or `5001,5011`."""
     if len(numbers) > 1 and numbers[-1] - numbers[0] == len(numbers) - 1:
         return f"{numbers[0]}-{numbers[-1]}"
     return ",".join(map(str, numbers))

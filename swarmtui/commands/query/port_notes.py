@@ -15,7 +15,7 @@ from swarmtui.wire.host_calls import HostReport
 
 
 async def say_assigned_ports(context: Context) -> None:
-    """Names the `PORT` of each Procfile line, which no file of the project shows."""
+    """Print the `PORT` assigned to each Procfile process, which the user cannot see in any project file."""
     services = (await fetch(context, "service")).services
     assigned = sorted((slot_ports(service.spec), service.name) for service in services if not service.stopped)
     if words := [f"{name} {number_words(ports)}" for ports, name in assigned if ports]:
@@ -23,17 +23,17 @@ async def say_assigned_ports(context: Context) -> None:
 
 
 def ports_not_yet(report: HostReport) -> list[int]:
-    """Those that are about to listen."""
+    """Return the published ports that are not listening yet but have no error."""
     return [one.port for one in report.published if not one.listening and not one.trouble]
 
 
 def ports_in_trouble(report: HostReport, ports: Collection[int] | None = None) -> list[str]:
-    """One sentence for each port that is not as it should be; of `ports` alone, if they are given."""
+    """Describe each published port that has a problem, optionally only among `ports`."""
     return [port_trouble_text(one) for one in report.published if one.trouble and (ports is None or one.port in ports)]
 
 
 async def say_ports_in_trouble(context: Context, ports: Collection[int]) -> None:
-    """A note for each of these ports that has trouble. Without a host nothing is known of them, and nothing said."""
+    """Print a note for each of these ports that has a problem, unless the host process is unreachable."""
     if not ports:
         return
     try:

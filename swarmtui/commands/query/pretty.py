@@ -119,7 +119,7 @@ def _labels(labels: Mapping[str, str]) -> list[tuple[str, str]]:
 
 
 def _health(health: HealthConfig | None) -> list[tuple[str, str]]:
-    """As it is carried out, defaults and all."""
+    """Describe the effective health check, including defaults."""
     if health is None:
         return []
     pace = pace_of(health)

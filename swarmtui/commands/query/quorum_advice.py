@@ -1,14 +1,12 @@
 """Suggests the command that restores a lost quorum.
 
-Whatever is refused for want of a quorum says it, whichever command that was (the shell and the console ask for all of them:
-`with_way_back`), and so do `status`, and `start` and `heal` where they bring nobody back. It depends on what became of the
-managers:
+`status` prints the advice, and `with_way_back` appends it to every no-quorum error. It depends on the managers:
 
-    so many are lost that the others are no majority      begin anew from one that is left, or from a backup
-    they were killed, paused, cut off, or ended           heal
-    they are off for another reason                       start them
-    they are refused for what can be mended               what each of them says
-    they run and do not answer                            restart them
+    too many are permanently lost          force a new cluster from a survivor, or restore a backup
+    killed, paused, cut off or crashed     heal
+    stopped                                start them
+    refusing to start for a fixable cause  each manager's own message
+    running but not responding             restart them
 """
 
 from __future__ import annotations
@@ -36,7 +34,7 @@ OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
 
 
 async def way_back(cluster: Cluster, status: ClusterStatus | None = None) -> str:
-    """One clause with one command; "" where there is a quorum, or nobody can tell."""
+    """Return advice for restoring the quorum, or "" if there is a quorum or its state is unknown."""
     look = await _look(cluster, status)
     if look is None:
         return ""
@@ -56,14 +54,14 @@ async def way_back(cluster: Cluster, status: ClusterStatus | None = None) -> str
 
 
 async def only_way(cluster: Cluster) -> str:
-    """As `quorum_advice`, where the majority is lost for good; "" in any other state. Advice about a single node is in vain then."""
+    """Return recovery advice if the majority is permanently lost, or else "". It replaces advice about single nodes."""
     look = await _look(cluster, None)
     return look.begin_anew if look is not None else ""
 
 
 @attrs.frozen
 class _Look:
-    """What became of those of whom a majority is needed. `lost`: who can never run again as what it was, and why."""
+    """The state of the voters while there is no quorum. The `lost` ones can never rejoin as the same member."""
 
     needed: int
     voters: Sequence[NodePower]
@@ -82,7 +80,7 @@ class _Look:
 
 
 async def _look(cluster: Cluster, status: ClusterStatus | None) -> _Look | None:
-    """None where there is a quorum, or nobody can tell."""
+    """Inspect the voters. Return None if there is a quorum or its state is unknown."""
     try:
         status = status or await cluster.status()
         quorum = status.quorum
@@ -99,7 +97,7 @@ async def _look(cluster: Cluster, status: ClusterStatus | None) -> _Look | None:
 
 
 async def _voters(cluster: Cluster, managers: Sequence[NodePower]) -> Sequence[NodePower]:
-    """Those of whom a majority is needed, as the first says that answers; all managers if none does."""
+    """Return the voters according to the first manager that responds, or all managers if none does."""
     for node in managers:
         if node.power is Power.RUNNING and (report := await cluster.report(node.name)) is not None and report.voters:
             ids = {id for id, _ in report.voters}
@@ -116,21 +114,21 @@ def _lost(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[Survey]:
     try:
         return lost_managers(cluster.directory, off, refused) if off or refused else ()
     except UnreadableCluster:
-        return ()  # the commands that need it say so
+        return ()  # the commands that need the manifest report this error
 
 
 def _names(names: Iterable[str]) -> str:
-    """`n2 is`, `n2 and n3 are`."""
+    """Format names with their verb: `n2 is` or `n2 and n3 are`."""
     *others, last = names
     return f"{', '.join(others)} and {last} are" if others else f"{last} is"
 
 
 async def with_way_back(context: Context, group: Exception) -> Exception:
-    """The error of a command, to be raised; if it was for want of a quorum it says what to do about that."""
+    """Return the error to raise for a failed command, with recovery advice added if it failed for lack of a quorum."""
     error = leading_error(group)
     if context.found is None or exit_code_of(error) != TryLater.exit_code or not (way := await way_back(context.found)):
         return group
-    if isinstance(error, SomeFailed):  # what failed is shown already
+    if isinstance(error, SomeFailed):  # the failures were already printed
         context.out.show(Failure(way))
         return error
     return TryLater(f"{error}; {way}")

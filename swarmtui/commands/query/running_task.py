@@ -32,12 +32,12 @@ TARGET = positional("target", "A task, or a service to use its first running tas
 
 
 def replica_name(word: str, arguments: Arguments) -> str:
-    """`web.2` for `--index 2 web`."""
+    """Apply --index to a service name: `--index 2 web` becomes `web.2`."""
     return word if arguments.get("index") is None else f"{word}.{arguments.get('index')}"
 
 
 async def running_tasks(context: Context, words: Sequence[str]) -> list[Task]:
-    """The running tasks that these services or tasks name; without words, all of them."""
+    """Return the running tasks of these services or slots, or all running tasks if there are no arguments."""
     view = await fetch_view(context, "node", "service", "task")
     tasks = [] if words else [task for service in view.services for task in _tasks(view, ServiceTarget(service))]
     for word in words:
@@ -48,7 +48,7 @@ async def running_tasks(context: Context, words: Sequence[str]) -> list[Task]:
 
 
 def _tasks(view: View, target: ServiceTarget | TaskTarget) -> list[Task]:
-    """Tasks that are stopping count only if no other runs."""
+    """Return the target's live tasks. Stopping tasks are included only if there are no others."""
     if isinstance(target, TaskTarget):
         return [live_task(view, target)]
     live = live_tasks(view, target)
@@ -56,7 +56,7 @@ def _tasks(view: View, target: ServiceTarget | TaskTarget) -> list[Task]:
 
 
 async def enter_task(context: Context, word: str, attach: bool) -> tuple[Task, str, TaskSurroundings]:
-    """Returns the running task that `word` names, its node, and its environment."""
+    """Return the running task that `word` names, its node's name, and its environment."""
     view = await fetch_view(context, "node", "service", "task")
     target = resolve(word, view, (Kind.TASK, Kind.SERVICE))
     assert not isinstance(target, NodeTarget)

@@ -1,15 +1,15 @@
 """Determines a service's health for `up`, `status`, `service ls` and the console.
 
-    update paused an update has paused, for its tasks failed
-    crashing      it ends and is started again and again (`objects.crashing`)
-    not starting  the same, and its program never runs
-    unreachable   a port that it publishes is not listened to, and will not be by itself
-    unhealthy     its health check finds it wanting, and it is not restarted
-    stuck         no node fits some of its tasks
-    failed        tasks failed and are not restarted
-    rolled back   its update failed, and the version before has come back: told only to whoever waits for that update
+    update paused  an update was paused because its tasks failed
+    crashing       its tasks keep exiting and being restarted (`objects.crashing`)
+    not starting   its tasks keep failing before the program runs
+    unreachable    a published port cannot be bound
+    unhealthy      a task fails its health check and is not restarted
+    stuck          some tasks fit on no node
+    failed         tasks failed and are not restarted
+    rolled back    an update failed and was reverted; reported only to a command that waits for that update
 
-A service that is merely on its way, or stopped, has no trouble.
+A service that is still starting, or is stopped, has no trouble.
 """
 
 from __future__ import annotations
@@ -38,11 +38,11 @@ if TYPE_CHECKING:  # the console's first frame does not wait for trio and the co
 _ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")  # Docker does not say why that task failed
 
 Standing = tuple[Service, Sequence[Task], Convergence]
-"""A service, its tasks, and how far it is."""
+"""A service with its tasks and its convergence."""
 
 
 class Kind(enum.Enum):
-    """The worst first."""
+    """The kinds of trouble, worst first."""
 
     PAUSED = "update paused"
     CRASHING = "crashing"
@@ -56,7 +56,7 @@ class Kind(enum.Enum):
 
 @attrs.frozen
 class Trouble:
-    """`text` is the whole of it: which service, what, and why. `see` says what to do next."""
+    """A problem with a service. `text` names the service, the problem and its cause; `see` suggests the next step."""
 
     service: str
     kind: Kind
@@ -65,7 +65,7 @@ class Trouble:
 
     @property
     def reason(self) -> str:
-        """The text for a place that names the service already."""
+        """The text without the service's name."""
         return self.text.removeprefix(f"{self.service} is ").removeprefix(f"{self.service}: ")
 
     def __str__(self) -> str:
@@ -73,7 +73,7 @@ class Trouble:
 
 
 def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now: float) -> Trouble | None:
-    """What a service's own tasks tell of it, and how far it is. `now` in seconds since the epoch."""
+    """Return the worst problem that a service's tasks show, if any. `now` is in seconds since the epoch."""
     name = service.name
     if service.stopped:
         return None
@@ -101,7 +101,7 @@ def paused_update(service: Service, message: str, own: Sequence[Task], standing:
 
 
 def rolled_back_since(service: Service, when: float) -> Trouble | None:
-    """Its update failed after `when` (seconds since the epoch), and it is on its way back or there: well, and not what was wanted."""
+    """Return a trouble if an update was rolled back automatically after `when`, in seconds since the epoch."""
     status = service.update_status
     if status is None or not is_automatic_rollback(status) or status.started_at < when:
         return None
@@ -110,28 +110,26 @@ def rolled_back_since(service: Service, when: float) -> Trouble | None:
 
 
 def crash_loop_of(service: Service, tasks: Iterable[Task], now: float) -> CrashLoop | None:
-    """Whether it ends again and again, be it well or not."""
+    """Return the service's restart loop, if any, even if its tasks exit successfully."""
     return crash_loop(ends_of(service, tasks), now)
 
 
 def why_behind(service: Service, own: Iterable[Task], standing: Convergence) -> str:
-    """Why not all tasks of a service run yet, as far as anybody knows; "" if nothing went wrong."""
+    """Explain why some of a service's tasks are not running yet. Return "" if nothing has gone wrong."""
     update = current_update(service)
-    since = (
-        update.started_at if update is not None else 0.0
-    )  # the same spec may have failed before, with another program
+    since = update.started_at if update is not None else 0.0  # ignore failures from before this update
     ends = [end for end in ends_of(service, own) if end.failed and end.at >= since]
     last = reason_of(max(ends, key=lambda end: end.at).why) if ends else ""
     return "; ".join(filter(None, [*standing.stuck, last]))
 
 
 def port_trouble_text(port: PublishedPort) -> str:
-    """`port 8080 of web is not listening: Address already in use`."""
+    """Format a port's problem, as in `port 8080 of web is not listening: Address already in use`."""
     return f"port {port.port} of {port.service}{'' if port.listening else ' is not listening'}: {port.trouble}"
 
 
 def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Trouble]:
-    """One for each port that is to be listened to and cannot be. What is never listened to, as UDP, is no trouble."""
+    """Return a trouble for each published TCP port that cannot be bound. Other protocols are not forwarded."""
     forwarded = {
         (service.name, port.published_port)
         for service in services
@@ -160,7 +158,7 @@ def troubles_in(tables: Tables, host: HostReport | None, now: float) -> tuple[Tr
 
 
 def standings_of(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[Standing]:
-    """The costly part of the judgement. It does not depend on the time, so the console keeps it between frames."""
+    """Compute each service's convergence. This is costly but independent of time, so the console caches it."""
     own: defaultdict[str, list[Task]] = defaultdict(list)
     for task in tasks:
         own[task.service_id].append(task)
@@ -168,7 +166,7 @@ def standings_of(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequ
 
 
 def troubles_of(standings: Sequence[Standing], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
-    """The troubles of all services, the worst first. Without a host nothing is known about ports."""
+    """Return the troubles of all services, worst first. Port problems are included only if `host` is given."""
     troubles = [trouble for standing in standings if (trouble := trouble_of(*standing, now))]
     if host is not None:
         troubles += port_troubles(host, (service for service, _, _ in standings))

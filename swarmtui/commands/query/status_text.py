@@ -21,7 +21,7 @@ LOCAL_HEADINGS = ("TERM", "COMMIT", "LAST", "PID")  # Docker does not report the
 
 
 def status_values(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> dict[str, Any]:
-    """The JSON object that scripts read: its fields are a contract. `trouble` of a service is "" where all is well."""
+    """Return the JSON object of `status`, whose fields scripts rely on. A healthy service's `trouble` is ""."""
     values: dict[str, Any] = attrs.asdict(status)
     for service in values["services"]:
         service["trouble"] = "; ".join(one.text for one in troubles if one.service == service["name"])
@@ -29,10 +29,10 @@ def status_values(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> di
 
 
 def health_words(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> str:
-    """The headline, which the console shows as its badge."""
+    """Return the headline, which the console also shows as its badge."""
     quorum = quorum_of(status)
     if quorum.health is Health.UNKNOWN:
-        return "NOT KNOWN"  # scripts know this spelling
+        return "NOT KNOWN"  # scripts rely on this spelling
     replicas = (Replicas(one.name, one.running, one.wanted, one.completed, bool(one.job)) for one in status.services)
     return str(headline(quorum, troubles, replicas))
 
@@ -45,7 +45,7 @@ def text_of_status(
     *,
     is_local: bool = True,
 ) -> str:
-    """`way`: to a quorum, if there is none. `waiting`: a sentence for each service that is on its way."""
+    """Format `status` as text. `way` is advice for a lost quorum; `waiting` describes the starting services."""
     quorum = status.quorum
     leader = f", leader {status.leader}" if status.leader else ", no leader" if quorum.known else ""
     term = f", term {status.term}" if is_local else ""
@@ -53,7 +53,7 @@ def text_of_status(
         f"{status.name}: {health_words(status, troubles)}{leader}{term}",
         f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_consequence(status)}",
     ]
-    is_plain = is_local and quorum.voters == 1 and quorum.held  # one working manager has no consensus worth telling
+    is_plain = is_local and quorum.voters == 1 and quorum.held  # hide Raft details for a single manager
     if is_plain:
         lines = [f"{status.name}: {health_words(status, troubles)}"]
     if status.stale:
@@ -61,7 +61,7 @@ def text_of_status(
     lines += [f"NOTE: {node.disk}" for node in status.nodes if node.disk]
     told = {trouble.text for trouble in troubles}
     lines += [f"NOTE: {text}" for text in status.ports if text not in told]
-    if not way:  # which says the same, and what to do about it
+    if not way:  # the advice already includes these reasons
         lines += [f"NOTE: {node.name}: {node.why}" for node in status.nodes if node.why]
     hidden = RAFT_HEADINGS if is_plain else () if is_local else LOCAL_HEADINGS
     shown = [heading not in hidden for heading in HEADINGS]

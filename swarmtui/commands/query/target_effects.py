@@ -22,8 +22,10 @@ from swarmtui.objects.states import Availability, NodeRole
 
 
 def effect_of(command: Command, view: View, arguments: Arguments) -> Effect:
-    """What this order would do now, for whoever may have to ask; nothing if --yes says not to. An order goes on after a target
-    that is not there, so what the others cost counts."""
+    """Predict a command's effect, or return an empty one if --yes is given.
+
+    A command continues past unknown targets, so the effect of the remaining targets still counts.
+    """
     effect = command.effect
     if effect is None or arguments.flag(YES.name):
         return Effect()
@@ -41,13 +43,13 @@ def effect_of(command: Command, view: View, arguments: Arguments) -> Effect:
         with suppress(CommandFailed):
             effect(view, alone(word))
             found.append(word)
-    with suppress(CommandFailed):  # each is there, and together they are refused, as a node on both sides of a cut
+    with suppress(CommandFailed):  # valid targets can still conflict, like a node on both sides of a cut
         return effect(view, alone(*found)) if found else Effect()
     return Effect()
 
 
 def switch_effect(view: View, arguments: Arguments, *, pauses: bool = False) -> Effect:
-    """What the quorum and last replicas lose if these targets (nodes, tasks, services) end or stand still."""
+    """Predict the effect of killing, stopping or pausing the target nodes, tasks and services."""
     targets = [resolve(word, view) for word in arguments.texts("targets")]
     tasks = {target.task.id for target in targets if isinstance(target, TaskTarget)}
     for target in targets:
@@ -63,13 +65,13 @@ def pause_effect(view: View, arguments: Arguments) -> Effect:
 
 
 def restart_effect(view: View, arguments: Arguments) -> Effect:
-    """As `switch_effect`, but that a service is restarted one task after the other."""
+    """Like `switch_effect`, but ignore services, whose tasks are restarted one at a time."""
     words = [word for word in arguments.texts("targets") if not isinstance(resolve(word, view), ServiceTarget)]
     return switch_effect(view, Arguments({"targets": words}))
 
 
 def stop_effect(view: View, arguments: Arguments) -> Effect:
-    """As `switch_effect`, but that a service stays stopped, whatever its mode."""
+    """Like `switch_effect`, but a stopped service stays down, even a global one."""
     targets = [resolve(word, view) for word in arguments.texts("targets") or [one.id for one in view.services]]
     stopped = ending_services(
         view, [target.service for target in targets if isinstance(target, ServiceTarget)], "until it is started again"
@@ -80,12 +82,12 @@ def stop_effect(view: View, arguments: Arguments) -> Effect:
 
 
 def removal_effect(view: View, arguments: Arguments) -> Effect:
-    """`service rm`: everything that runs of them ends, and nothing brings it back."""
+    """Predict the effect of `service rm`."""
     return ending_services(view, [find_service(word, view.services) for word in arguments.texts("services")])
 
 
 def scale_effect(view: View, arguments: Arguments) -> Effect:
-    """`service scale`: of what is scaled to nothing, everything ends."""
+    """Predict the effect of `service scale`, which ends the services that are scaled to zero."""
     replicas_of = dict(arguments.values["services"])
     return ending_services(
         view, [find_service(word, view.services) for word, count in replicas_of.items() if not count]
@@ -93,7 +95,7 @@ def scale_effect(view: View, arguments: Arguments) -> Effect:
 
 
 def update_effect(view: View, arguments: Arguments) -> Effect:
-    """`service update --replicas 0`, which is `service scale` to nothing."""
+    """Predict the effect of `service update`, which is risky only with `--replicas 0` or `--rollback`."""
     if arguments.flag("rollback"):
         return rollback_effect(view, arguments)
     if arguments.get("replicas") != 0:
@@ -102,7 +104,7 @@ def update_effect(view: View, arguments: Arguments) -> Effect:
 
 
 def rollback_effect(view: View, arguments: Arguments) -> Effect:
-    """`service rollback`, which may be back to nothing."""
+    """Predict the effect of `service rollback`, whose previous spec may have zero replicas."""
     service = find_service(arguments.text("service"), view.services)
     before = service.previous_spec
     if before is None or not attrs.evolve(service, spec=before).wants_none:
@@ -123,12 +125,12 @@ def demote_effect(view: View, arguments: Arguments) -> Effect:
 
 
 def node_removal_effect(view: View, arguments: Arguments) -> Effect:
-    """`node rm`, `swarm leave`."""
+    """Predict the effect of `node rm` and `swarm leave`."""
     return removing(view, _nodes_named(view, arguments))
 
 
 def node_update_effect(view: View, arguments: Arguments) -> Effect:
-    """`node update`, which may be a drain or a demotion, and both."""
+    """Predict the effect of `node update`, which may drain or demote the node."""
     names = {resolve_node(arguments.text("node"), view).name}
     demotion = leaving(view, names) if arguments.get("role") is NodeRole.WORKER else Effect()
     drain = draining(view, names) if arguments.get("availability") is Availability.DRAIN else Effect()

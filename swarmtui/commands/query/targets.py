@@ -1,4 +1,4 @@
-"""Finds the nodes, services and tasks that a command's words mean. `client.targets` has the rules."""
+"""Resolves a command's arguments to nodes, services and tasks. `client.targets` has the rules."""
 
 from __future__ import annotations
 
@@ -26,16 +26,16 @@ from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
 
 class UnknownTarget(CommandFailed):
-    """No object has this name or id."""
+    """No object has this name or ID."""
 
 
 class AmbiguousTarget(CommandFailed):
-    """More than one object could be meant."""
+    """The argument matches more than one object."""
 
 
 @contextmanager
 def as_command_errors() -> Iterator[None]:
-    """Turns the refusals of `client.targets` into the errors that commands handle."""
+    """Translate the errors of `client.targets` into command errors."""
     try:
         yield
     except targets.NoSuchTarget as error:
@@ -47,7 +47,7 @@ def as_command_errors() -> Iterator[None]:
 
 
 def resolve(word: str, view: View, kinds: Collection[Kind] = EVERY_KIND) -> Target:
-    """What `word` means among objects of these kinds. Raises UnknownTarget, AmbiguousTarget."""
+    """Resolve an argument to an object of one of these kinds. Raises UnknownTarget or AmbiguousTarget."""
     with as_command_errors():
         return targets.resolve(word, view, kinds)
 
@@ -60,7 +60,7 @@ def resolve_node(word: str, view: View) -> NodeTarget:
 
 
 def find_service(word: str, services: Sequence[Service]) -> Service:
-    """A service by name, id or the beginning of an id."""
+    """Find a service by name, ID or ID prefix."""
     exact = [service for service in services if word in (service.name, service.id)]
     matches = exact or [service for service in services if word and service.id.startswith(word)]
     if not matches:
@@ -73,7 +73,7 @@ def find_service(word: str, services: Sequence[Service]) -> Service:
 
 
 def find_node(word: str, nodes: Sequence[Node]) -> Node:
-    """A node by id, name or the beginning of an id."""
+    """Find a node by name, ID or ID prefix."""
     exact = [node for node in nodes if word in (node.id, node.name)]
     if not exact:
         with as_command_errors():

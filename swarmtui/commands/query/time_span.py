@@ -13,11 +13,11 @@ from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.objects.quantities import parse_duration_s
 
 Moment = Callable[[float], float]
-"""From the time now to the time that is meant; seconds since the epoch."""
+"""Maps the current time to a possibly relative time, both in seconds since the epoch."""
 
 
 def parse_moment(text: str) -> Moment:
-    """`42m` (ago), `2013-01-02T13:23:37Z`, or seconds since the epoch."""
+    """Parse a duration ago (`42m`), a timestamp (`2013-01-02T13:23:37Z`), or seconds since the epoch."""
     try:
         age_s = parse_duration_s(text)
     except ValueError:
@@ -45,7 +45,7 @@ UNTIL = option("--until", "Stop at this time (same formats as --since)", metavar
 
 @attrs.frozen
 class Span:
-    """What is wanted was written, or happened, in it. None: no such end was asked for."""
+    """A closed time interval. None means that it is unbounded on that side."""
 
     since: float | None = None
     until: float | None = None
@@ -57,7 +57,7 @@ class Span:
 
 
 def asked_span(arguments: Arguments, now: float) -> Span:
-    """Of the options SINCE and UNTIL. Raises WrongUsage where it ends before it begins."""
+    """Return the interval of --since and --until. Raises WrongUsage if it ends before it begins."""
     since: Moment | None = arguments.get("since")
     until: Moment | None = arguments.get("until")
     span = Span(None if since is None else since(now), None if until is None else until(now))

@@ -28,15 +28,15 @@ HOST_TIMEOUT_S = 0.3
 
 @attrs.frozen
 class Tables:
-    """Some tables as of one index."""
+    """The records of some store tables, all read at the same log index."""
 
     index: int
     stale: bool
     nodes: tuple[Node, ...] = ()
     services: tuple[Service, ...] = ()
     tasks: tuple[Task, ...] = ()
-    clusters: tuple[Cluster, ...] = ()  # the one object of settings, where that table was asked for
-    answering: str = ""  # the id of the manager that answered
+    clusters: tuple[Cluster, ...] = ()  # the cluster's settings record, if requested
+    answering: str = ""  # ID of the manager that responded
     values: tuple[Secret | Config, ...] = ()
 
     @property
@@ -44,7 +44,7 @@ class Tables:
         return {node.id: node.name for node in self.nodes}
 
     def tasks_by_service(self) -> Mapping[str, Sequence[Task]]:
-        """The tasks of each service, by its id; none for one that has none."""
+        """Group the tasks by service ID. A service without tasks maps to an empty list."""
         found: defaultdict[str, list[Task]] = defaultdict(list)
         for task in self.tasks:
             found[task.service_id].append(task)
@@ -55,7 +55,7 @@ class Tables:
 
 
 async def show_tables(context: Context, arguments: Arguments, *tables: str) -> Tables:
-    """These tables for showing: `--consistent` refuses what may be old, else one line says so."""
+    """Fetch tables for a listing, with a warning if they are stale. With --consistent, fail instead."""
     return await fetch(context, *tables, quiet=False, consistent=arguments.flag("consistent"))
 
 
@@ -67,7 +67,7 @@ async def fetch(
     quiet: bool = True,
     consistent: bool = False,
 ) -> Tables:
-    """These tables, for working something out from them; unless `quiet` with a line where they may be old."""
+    """Fetch these tables. Unless `quiet`, print a warning if they may be stale."""
     consistency = Consistency.LINEARIZABLE if consistent else Consistency.VIEW
     records = await context.state.records(*tables, consistency=consistency, service_id=service_id, node_id=node_id)
     if records.refused:
@@ -92,7 +92,7 @@ def tables_of(records: Records) -> Tables:
 
 
 def stale_line(status: ClusterStatus, records: Records) -> str:
-    """`stale: no quorum, 2 of 5 managers answer, 3 needed; state as of index 412`."""
+    """Format the warning that the state was read without a quorum."""
     quorum = status.quorum
     return (
         f"stale: no quorum, {quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed; "
@@ -101,7 +101,7 @@ def stale_line(status: ClusterStatus, records: Records) -> str:
 
 
 async def paused_nodes(cluster: client.Cluster) -> set[str]:
-    """Returns the ids of the nodes that the host knows to be paused, which need not be waited for."""
+    """Return the IDs of the paused nodes, so that callers need not wait for them to respond."""
     try:
         with trio.move_on_after(HOST_TIMEOUT_S):
             return {node.node_id for node in (await cluster.host.report()).nodes if node.power is Power.PAUSED}
@@ -112,7 +112,7 @@ async def paused_nodes(cluster: client.Cluster) -> set[str]:
 
 
 async def fetch_view(context: Context, *tables: str) -> View:
-    """Status and tables, asked side by side: what targets and effects are worked out from."""
+    """Fetch the status and these tables concurrently, for resolving targets and predicting effects."""
 
     async def tables_now() -> Tables:
         return await fetch(context, *tables) if tables else Tables(0, False)

@@ -1,1 +1,6 @@
-"""Finds lessons and plays them on a temporary cluster."""
+"""Finds lessons and plays them on a temporary cluster.
+
+catalogue    finds and loads lessons
+own_cluster  creates a lesson's cluster
+player       runs the steps; `node_values` polls each manager's value of a key
+"""

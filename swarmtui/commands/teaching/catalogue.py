@@ -17,7 +17,7 @@ from swarmtui.parsing.user_files import read_user_file
 
 
 def packaged() -> dict[str, Path]:
-    """By name, in their order."""
+    """Return the paths of the built-in lessons by name, in course order."""
     paths = Path(lessons.__file__).with_name("packaged").glob("*.toml")
     ordered = sorted(paths, key=lambda path: int(path.stem.partition("-")[0]))
     return {path.stem.partition("-")[2]: path for path in ordered}
@@ -33,7 +33,7 @@ def load_tour(check_command: CheckCommand) -> Lesson:
 
 
 def lesson_text(word: str, start: Path) -> tuple[int, str, str]:
-    """Its number (0 unless it is packaged), name and text. Raises CommandFailed."""
+    """Return a lesson's number (0 unless it is built in), name and source text. Raises CommandFailed."""
     for number, (name, path) in enumerate(packaged().items(), 1):
         if word in (str(number), name):
             return number, name, path.read_text(encoding="utf-8")
@@ -46,7 +46,7 @@ def lesson_text(word: str, start: Path) -> tuple[int, str, str]:
 
 
 def find_lesson(word: str, start: Path, check_command: CheckCommand = lambda words: None) -> Lesson:
-    """Raises CommandFailed, with a line for each mistake."""
+    """Load and parse a lesson. Raises CommandFailed, with one line per error."""
     number, name, text = lesson_text(word, start)
     try:
         lesson = attrs.evolve(parse_lesson(text, name, check_command), number=number)
@@ -60,7 +60,7 @@ def find_lesson(word: str, start: Path, check_command: CheckCommand = lambda wor
 
 
 def _started_from(directory: Path, spec: ServiceSpec) -> ServiceSpec:
-    """A process would start in its cluster's directory, and that of a lesson is empty."""
+    """Resolve a process's working directory against the lesson file's, since the cluster's directory is empty."""
     template, program = spec.task_template, spec.task_template.container_spec
     if template.is_container or program.dir.startswith(("~", "$", "{{")):
         return spec

@@ -19,7 +19,7 @@ RESPONSE_S = 1.0
 @attrs.frozen
 class NodeValue:
     text: str = ""
-    is_current: bool = False  # otherwise the node is not responding, and this is the last value it reported
+    is_current: bool = False  # if false, the node is not responding and `text` is its last known value
 
 
 class NodeValues:

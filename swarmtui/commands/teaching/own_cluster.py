@@ -31,14 +31,14 @@ class _Quiet:
 
 
 def with_check_timings(file: ClusterFile) -> ClusterFile:
-    """As quick as a busy machine bears without an election of its own making."""
+    """Apply the shortest timings that do not cause spurious elections on a busy machine."""
     raft = attrs.evolve(file.raft, heartbeat_s=0.1, election_timeout_s=1.0)
     return attrs.evolve(file, raft=raft, agent_heartbeat_s=0.4, node_timeout_s=2.0)
 
 
 @contextmanager
 def own_cluster(context: Context, lesson: Lesson, player: Player) -> Iterator[Path]:
-    """Its `.swarmtui/`, once the first manager leads, the services run and the lesson's setup is done."""
+    """Yield the cluster's `.swarmtui/` once the first manager leads, the services run and the setup step is done."""
     context = attrs.evolve(context, out=_Quiet())
     with temporary_directory(context, state_directory() / "lessons") as base:
         context.machine.create(lesson.cluster, base, ())

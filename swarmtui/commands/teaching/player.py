@@ -18,15 +18,15 @@ from swarmtui.wire.node_calls import Consistency, ListRecords
 
 LOOK_S = 0.1
 REPORT_S = 1.0
-REQUIRE_LOOKS = 5  # a node that is slow to answer once does not end a lesson
+REQUIRE_LOOKS = 5  # so that one slow response does not fail a lesson
 EVERYTHING = ListRecords(("node", "service", "task", "kv"), Consistency.STALE)
 
 RunCommand = Callable[[Cluster, Sequence[str], RequestLog], Awaitable[str]]
-"""Runs a command of the registry; why it failed, or ""."""
+"""Runs a command line and returns its error message, or "" on success."""
 
 
 class Player:
-    """`figures` are those of the last look, with all that was remembered. `doing`: what is run or awaited now."""
+    """Plays lesson steps. `figures` holds the last polled and the remembered values; `doing` the current activity."""
 
     def __init__(self, run_command: RunCommand) -> None:
         self.figures: Figures = {}
@@ -47,7 +47,9 @@ class Player:
                 self.request_log.nursery = None
 
     async def look(self, cluster: Cluster) -> Figures:
-        """It needs no quorum: records are those of the manager that has applied most."""
+        """Refresh `figures`. This needs no quorum, because it reads from the manager that has applied the most
+        entries.
+        """
         reports = await cluster.reports(timeout_s=REPORT_S)
         best = max(reports, key=lambda report: report.applied, default=None)
         found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None
@@ -58,7 +60,7 @@ class Player:
         return self.figures
 
     async def play(self, step: Step, cluster: Cluster) -> None:
-        """Its time limit is stretched by slow motion. Raises CommandFailed."""
+        """Play one step, with a time limit that stretches in slow motion. Raises CommandFailed."""
         self.doing = "checking the cluster"
         try:
             with cluster.clock.move_on_after(step.within_s):
