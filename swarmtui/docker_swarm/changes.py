@@ -1,8 +1,8 @@
 """Changes the spec of a service or node by patching Docker's own JSON.
 
-A spec is never rebuilt from our records, which would lose the fields we do not know. It is read without Docker's defaults,
-because writing those back replaces every task. Docker rejects a write whose version is out of date; it is repeated only if
-nobody else changed the same fields. A write that times out is never repeated.
+A spec is never rebuilt from our records, which would lose the fields we do not know. It is read without Docker's
+defaults, because writing those back replaces every task. Docker rejects a write whose version is out of date; it is
+repeated only if nobody else changed the same fields. A write that times out is never repeated.
 """
 
 from __future__ import annotations
@@ -23,12 +23,14 @@ OUT_OF_SEQUENCE = "update out of sequence"
 
 
 class Conflict(SwarmError):
-    """Somebody else changed the same object first."""
+    """Another client changed the same object first."""
 
 
 @attrs.frozen
 class Change:
-    """A change to the object at `path`, which was `seen` when the change was planned. A value of None removes its field."""
+    """A change to the object at `path`, which was `seen` when the change was planned. A value of None removes its
+    field.
+    """
 
     path: str
     name: str
@@ -47,7 +49,7 @@ class Change:
         return attrs.evolve(self, values={**self.values, **values})
 
     def describe(self) -> list[str]:
-        """Returns a line for each field that changes. Environment values are left out."""
+        """Return a line for each field that changes. Environment values are left out."""
         spec = self.seen["Spec"]
         after = self.seen["PreviousSpec"] if self.is_rollback else _patched(spec, self.values)
         return [_described(change) for change in changed_fields(spec, after)]
@@ -60,13 +62,13 @@ def _described(change: FieldChange) -> str:
 
 
 async def begin_change(swarm: DockerSwarm, table: str, id: str, name: str) -> Change:
-    """Reads a service or node and returns an empty change to it."""
+    """Read a service or node and return an empty change to it."""
     path = f"/{table}s/{id}"
     return Change(path, name, await swarm.get_for_update(path))
 
 
 async def apply_change(swarm: DockerSwarm, change: Change) -> list[str]:
-    """Writes the change and returns Docker's warnings. Raises Conflict."""
+    """Write the change and return Docker's warnings. Raises Conflict."""
     current = change.seen
     for _ in range(ATTEMPTS_MAX):
         query = {"version": str(current["Version"]["Index"])} | ({"rollback": "previous"} if change.is_rollback else {})

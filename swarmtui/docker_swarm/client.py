@@ -58,7 +58,7 @@ Query = Mapping[str, str] | None
 
 
 def filters(**values: Collection[str]) -> dict[str, str]:
-    """Returns the query for a filtered listing: `filters(service=[id], desired_state=["running"])`."""
+    """Return the query for a filtered listing: `filters(service=[id], desired_state=["running"])`."""
     return {"filters": json.dumps({name.replace("_", "-"): dict.fromkeys(one, True) for name, one in values.items()})}
 
 
@@ -73,7 +73,9 @@ async def connect(context: str, write: bool = False, allow_no_leader: bool = Fal
 
 
 class DockerSwarm:
-    """The swarm behind a Docker context. A broken connection is replaced by the next request. Methods raise SwarmError."""
+    """The swarm behind a Docker context. A broken connection is replaced by the next request. Methods raise
+    SwarmError.
+    """
 
     def __init__(self, context: str, write: bool = False) -> None:
         self.context, self.write = context, write
@@ -96,7 +98,7 @@ class DockerSwarm:
         return self.cluster.id
 
     async def open(self, allow_no_leader: bool = False) -> None:
-        """Makes the first connection, which may prompt. If this fails, there is nothing to close."""
+        """Make the first connection, which may prompt for a password. If this fails, there is nothing to close."""
         try:
             await self.verify()
         except BaseException as error:
@@ -109,7 +111,7 @@ class DockerSwarm:
         await self._streams.aclose()
 
     async def ping(self) -> None:
-        """Learns the engine's API version. This works without a leader."""
+        """Fetch the engine's API version. This works without a leader."""
         async with self._exchange("GET", "/_ping") as response:
             await self._read(response)
         version = {name.lower(): value for name, value in response.headers}.get(b"api-version", b"").decode("latin-1")
@@ -118,7 +120,7 @@ class DockerSwarm:
         self.api_version = version
 
     async def verify(self) -> None:
-        """Checks that the context leads to a manager of the same swarm as before, and that there is a leader."""
+        """Check that the context leads to a manager of the same swarm as before, and that there is a leader."""
         await self.ping()
         info = Fields(await self.get("/info"))
         swarm = info["Swarm"]
@@ -132,17 +134,17 @@ class DockerSwarm:
 
     @property
     def is_verified(self) -> bool:
-        """False if a connection was made since `verify`. The context or the engine may have changed."""
+        """Whether no new connection was made since `verify`. A new one may lead to a different engine."""
         return self._verified_dials == self._dialer.dials
 
     # -------------------------------------------------------------------------------------------------------- reading
 
     async def get(self, path: str, query: Query = None, headers: Query = None) -> Any:
-        """Returns redacted JSON."""
+        """Return redacted JSON."""
         return redacted(await self._json("GET", path, query, headers=headers))
 
     async def get_unredacted(self, path: str, query: Query = None) -> Any:
-        """Returns JSON to be compared. It must never be displayed."""
+        """Return unredacted JSON for comparisons. It must never be displayed."""
         return await self._json("GET", path, query)
 
     async def nodes(self) -> tuple[Node, ...]:
@@ -151,7 +153,7 @@ class DockerSwarm:
         return builder.build(self.cluster).nodes
 
     async def network_names(self, targets: Collection[str]) -> Mapping[str, str]:
-        """Returns the name for each of these IDs or names. One that Docker does not know stands for itself."""
+        """Map each network ID or name to its name. One that Docker does not know maps to itself."""
         names = self._network_names
         if any(target not in names for target in targets):
             with suppress(Refused):
@@ -164,7 +166,7 @@ class DockerSwarm:
         return names
 
     async def snapshot(self, tasks: bool | Collection[str] = True) -> Snapshot:
-        """Reads all nodes and services, with all tasks, none, or those of the given service IDs."""
+        """Read all nodes and services, with all tasks, none, or those of the given service IDs."""
         builder = SnapshotBuilder()
         await self.read_nodes(builder)
         await self.read_services(builder, with_counts=False)
@@ -190,8 +192,8 @@ class DockerSwarm:
         return await builder.set_tasks(await self._list("/tasks"), service_ids)
 
     async def past_events(self, since: float, until: float) -> list[Any]:
-        """Returns the swarm events that the engine remembers, as redacted JSON. It keeps its last 256 events of any kind."""
-        # For a time that is in its future, the engine would wait.
+        """Return the engine's past swarm events as redacted JSON. It keeps only its last 256 events of any kind."""
+        # The engine would block until a time that is in the future by its own clock.
         until = min(until, Fields(await self.get("/info")).time("SystemTime") or until)
         query = {"since": f"{min(max(since, 1), until):.9f}", "until": f"{until:.9f}", **filters(scope=["swarm"])}
         async with self._exchange("GET", "/events", query) as response:
@@ -199,7 +201,7 @@ class DockerSwarm:
 
     @asynccontextmanager
     async def stream(self, path: str, query: Query = None) -> AsyncIterator[AsyncIterator[bytes]]:
-        """Yields the body of a response that has no time limit, for events and logs."""
+        """Yield the body of a response that has no time limit, for events and logs."""
         async with self._exchange("GET", path, query, is_stream=True) as response:
             yield response.aiter_stream()
 
@@ -212,7 +214,7 @@ class DockerSwarm:
             )
 
     async def get_for_update(self, path: str) -> Any:
-        """Returns unredacted JSON, to be changed and posted. It must never be displayed."""
+        """Return unredacted JSON, to be changed and posted. It must never be displayed."""
         self.require_write()
         await self.ping()  # the engine may have been upgraded
         return await self.get_unredacted(path)
@@ -224,15 +226,15 @@ class DockerSwarm:
         await self._json("DELETE", path, query)
 
     async def docker_command(self, *words: str) -> tuple[list[str], dict[str, str]]:
-        """Returns the arguments and environment for handing a change to the docker command."""
+        """Return the arguments and environment for handing a change to the docker command."""
         self.require_write()
-        # That command reads the context again, so an open connection does not show where it will go.
+        # The docker command resolves the context again, so check on a fresh connection that it is still the same swarm.
         async with connect(self.context) as fresh:
             self._require_same(fresh.cluster)
         return docker_invocation(self.context, *words)
 
     async def client_warning(self) -> str:
-        """Returns a warning if the docker command is older than the engine, or else an empty string."""
+        """Return a warning if the docker command is older than the engine, or ""."""
         arguments, environment = docker_invocation(self.context, "version", "--format", "{{.Client.APIVersion}}")
         version = ""
         with trio.move_on_after(RESPONSE_LIMIT_S):

@@ -1,4 +1,6 @@
-"""Recognises credentials in the text of a spec: by the name that they are given, and by the notation of common programs."""
+"""Recognises credentials in the text of a spec: by the name that they are given, and by the notation of common
+programs.
+"""
 
 from __future__ import annotations
 
@@ -25,19 +27,19 @@ _NOTATIONS = (
     re.compile(rf"\b(?:redis|valkey)-cli\b[^;&|]*? -a +{_VALUE}"),
     re.compile(rf"\bcurl\b[^;&|]*? (?:-u|--user) +[\"']?[^\s:]*:{_VALUE}"),
 )
-# A path, a shell variable or a switch says where the credential is, or whether there is one.
+# Values that are not credentials: a path or a shell variable only locates one, and a boolean only enables one.
 _REFERENCE = re.compile(r"/[a-z0-9_./-]*|\$\(.*|\$\{?[A-Z_][A-Z0-9_]*\}?|(?i:true|false|yes|no)|<hidden.*")
-_SEPARATOR = re.compile(r"[=:@]| -|^-")  # every notation has one, and most texts have none
+_SEPARATOR = re.compile(r"[=:@]| -|^-")  # a quick test: every notation contains one of these
 _NEXT_OPTION = re.compile(r",(?=[\w.-]+=)")
 
 
 def is_credential_option(key: str, value: Any) -> bool:
-    """Whether a driver's option holds one, such as `splunk-token`, or `o=password=…` of a CIFS volume."""
+    """Whether a driver option holds a credential, such as `splunk-token`, or `o=password=…` of a CIFS volume."""
     return bool(_IS_OPTION.search(f"{key}={value}"))
 
 
 def in_text(text: str) -> Iterator[re.Match[str]]:
-    """The group `value` of each match is a credential, possibly in quotes."""
+    """Yield a match for each credential in the text. The group `value` is the credential, possibly in quotes."""
     for notation in _NOTATIONS if _SEPARATOR.search(text) else ():
         yield from (found for found in notation.finditer(text) if not _REFERENCE.fullmatch(found["value"].strip("\"'")))
 
@@ -47,13 +49,15 @@ def is_named(name: str, value: str) -> bool:
 
 
 def in_pairs(pairs: Mapping[str, Any]) -> Iterator[str]:
-    """The credentials in variables or labels."""
+    """Yield the credentials in variables or labels."""
     for name, value in pairs.items():
         yield from [value] if is_named(name, str(value)) else _values(str(value))
 
 
 def in_options(options: Mapping[str, Any]) -> Iterator[str]:
-    """Docker splits mount options at commas and drops some before it quotes them, so each piece counts."""
+    """Yield the credentials in driver options, whole and split at commas, since Docker's errors may quote only a
+    part.
+    """
     for key, value in options.items():
         for option in _NEXT_OPTION.split(f"{key}={value}"):
             name, _, text = option.partition("=")
@@ -63,7 +67,7 @@ def in_options(options: Mapping[str, Any]) -> Iterator[str]:
 
 
 def in_command(words: Sequence[str]) -> Iterator[str]:
-    """A word of a command is a whole value, even if it contains spaces."""
+    """Yield the credentials in a command. An argument is a whole value, even if it contains spaces."""
     pairs = [*pairwise(words), *(word.partition("=")[::2] for word in words)]
     yield from (value for flag, value in pairs if flag[:1] == "-" != value[:1] and is_named(flag, value))
     yield from _values(" ".join(words))

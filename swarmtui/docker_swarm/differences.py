@@ -23,7 +23,7 @@ SwarmRecord = Cluster | Node | Service | Task
 
 
 class Differences:
-    """`changed` includes new records, and `removed` holds pairs of table and ID."""
+    """The differences between two snapshots. `changed` includes new records, and `removed` holds (table, ID) pairs."""
 
     def __init__(self, before: Snapshot | None, after: Snapshot) -> None:
         self._before, self._after = before, after
@@ -33,7 +33,7 @@ class Differences:
         self.removed = tuple((one.TABLE, id) for id, one in old.items() if id not in new)
 
     def events(self, numbers: Iterator[int]) -> Iterator[Event]:
-        """The first snapshot has no events."""
+        """Yield the events, numbered from `numbers`. The first snapshot has none."""
         if self._before is None:
             return
         after = self._after

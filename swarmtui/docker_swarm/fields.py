@@ -22,7 +22,8 @@ _TYPE_NAMES = {
 class Fields:
     """One JSON object; `fields["Name"]` is an object inside it.
 
-    An invalid value counts as missing, so that a newer engine cannot break the display. With `strict` it raises ValueError.
+    An invalid value counts as missing, so that a newer engine cannot break the display. With `strict` it raises
+    ValueError.
     """
 
     def __init__(self, value: Any, strict: bool = False, path: str = "") -> None:
@@ -40,7 +41,7 @@ class Fields:
         return self._values.get(name.lower())
 
     def get(self, name: str, default: T) -> T:
-        """Returns a value of the same type as `default`."""
+        """Return the field if it has the type of `default`, or else `default`."""
         return self._checked(name, self.raw(name), default)
 
     def text(self, name: str) -> str:
@@ -80,7 +81,7 @@ class Fields:
 
 
 def parse_time(text: str) -> float:
-    """Converts RFC 3339 to seconds since the epoch. Go's zero time and invalid text give 0."""
+    """Convert RFC 3339 to seconds since the epoch. Go's zero time and invalid text give 0."""
     try:
         return max(0.0, datetime.fromisoformat(text).timestamp())
     except (ValueError, OverflowError):

@@ -29,7 +29,7 @@ from swarmtui.util.screen_text import one_line
 RETRY_S = 1.0
 RETRY_MAX_S = 8.0
 CHECK_INTERVAL_S = 5.0
-OVERLAP_S = 10.0  # read again after a break, because the clocks of the nodes differ
+OVERLAP_S = 10.0  # how much is read again after a reconnect, because the nodes' clocks differ
 SILENCE_LIMIT_S = 15.0
 STDOUT, DOCKER_ERRORS = 1, 3
 READABLE_DRIVERS = ("", "json-file", "local", "journald")  # for the others, Docker reads a local cache
@@ -46,7 +46,7 @@ Kind = Literal["service", "task"]
 
 @attrs.frozen
 class LogLine:
-    """`stream` is 1 for standard output and 2 for standard error. `text` may contain escape sequences."""
+    """One line of output. `stream` is 1 for stdout and 2 for stderr. `text` may contain escape sequences."""
 
     time: float
     node_id: str
@@ -68,7 +68,7 @@ Report = Callable[[LogLine | LogGap], Awaitable[object]]
 
 
 def why_unreadable(spec: TaskSpec) -> str:
-    """Why Docker has no output of such a task, or an empty string. Docker itself just sends nothing."""
+    """Return why Docker keeps no output for the task, or "". Docker itself just sends nothing."""
     options = spec.container_spec.engine_options
     driver = options.get(LOG_DRIVER, "")
     if driver == "none":
@@ -93,7 +93,7 @@ class LogParser:
         return self._unframed() if self._tty else self._framed()
 
     def finish(self) -> Iterator[LogLine | LogGap]:
-        """Returns the lines that have no newline."""
+        """Yield the remaining lines, which have no newline."""
         if self._tty:
             yield from self._split(self._buffer)
         yield from (_with_text(line, text) for line, text in self._partial.values())
@@ -120,7 +120,7 @@ class LogParser:
             self._buffer = self._buffer[last:]
 
     def _split(self, data: bytes) -> Iterator[LogLine | LogGap]:
-        """Without frames, only the next header shows where a partial message ends."""
+        """Split unframed data at the headers, which are the only sign of where a partial message ends."""
         starts = [found.start() for found in _HEADER.finditer(data)]
         for start, end in zip([0, *starts], [*starts, len(data)], strict=True):
             yield from self._message(STDOUT, data[start:end])
@@ -157,7 +157,7 @@ async def open_logs(
     tail: int | None = None,
     since: float = 0.0,
 ) -> AsyncIterator[AsyncIterator[LogLine | LogGap]]:
-    """`tail` is the number of past lines of each task. `since` is in seconds since the epoch."""
+    """Open the logs and yield their lines. `tail` is the number of past lines per task; `since` is a Unix time."""
     query = dict.fromkeys(("stdout", "stderr", "timestamps", "details"), "1")
     query |= {"follow": str(int(follow)), "tail": "all" if tail is None else str(tail)}
     if since:
@@ -167,7 +167,9 @@ async def open_logs(
 
 
 async def _lines(chunks: AsyncIterator[bytes], follow: bool) -> AsyncGenerator[LogLine | LogGap, None]:
-    """Even without `follow`, Docker keeps waiting for a node that has just died."""
+    """Parse the stream. Without `follow`, time out on silence, because Docker keeps waiting for a node that has
+    died.
+    """
     parser = LogParser()
     while True:
         chunk = None
@@ -192,7 +194,7 @@ async def follow_logs(
     tail: int | None = None,
     since: float = 0.0,
 ) -> None:
-    """Follows the output across broken connections, and names nodes that are down. Returns if the service or task is gone."""
+    """Report the output across reconnects, and the nodes that are down. Returns when the service or task is gone."""
     follower = _Follower(swarm, kind, id, report)
     async with open_unwrapping_nursery() as nursery:
         nursery.start_soon(follower.read, tail, since)
@@ -203,7 +205,8 @@ async def follow_logs(
 class _Follower:
     def __init__(self, swarm: DockerSwarm, kind: Kind, id: str, report: Report) -> None:
         self._swarm, self._kind, self._id, self._report = swarm, kind, id, report
-        self._newest: dict[tuple[str, int], tuple[float, set[str]]] = {}  # by task and stream: a time, and its lines
+        # By task and stream: the newest time and its lines.
+        self._newest: dict[tuple[str, int], tuple[float, set[str]]] = {}
         self._attempt = trio.CancelScope()
         self._last_gap: LogGap | None = None
 
@@ -230,7 +233,9 @@ class _Follower:
             pause_s = min(2 * pause_s, RETRY_MAX_S)
 
     async def supervise(self) -> None:
-        """A followed stream just falls silent if a node dies, the leader is cut off or the service is removed."""
+        """Poll for what silences a stream without ending it: a dead node, a new leader, or the removal of the
+        service.
+        """
         known_down: set[str] = set()
         known_leader = None
         while True:
@@ -258,7 +263,9 @@ class _Follower:
         return {Fields(task).text("NodeID") for task in await self._swarm.get("/tasks", query)}
 
     def _is_new(self, line: LogLine) -> bool:
-        """Lines are repeated after we reconnect, and also within one stream after a node reconnects to the leader."""
+        """Whether the line is unseen. Docker repeats lines after we reconnect, and after a node reconnects to the
+        leader.
+        """
         time, texts = self._newest.get((line.task_id, line.stream), (0.0, set()))
         return line.time > time or (line.time == time and line.text not in texts)
 

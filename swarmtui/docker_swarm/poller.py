@@ -1,8 +1,9 @@
 """Keeps a snapshot of a swarm up to date.
 
 Listing all tasks is expensive, and Docker has no events for them. So each poll lists the nodes and the services with
-their task counts, and then only the tasks of services that changed recently or that the user is looking at. All tasks are
-listed when a node changes, and otherwise after a pause in proportion to the cost. Docker's events only bring the next poll forward.
+their task counts, and then only the tasks of services that changed recently or that the user is looking at. All tasks
+are listed when a node changes, and otherwise after a pause in proportion to the cost. Docker's events only bring the
+next poll forward.
 """
 
 from __future__ import annotations
@@ -37,7 +38,9 @@ class Link(enum.StrEnum):
 
 @attrs.frozen
 class Update:
-    """The result of a poll. `snapshot` is the last complete one; the differences are relative to the previous update."""
+    """The result of a poll. `snapshot` is the last complete one; the differences are relative to the previous
+    update.
+    """
 
     number: int
     state: Link
@@ -51,7 +54,7 @@ class Update:
 @attrs.frozen
 class PollTiming:
     interval_s: float = 1.0
-    interval_min_s: float = 0.2  # however many events arrive
+    interval_min_s: float = 0.2  # the minimum interval, however many events arrive
     retry_max_s: float = 8.0
     active_s: float = 10.0  # how long a service's tasks are polled after a change; longer than Docker's restart delay
     all_tasks_min_s: float = 2.0
@@ -62,7 +65,7 @@ class PollTiming:
 
 
 class Poller:
-    """`focus` and `hurry` must be called in the thread of `run`."""
+    """Polls the swarm and reports each update. `focus` and `hurry` must be called in the thread of `run`."""
 
     def __init__(self, swarm: DockerSwarm, timing: PollTiming | None = None) -> None:
         self._swarm, self._timing = swarm, timing or PollTiming()
@@ -77,14 +80,14 @@ class Poller:
         self._took_s: dict[str, float] = {"nodes": 0.0, "info": 0.0}
 
     def focus(self, service_ids: Iterable[str]) -> None:
-        """Includes the tasks of these services in every poll."""
+        """Include the tasks of these services in every poll."""
         self._focus = frozenset(service_ids)
 
     def hurry(self) -> None:
         self._wake.set()
 
     async def run(self, report: Callable[[Update], object]) -> NoReturn:
-        """Calls `report` after each poll, and when a poll is overdue."""
+        """Poll forever. `report` is called after each poll, and when a poll is overdue."""
         self._report, timing = report, self._timing
         pause_s = timing.interval_s
         async with open_unwrapping_nursery() as nursery:
@@ -122,7 +125,7 @@ class Poller:
         return builder.build(swarm.cluster)
 
     async def _watched(self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
-        """Awaits a request, and diagnoses it if it is overdue. Without a leader, Docker takes 20 s to return an error."""
+        """Await a request, and diagnose it if it is overdue. Without a leader, Docker takes 20 s to return an error."""
         started, limit_s = trio.current_time(), self._timing.overdue_s + 2 * self._took_s.get(name, math.inf)
         result = await _if_late(request, limit_s, self._diagnose)
         if is_typical:  # capped, so that one outage does not delay later polls
@@ -130,7 +133,7 @@ class Poller:
         return result
 
     async def _diagnose(self) -> None:
-        """Uses a second connection to tell a silent engine and a silent leader from a slow response."""
+        """Use a second connection to distinguish an unresponsive engine or leader from a slow response."""
         swarm = self._swarm
         suspected: SwarmError = Unreachable(f"{swarm.context} does not respond")
 
@@ -159,7 +162,9 @@ class Poller:
         self._report(self._last)
 
     async def _follow_events(self) -> None:
-        """Polling works without events. The pause grows without limit, because a server may ban repeated failed logins."""
+        """Poll early on each Docker event. The retry pause has no limit, because a server may ban repeated failed
+        logins.
+        """
         query = filters(type=["node", "service", "container"], event=["create", "update", "remove", "start", "die"])
         pause_s = self._timing.interval_s
         while True:
@@ -174,7 +179,7 @@ class Poller:
 
 
 async def _if_late(request: Awaitable[T], limit_s: float, action: Callable[[], Awaitable[None]]) -> T:
-    """Runs `action` beside a request that takes too long. Cancelling the request instead would close its connection."""
+    """Await the request, and run `action` concurrently if it is late. Cancelling it would close its connection."""
 
     async def wait_and_act() -> None:
         await trio.sleep(limit_s)

@@ -15,7 +15,7 @@ UNKNOWN = "unknown"
 
 @attrs.frozen
 class Manager:
-    """`reachability` is Docker's word: `reachable`, `unreachable` or `unknown`."""
+    """A manager as the leader sees it. `reachability` is `reachable`, `unreachable` or `unknown`."""
 
     node_id: str
     name: str
@@ -57,7 +57,7 @@ class SwarmQuorum:
         return next((manager for manager in self.managers if manager.node_id == node_id), None)
 
     def without(self, node_id: str) -> SwarmQuorum:
-        """Returns the quorum after demoting this node."""
+        """Return the quorum after demoting this node."""
         return SwarmQuorum(tuple(manager for manager in self.managers if manager.node_id != node_id))
 
     def with_manager(self, node: Node) -> SwarmQuorum:

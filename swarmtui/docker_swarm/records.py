@@ -1,9 +1,9 @@
 """Converts the Engine API's nodes, services and tasks to our records.
 
 The API has no spec versions, so they are derived. A service's `spec_version` and a task's `service_spec_version` are a
-checksum of the task template, and only say whether two templates are equal. The checksum leaves out the placement: Docker
-keeps a task after a change of placement if its node still fits. A task's `spec_version` is its creation time in microseconds,
-which orders the attempts in a slot.
+checksum of the task template, and only say whether two templates are equal. The checksum leaves out the placement:
+Docker keeps a task after a change of placement if its node still fits. A task's `spec_version` is its creation time in
+microseconds, which orders the attempts in a slot.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ TEMPLATES_CACHED_MAX = 2048
 
 
 def read_cluster(cluster: Fields, context: str) -> Cluster:
-    """Reads `Swarm.Cluster` of /info. Docker names every swarm `default`, so the context's name is used."""
+    """Convert `Swarm.Cluster` of /info. Docker names every swarm `default`, so the context's name is used."""
     spec = cluster["Spec"]
     return Cluster(
         id=cluster.text("ID"),
@@ -78,7 +78,7 @@ def read_node(node: Fields) -> Node:
 
 
 def with_unique_names(nodes: Sequence[Node]) -> list[Node]:
-    """Appends the start of the ID to repeated host names. A machine that left and joined again is listed twice."""
+    """Append the start of the ID to repeated host names. A machine that left and joined again is listed twice."""
     uses = Counter(node.name for node in nodes)
 
     def name_of(node: Node) -> str:
@@ -105,7 +105,7 @@ def read_service(service: Fields) -> Service:
 
 
 def with_job_result(service: Service, tasks: Sequence[Task]) -> Service:
-    """Docker does not record that a job has ended, so that is computed from its tasks."""
+    """Compute from its tasks whether a job has ended, which Docker does not record."""
     if service.job_status is None or not tasks:
         return service
     run = run_of(service, tasks)
@@ -161,7 +161,9 @@ def _spec_with_assigned_ports(service: Fields, name: str) -> ServiceSpec:
 
 
 def _template(spec: Fields) -> tuple[TaskSpec, int]:
-    """Returns the spec and its checksum. Docker sets `Runtime` in services but not in their tasks."""
+    """Return the task spec and its checksum. `Runtime` is ignored, because Docker sets it in services but not in
+    tasks.
+    """
     return _shared_template(msgspec.json.encode({**spec.json, "Runtime": None}, order="sorted"))
 
 
@@ -172,7 +174,7 @@ def _shared_template(encoded: bytes) -> tuple[TaskSpec, int]:
 
 
 def _iteration(owner: Fields) -> int:
-    """Docker counts a job's runs from 0, and we count from 1."""
+    """Return the job's run number. Docker counts from 0, and we count from 1."""
     return owner["JobIteration"].get("Index", 0) + 1
 
 
@@ -184,7 +186,7 @@ def _update_status(status: Fields) -> UpdateStatus | None:
 
 
 def _task_status(status: Fields, created_at: float) -> TaskStatus:
-    """Leaves out the PID, which belongs to another machine."""
+    """Convert a task's status, without the PID, which belongs to another machine."""
     state, timestamp = _task_state(status.text("State")), status.time("Timestamp")
     has_exited = state.is_terminal and bool(status["ContainerStatus"].text("ContainerID"))
     return TaskStatus(

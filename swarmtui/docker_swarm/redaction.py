@@ -1,7 +1,8 @@
 """Hides environment values, join tokens, unlock keys and other credentials, in specs and in the errors that quote them.
 
 A value is replaced by `<hidden 3fa9c1d2>`. The tag changes with the value, so a comparison of two specs can name the
-variable that changed. It is keyed with a secret that never leaves this process, so a recording cannot be used to test guesses.
+variable that changed. It is keyed with a secret that never leaves this process, so a recording cannot be used to test
+guesses.
 
 What is hidden in a task template depends on that template alone, so equal templates stay equal.
 """
@@ -38,7 +39,7 @@ _QUOTED = re.compile(r'"((?:[^"\\]|\\.)+)"|<([^<>]+)>|(?<=field )(\w+)')
 
 
 def redacted(value: Any, known: Collection[str] = ()) -> Any:
-    """Returns a copy of any Engine JSON that is safe to display. `known` are further credentials to hide."""
+    """Return a copy of any Engine JSON that is safe to display. `known` are further credentials to hide."""
     if isinstance(value, str):
         return without_tokens(value)
     if isinstance(value, list):
@@ -51,7 +52,7 @@ def redacted(value: Any, known: Collection[str] = ()) -> Any:
 
 
 def redacted_error(error: str, specs: Any) -> str:
-    """Returns a message of Docker about `specs`, which are any unredacted JSON, without what it quotes from them."""
+    """Hide the variables and credentials that a Docker error quotes from `specs`, which is any unredacted JSON."""
     variables = {str(entry) for name, item in _fields(specs) if name == "Env" for entry in item}
     for entry in sorted(variables, key=len, reverse=True):
         error = _without_variable(error, entry)
@@ -77,9 +78,11 @@ def credentials_in(value: Any) -> set[str]:
 
 
 def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
-    """Yields what stands in `old` where `new` hides a value. Both are a redacted text or command.
+    """Yield the values in `old` at the places where `new` hides one. Both are a redacted text or command.
 
-    Only its variable marks a bare argument as a credential, and the file no longer has that variable's old value."""
+    A bare argument is known to be a credential only from its variable, and the file no longer has that variable's old
+    value.
+    """
     before, after = _words(old), _words(new)
     for _, start, end, new_start, new_end in SequenceMatcher(None, before, after, autojunk=False).get_opcodes():
         for word in (word for word in after[new_start:new_end] if re.search(_TAG, word)):
@@ -95,7 +98,7 @@ def _words(value: Any) -> list[str]:
 
 
 def _fields(value: Any) -> Iterator[tuple[str, Any]]:
-    """The fields that may hold credentials, at any depth."""
+    """Yield the fields that may hold credentials, at any depth."""
     for item in value if isinstance(value, list) else ():
         yield from _fields(item)
     for name, item in value.items() if isinstance(value, dict) else ():
@@ -142,7 +145,7 @@ def _command(words: list[str], known: Collection[str]) -> list[str]:
 
 
 def _without_last(word: str, values: Collection[str]) -> str:
-    """Hides a value of any length that is a whole word, or follows its name as in `-pVALUE` or `user:VALUE`."""
+    """Hide a value of any length that is a whole argument, or follows its name as in `-pVALUE` or `user:VALUE`."""
     for value in sorted(values, key=len, reverse=True):
         if word.endswith(value) and _BEFORE_VALUE.fullmatch(before := word.removesuffix(value)):
             return before + _hidden(value)
@@ -162,7 +165,7 @@ def _label(key: str, value: Any, known: Collection[str]) -> Any:
 
 
 def _without(text: str, known: Collection[str]) -> str:
-    """Hides the credentials that `text` shows by its notation, and those of `known` that are long enough."""
+    """Hide the credentials that are recognisable by their notation, and those of `known` that are long enough."""
     values = [value for value in known if len(value) >= SEARCHED_LENGTH_MIN]
     spellings = {one: value for value in values for one in _spellings(value) if one in text}
     if spellings:
@@ -170,13 +173,15 @@ def _without(text: str, known: Collection[str]) -> str:
         text = re.sub(pattern, lambda found: _hidden(spellings[found[0]]) if found[0] in spellings else found[0], text)
     for found in sorted(credentials.in_text(text), key=lambda found: found.start("value"), reverse=True):
         start, end = found.span("value")
-        if text[start:end] == found["value"]:  # or else another notation has matched the same place
+        if text[start:end] == found["value"]:  # otherwise another notation has already hidden it
             text = text[:start] + _hidden(found["value"]) + text[end:]
     return without_tokens(text)
 
 
 def _without_variable(error: str, entry: str) -> str:
-    """Docker quotes a whole variable that is invalid, and then the part of its template that it cannot expand."""
+    """Hide a variable in an error. Docker quotes an invalid one whole, and then the template part that it cannot
+    expand.
+    """
     name, _, value = entry.partition("=")
     if not value or f"{name}=" not in error:
         return error

@@ -25,7 +25,7 @@ class Replacement(enum.StrEnum):
 
 @attrs.frozen
 class CurrentTask:
-    """A task that an update looks at, with the parts of the spec that it was created from, in their stored form."""
+    """A task that an update considers, with the parts of the spec that it was created from, in their stored form."""
 
     template: Mapping[str, Any] = attrs.field(repr=False)
     endpoint: Mapping[str, Any] | None
@@ -33,7 +33,7 @@ class CurrentTask:
 
 
 def replacement_by(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -> Replacement:
-    """`spec` is the new one, in its stored form."""
+    """Predict which of the tasks the new `spec`, in its stored form, replaces."""
     if any(mode.endswith("Job") for mode in spec["Mode"]):
         return Replacement.JOB
     replaced = sum(_is_dirty(task, spec) for task in tasks)

@@ -48,7 +48,7 @@ class SnapshotBuilder:
         self._network_names: Mapping[str, str] = {}
 
     def set_nodes(self, listing: Listing) -> bool:
-        """Returns whether anything changed."""
+        """Replace the nodes, and return whether anything changed."""
         keys = set(map(_key, listing))
         if keys == self._node_keys:
             return False
@@ -64,7 +64,7 @@ class SnapshotBuilder:
         return True
 
     def set_services(self, listing: Listing, network_names: Mapping[str, str] = {}) -> set[str]:
-        """Returns the IDs of the services that changed, including those where only Docker's task counts did."""
+        """Replace the services. Return the IDs of those that changed, even if only in Docker's task counts."""
         known, self._network_names = self._services, network_names
         self._services = {
             (key := _key(raw)): known.get(key) or read_service(_decode(raw, network_names)) for raw in listing
@@ -73,9 +73,9 @@ class SnapshotBuilder:
         return {service.id for key, service in self._services.items() if key not in known}
 
     async def set_tasks(self, listing: Listing, service_ids: Collection[str] | None = None) -> set[str]:
-        """Replaces the tasks of these services, or of all. Returns the IDs of the services whose tasks changed.
+        """Replace the tasks of these services, or of all. Return the IDs of the services whose tasks changed.
 
-        Tasks without a service are skipped: network attachments of plain containers, and those of a removed service.
+        Tasks without a service are skipped: network attachments of plain containers, and tasks of a removed service.
         """
         services = {one.id: one for one in self._services.values() if service_ids is None or one.id in service_ids}
         known = {key: task for id in services for key, task in self._tasks[id].items()}

@@ -28,7 +28,7 @@ _ITEM_KEYS: dict[str, Callable[[Any], str]] = {
 
 @attrs.frozen
 class FieldChange:
-    """A value of None means that the field is absent."""
+    """A field that differs. A value of None means that the field is absent."""
 
     field: Field
     old: Any
@@ -44,7 +44,7 @@ class FieldChange:
 
 
 def changed_fields(old: Mapping[str, Any], new: Mapping[str, Any], known: Collection[str] = ()) -> list[FieldChange]:
-    """`known` are credentials to hide besides those that the specs reveal."""
+    """Return the changed fields, redacted. `known` are credentials to hide besides those that the specs reveal."""
     if old == new:
         return []
     known = {*known, *credentials_in([old, new])}
@@ -68,12 +68,12 @@ def _compare(field: Field, values: tuple[Any, Any], shown: tuple[Any, Any]) -> I
     for key in sorted(old.keys() | new.keys()):
         yield from _compare((*field, key), (old.get(key), new.get(key)), (shown_old.get(key), shown_new.get(key)))
     is_reordered = [key for key in old if key in new] != [key for key in new if key in old]
-    if is_reordered and isinstance(values[0], list):  # Docker replaces tasks for that too
+    if is_reordered and isinstance(values[0], list):  # Docker also replaces tasks if only the order changes
         yield FieldChange((*field, ORDER), *([key.strip("[]") for key in side] for side in (shown_old, shown_new)))
 
 
 def _parts(field: Field, value: Any) -> Mapping[str, Any]:
-    """The values inside an object or a list of named items."""
+    """Return the values inside an object or a list of named items, by key."""
     if isinstance(value, Mapping):
         return value
     if not isinstance(value, list) or field[-1] not in _ITEM_KEYS:

@@ -17,7 +17,7 @@ DURATIONS = ("Delay", "Monitor", "Window", "StopGracePeriod", "Interval", "Timeo
 
 
 def leaves(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
-    """Each environment variable is a field of its own."""
+    """Yield each field with its value. Each environment variable is a field of its own."""
     if isinstance(value, list) and field[-1] == "Env":
         value = dict(entry.partition("=")[::2] for entry in value)
     if isinstance(value, dict):
@@ -29,12 +29,12 @@ def leaves(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
 
 def field_name(field: Field) -> str:
     if field[:3] == (*IMPLIED, "Labels"):
-        return ".".join(field[1:])  # the service has labels too
+        return ".".join(field[1:])  # keeps them distinct from the service's labels
     return ".".join([*(key for key in field[:2] if key not in IMPLIED), *field[2:]]).replace(".[", "[")
 
 
 def value_text(field: Field, value: Any) -> str:
-    """Returns one line. Characters that would be invisible there are escaped."""
+    """Format a value on one line, escaping invisible characters."""
     if value is None:
         return "(none)"
     if field[-1] in DURATIONS and isinstance(value, int):

@@ -1,6 +1,6 @@
 """Answers `docker events`. As in Docker, a swarm event is a change to a node, service, secret or config.
 
-Earlier changes are not stored. For the past, each existing object gives its creation and its latest update.
+Past changes are not stored, so the history holds only the creation and the latest update of each existing object.
 """
 
 from __future__ import annotations
@@ -55,25 +55,25 @@ async def stream(context: Context, request: Request) -> Stream:
     last = math.inf if until is None else until
     if first > last:
         raise ApiError("since cannot be after until")
-    select([], filters, FILTERS)  # refuses an invalid filter before the stream begins
+    select([], filters, FILTERS)  # rejects an invalid filter before the stream begins
 
     async def write(send: Send) -> None:
         tracker = Tracker()
         with trio.CancelScope() as watching:
             async for step in context.cluster.watch_records(*TABLES):
-                watching.deadline = math.inf  # never in the middle of sending
+                watching.deadline = math.inf  # do not time out in the middle of sending
                 for change in select(tracker.changes(step, context.wall()), filters, FILTERS):
                     if first <= change.time <= last:
                         await send(msgspec.json.encode(_event_json(change)) + b"\n")
                 if not step.more:
-                    await send(b"")  # from now on the client misses nothing
+                    await send(b"")  # the headers tell the client that the watch has begun
                     watching.deadline = trio.current_time() + last - context.wall()
 
     return Stream("application/json", write)
 
 
 class Tracker:
-    """Turns a watch into changes. A watch that moves to another manager starts again with all objects."""
+    """Turns the steps of a watch into changes. A watch that moves to another manager starts again with all objects."""
 
     def __init__(self) -> None:
         self._reported: dict[str, Watched] = {}

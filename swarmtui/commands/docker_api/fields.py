@@ -1,7 +1,8 @@
-"""Lists the API's fields that swarmtui applies. Only these are served in a spec, and any other that is posted is reported.
+"""Lists the API's fields that swarmtui applies. Only these are served in a spec, and any other that is posted is
+reported.
 
-A shape is a type, a list with the shape of its items, or a dict with the shapes of an object's fields. The type `dict` is a
-mapping of strings, and a range is an integer.
+A shape is a type, a list with the shape of its items, or a dict with the shapes of an object's fields. The type `dict`
+is a mapping of strings, and a range is an integer.
 """
 
 from __future__ import annotations
@@ -114,8 +115,10 @@ def service_shape(is_container: bool) -> Json:
 
 
 def known_fields(value: Json, shape: Json) -> tuple[Json, list[str]]:
-    """Returns the fields that `shape` has, and the paths of all others that are set. As in Go, names match in any case and
-    empty values are left out. Raises ApiError for a wrong type."""
+    """Return the fields that `shape` has, and the paths of all other fields that are set.
+
+    As in Go, names match in any case and empty values are left out. Raises ApiError for a wrong type.
+    """
     others: list[str] = []
     return _known(value, shape, "", others), list(dict.fromkeys(others))
 
@@ -150,5 +153,5 @@ def _check_type(value: Any, shape: Any, path: str) -> None:
 
 
 def _is_set(value: Any) -> bool:
-    """Go sends an unused struct as an object of empty fields."""
+    """Whether the value is non-empty. Go sends an unused struct as an object of empty fields."""
     return any(value.values()) if isinstance(value, dict) else bool(value)

@@ -22,7 +22,9 @@ SOCKET_MODE = 0o600
 
 @asynccontextmanager
 async def serving(context: Context, name: str) -> AsyncIterator[str]:
-    """Yields the address. The socket is outside the project, whose path may be too long for one."""
+    """Serve the API and yield its address. The socket is outside the project, whose path may be too long for a
+    socket.
+    """
 
     async def serve(stream: trio.SocketStream) -> None:
         await Connection(stream, partial(answer, context), partial(explain, context)).serve()
@@ -44,7 +46,7 @@ def _listen(path: str) -> trio.SocketListener:
         raise CommandFailed(f"the Docker API of this cluster is already served at unix://{path}")
     try:
         listener = socket.socket(fileno=local_sockets.listen_at(path))
-        os.chmod(path, SOCKET_MODE)  # until now its private directory has kept others out
+        os.chmod(path, SOCKET_MODE)  # the private directory protects the socket until then
     except OSError as error:
         raise CommandFailed(
             f"cannot listen on {path}: {error.strerror or error}; set XDG_RUNTIME_DIR to another directory"

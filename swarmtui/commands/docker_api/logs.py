@@ -57,7 +57,7 @@ def _arguments(request: Request) -> Arguments:
 
 @attrs.define
 class _Lines:
-    """The output of `logs`. It cannot make the command wait, so it cancels `reading` if the client falls too far behind."""
+    """Buffers the output of `logs`. `show` cannot block, so it cancels `reading` if the client falls too far behind."""
 
     context: Context
     request: Request
@@ -71,7 +71,7 @@ class _Lines:
 
     def show(self, item: Item) -> None:
         if not isinstance(item, Document):
-            self.context.out.show(item)  # such as a node that does not respond
+            self.context.out.show(item)  # a note, such as that a node does not respond
         elif item.value and self.request.flag("stderr" if item.to_error else "stdout"):
             key = (item.value["task_id"], item.to_error)
             self._unfinished[key] = item

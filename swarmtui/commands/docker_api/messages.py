@@ -12,14 +12,14 @@ import msgspec
 
 API_VERSION = "1.44"
 API_VERSION_MIN = "1.41"  # older clients drop fields such as CapabilityAdd from the specs that they update
-VERSION_PREFIX = re.compile(r"^/v([0-9]{1,3}\.[0-9]{1,3})(?=/)")  # of a path
+VERSION_PREFIX = re.compile(r"^/v([0-9]{1,3}\.[0-9]{1,3})(?=/)")
 
 Json = dict[str, Any]
 Send = Callable[[bytes], Awaitable[None]]
 
 
 class ApiError(Exception):
-    """Becomes the response `{"message": text}`."""
+    """An error that is sent as the response `{"message": text}`."""
 
     def __init__(self, text: str, status: int = HTTPStatus.BAD_REQUEST) -> None:
         super().__init__(text)
@@ -28,7 +28,7 @@ class ApiError(Exception):
 
 @attrs.frozen
 class Request:
-    """`name` is the part of the path that names an object."""
+    """An HTTP request. `name` is the part of the path that names an object."""
 
     method: str
     path: str
@@ -40,7 +40,7 @@ class Request:
         return self.query.get(key, "").lower() not in ("", "0", "no", "false", "none")
 
     def time(self, key: str) -> float | None:
-        """A parameter in seconds since the epoch."""
+        """Return a query parameter as a Unix time, or None if it is missing."""
         if not (text := self.query.get(key)):
             return None
         if not re.fullmatch(r"-?[0-9]{1,11}(\.[0-9]+)?", text):
@@ -51,7 +51,9 @@ class Request:
         return _decode(self.body, Json, "request body")
 
     def filters(self) -> list[tuple[str, str]]:
-        """The docker command sends `{"name": {"web": true}}`, and SDKs send `{"name": ["web"]}`."""
+        """Return the (key, value) filters. The CLI sends `{"name": {"web": true}}`, and SDKs send `{"name":
+        ["web"]}`.
+        """
         found = _decode(self.query.get("filters") or "{}", dict[str, dict[str, bool] | list[str]], "filters")
         return [(key, value) for key, values in found.items() for value in values]
 
@@ -65,7 +67,7 @@ def _decode(text: bytes | str, shape: type[Json], what: str) -> Json:
 
 @attrs.frozen
 class Response:
-    """`body` is sent as JSON unless it is bytes."""
+    """An HTTP response. `body` is sent as JSON unless it is bytes."""
 
     body: Any = b""
     status: int = HTTPStatus.OK

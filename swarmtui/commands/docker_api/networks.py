@@ -1,7 +1,8 @@
 """Answers `docker network`, which `docker stack deploy` and `--network` depend on.
 
-The cluster has no network objects: a spec includes the definitions of its networks, and a node creates them in the container
-engine. So `network create` only stores a definition, in the key-value store, for services to refer to. Its name is its ID.
+The cluster has no network objects: a spec includes the definitions of its networks, and a node creates them in the
+container engine. So `network create` only stores a definition, in the key-value store, for services to refer to. Its
+name is its ID.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ SHORT_ID_LENGTH = 12
 
 @attrs.frozen
 class Network:
-    """`spec` is the definition for the services of `stack`. `is_stored`: it was created through this API."""
+    """A network as the API shows it. `spec` is valid within `stack`, and `is_stored` means that the API created it."""
 
     name: str
     spec: NetworkSpec = NetworkSpec()
@@ -68,7 +69,7 @@ FILTERS: Mapping[str, Match[Network]] = {
 
 
 def networks_of(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
-    """One for each of a container's attachments."""
+    """Yield the networks that the task's container is attached to."""
     stack = stack_of(task.container_spec.labels)
     for one in task.container_spec.attachments if task.is_container else ():
         name = network_name(one.network, manifest, stack).removeprefix(own_name("", manifest))
@@ -126,12 +127,14 @@ async def remove(context: Context, request: Request) -> Response:
 
 
 def find_network(word: str, networks: Sequence[Network]) -> Network:
-    """A prefix counts only at the length that `docker network ls` prints, so that `back` never means `backend`."""
+    """Find a network by name or by the short ID of `docker network ls`. Other prefixes fail: `back` is not
+    `backend`.
+    """
     return find("network", word, [one for one in networks if word in (one.name, one.id[:SHORT_ID_LENGTH])])
 
 
 def _defined(fields: Json) -> Network:
-    """Raises ValueError."""
+    """Build a network from the fields of `network create`. Raises ValueError."""
     name, labels = check_value_name(fields.get("Name", "")), fields.get("Labels", {})
     stack = stack_of(labels) if name.startswith(prefix_of(stack_of(labels))) else ""
     pools = tuple(map(_pool, fields.get("IPAM", {}).get("Config", ())))

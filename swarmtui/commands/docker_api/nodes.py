@@ -35,7 +35,7 @@ async def update(context: Context, request: Request) -> Response:
     node, nodes = await _find(context, request), context.cluster.nodes
     check_version(request, node)
     before, posted = node.spec, _posted_spec(request, node)
-    if posted.role is not before.role:  # first, because it may be refused
+    if posted.role is not before.role:  # change the role first, because that may be refused
         await (nodes.promote if posted.role is NodeRole.MANAGER else nodes.demote)(node.id)
         node = await _find(context, request)
     spec = node.spec

@@ -27,7 +27,7 @@ from swarmtui.project.compose.deploy import check_constraint, check_spread
 
 RUNTIME_LABEL = "swarmtui.runtime"
 CONFINING = ("readonly", "capabilitydrop", "privileges", "readonlyforcerecursive")
-"""Fields that restrict a task. It must not run without them, so they are refused where they would be ignored."""
+"""Fields that restrict a task. Ignoring one would be unsafe, so the spec is rejected if one is not supported."""
 
 
 def runtime_of(body: Json, default: Runtime) -> Runtime:
@@ -40,13 +40,13 @@ def runtime_of(body: Json, default: Runtime) -> Runtime:
 def read_spec(
     body: Json, runtime: Runtime, networks: Sequence[Network], manifest: Manifest, old_args: tuple[str, ...] = ()
 ) -> tuple[ServiceSpec, list[str]]:
-    """Returns the spec and the fields that it ignores. Raises ApiError."""
+    """Convert the posted spec, and return it with the paths of the ignored fields. Raises ApiError."""
     is_container = runtime is Runtime.CONTAINER
     fields, ignored = known_fields(_with_task_networks(body), service_shape(is_container))
     if refused := [path for path in ignored if path.rpartition(".")[2].lower() in CONFINING]:
         raise ApiError(f"not supported for a {runtime}: {', '.join(refused)}", HTTPStatus.NOT_IMPLEMENTED)
     for key in ("UpdateConfig", "RollbackConfig"):
-        if fields.get(key, {}).get("Monitor") == 0:  # Go cannot tell it from a missing one
+        if fields.get(key, {}).get("Monitor") == 0:  # Go cannot distinguish 0 from a missing value
             del fields[key]["Monitor"]
     try:
         spec = read_service_spec(fields, strict=True)
@@ -70,7 +70,9 @@ def read_spec(
 
 
 def _with_task_networks(body: Json) -> Json:
-    """Before API 1.44, a service's networks could stand beside its task template. The SDK for Python still sends them there."""
+    """Move `Networks` into the task template. Before API 1.44 it could be top-level, and the Python SDK still does
+    that.
+    """
     match body:
         case {"Networks": networks, "TaskTemplate": dict(task), **rest}:
             return {**rest, "TaskTemplate": task | {"Networks": task.get("Networks") or networks}}
@@ -91,7 +93,7 @@ def _container(spec: ContainerSpec, task: Json) -> ContainerSpec:
 def _mount(mount: Mount, fields: Json) -> Mount:
     group = f"{mount.type.title()}Options"
     options = {f"{group}.{name}": value for name, value in fields.get(group, {}).items() if value}
-    options.pop("VolumeOptions.DriverConfig", None)  # `mount` has it
+    options.pop("VolumeOptions.DriverConfig", None)  # `mount` already holds the driver
     create_source = options.pop("BindOptions.CreateMountpoint", mount.type is not MountType.BIND)
     return attrs.evolve(mount, create_source=create_source, engine_options=options)
 
@@ -108,14 +110,18 @@ def _with_networks(spec: ContainerSpec, networks: Sequence[Network], manifest: M
 
 
 def _port(port: PortConfig, is_container: bool) -> PortConfig:
-    """The nodes share one machine, so the host forwards every TCP port. Only the engine can publish UDP."""
+    """Set the publish mode. The nodes share a machine, so the host forwards TCP ports; only the engine can publish
+    UDP.
+    """
     mode = PublishMode.INGRESS if port.protocol == "tcp" else PublishMode.HOST
     choices = () if port.published_port else EPHEMERAL_PORTS
     return attrs.evolve(port, publish_mode=mode if is_container else PublishMode.UNSET, published_range=choices)
 
 
 def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:
-    """Raises ApiError. Mounts from a project's file are not checked again, because their paths may be relative."""
+    """Raise ApiError if the spec is invalid. `kept_mounts` are skipped, because a project file may use relative
+    paths.
+    """
     task = spec.task_template
     try:
         _check_program(task.container_spec, task.is_container)

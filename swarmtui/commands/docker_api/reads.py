@@ -33,7 +33,9 @@ N = TypeVar("N", bound=Named)
 
 
 async def read(context: Context, *tables: str, service_id: str = "") -> Tables:
-    """Waits out an election. Fails without a quorum, because the API cannot mark a result as stale."""
+    """Read the tables, waiting out an election. Fails without a quorum, because the API cannot mark a result as
+    stale.
+    """
     began = trio.current_time()
     while True:
         try:
@@ -48,7 +50,7 @@ async def read(context: Context, *tables: str, service_id: str = "") -> Tables:
 
 
 def find(kind: str, word: str, objects: Sequence[N]) -> N:
-    """By ID, then by name, then by ID prefix."""
+    """Find one object by ID, then by name, then by ID prefix. Raises ApiError."""
     found = (
         [one for one in objects if one.id == word]
         or [one for one in objects if one.name.lower() == word.lower()]
@@ -62,7 +64,7 @@ def find(kind: str, word: str, objects: Sequence[N]) -> N:
 
 
 def select(objects: Iterable[N], filters: Sequence[tuple[str, str]], matches: Mapping[str, Match[N]]) -> list[N]:
-    """Values of one filter are alternatives, except for labels, which must all match."""
+    """Return the objects that match the filters. Values of one filter are alternatives, but labels must all match."""
     for key, value in filters:
         if key.endswith("label"):
             objects = filtered(objects, [(key, value)], matches)
@@ -70,7 +72,7 @@ def select(objects: Iterable[N], filters: Sequence[tuple[str, str]], matches: Ma
 
 
 def versioned(record: Record) -> Json:
-    """The record with the version of its spec, so that a status change never makes an update conflict."""
+    """Return the record's JSON with its spec's version, so that a status change never makes an update conflict."""
     return {**to_engine(record), "Version": {"Index": record.spec_version}}
 
 

@@ -43,7 +43,10 @@ async def create(kind: str, context: Context, request: Request) -> Response:
 
 
 async def update(kind: str, context: Context, request: Request) -> Response:
-    """Each `docker stack deploy` posts the data again. Docker refuses new data; here it starts a rolling update."""
+    """Update the data or labels. Docker rejects new data, but here it starts a rolling update.
+
+    Unchanged data does nothing, because each `docker stack deploy` posts it again.
+    """
     found, values = find(kind, request.name, await _current(kind, context)), values_of(context, kind)
     check_version(request, found)
     name, labels, data = _posted(kind, request)

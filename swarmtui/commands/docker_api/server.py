@@ -1,4 +1,4 @@
-"""Speaks HTTP/1.1 on one connection, with limits on the size and duration of a request."""
+"""Serves HTTP/1.1 on one connection, with limits on the size and duration of a request."""
 
 from __future__ import annotations
 
@@ -28,11 +28,14 @@ Explain = Callable[[BaseException], ApiError]
 
 
 class _Disconnected(Exception):
-    """The client has closed the connection, or left it unused."""
+    """The client has closed the connection, or it has been idle for too long."""
 
 
 class Connection:
-    """`answer` handles each request, and `explain` converts what it raises. Clients use at most `api_version`."""
+    """An HTTP connection. `answer` handles each request, and `explain` converts its exceptions to API errors.
+
+    `api_version` is the highest version that is offered to clients.
+    """
 
     def __init__(
         self, stream: trio.SocketStream, answer: Answer, explain: Explain, api_version: str = API_VERSION
@@ -89,7 +92,9 @@ class Connection:
         return event
 
     async def _refuse(self, error: ApiError) -> None:
-        """Reads on for a moment, because a client that is still sending would otherwise see only a broken pipe."""
+        """Send the error and drain the connection briefly, or a client that is still sending would see only a broken
+        pipe.
+        """
         with trio.move_on_after(LINGER_S):
             await self._send_error(error, ("Connection", "close"))
             while await self._stream.receive_some():

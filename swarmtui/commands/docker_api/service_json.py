@@ -1,4 +1,4 @@
-"""Shows a service to Docker's clients: what `inspect` shows, without the fields that only swarmtui has."""
+"""Converts a service to the JSON that Docker's clients expect, without the fields that only swarmtui has."""
 
 from __future__ import annotations
 

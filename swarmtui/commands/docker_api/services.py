@@ -112,7 +112,7 @@ async def _updated_spec(
 
 
 async def _choose_ports(context: Context, spec: ServiceSpec, known: Sequence[PortConfig] = ()) -> ServiceSpec:
-    """Chooses numbers for the new ports that have none."""
+    """Choose published ports for the new ports that have none."""
     old = tuple(port for port in spec.endpoint_spec.ports if port in known)
     new = tuple(port for port in spec.endpoint_spec.ports if port not in known)
     chosen = await with_chosen_ports(context, {spec.name: attrs.evolve(spec, endpoint_spec=EndpointSpec(new))})
@@ -120,13 +120,15 @@ async def _choose_ports(context: Context, spec: ServiceSpec, known: Sequence[Por
 
 
 def _with_spec(service: Service, spec: ServiceSpec) -> Service:
-    """As with swarmtui's own commands, anything but scaling resumes a paused update."""
+    """Return the service with the new spec. As with swarmtui's commands, any change but scaling resumes a paused
+    update.
+    """
     if spec == service.spec:
         return resumed(service)
     if spec.task_template.force_update != service.spec.task_template.force_update:
         return forced(service, spec)
     changed = respecified(service, spec)
-    if not has_open_update(service):  # the docker command would take the earlier update's end for that of this one
+    if not has_open_update(service):  # The docker command would mistake the earlier update's status for this one's.
         return attrs.evolve(changed, update_status=None)
     return changed if attrs.evolve(service.spec, mode=spec.mode) == spec else resumed(changed)
 

@@ -1,8 +1,8 @@
 """Applies what a Docker client changed to the stored spec.
 
-A client posts a whole spec, which lacks all that Docker cannot express. So the spec that was served is read in the same way as
-the posted one, and only their differences are applied. Clients also sort lists and complete image names without being asked.
-Neither counts as a difference, because it would replace every task.
+A client posts a whole spec, without the fields that Docker cannot express. So the served spec is parsed in the same way
+as the posted one, and only their differences are applied. Clients also sort lists and complete image names. Neither
+counts as a difference, because that would replace every task.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ def _patch(name: str, stored: Any, served: Any, posted: Any) -> Any:
 
 
 def _patch_entries(stored: tuple[Any, ...], served: tuple[Any, ...], posted: tuple[Any, ...]) -> tuple[Any, ...]:
-    """Entries that remain keep their place and their hidden fields."""
+    """Merge an unordered list. Entries that remain keep their position and the fields that Docker cannot express."""
     kept = [entry for entry, shown in zip(stored, served, strict=True) if shown in posted or entry in posted]
     return (*kept, *(entry for entry in posted if entry not in served and entry not in stored))
 
@@ -53,6 +53,6 @@ def _is_unchanged(name: str, served: Any, posted: Any) -> bool:
 
 
 def _familiar(image: str) -> str:
-    """The form in which the docker command posts an image: `docker.io/library/redis` becomes `redis:latest`."""
+    """Normalize an image name as the docker command does: `docker.io/library/redis` becomes `redis:latest`."""
     name = image.removeprefix("index.docker.io/").removeprefix("docker.io/").removeprefix("library/")
     return name if ":" in name.rpartition("/")[2] else f"{name}:latest"

@@ -39,7 +39,7 @@ async def version(context: Context, request: Request) -> Response:
 
 
 async def image_digest(context: Context, request: Request) -> Response:
-    """No digest is pinned, because all nodes share one engine. An error would make docker warn that their images may differ."""
+    """Return no digest, because all nodes share one engine. An error would make docker warn that images may differ."""
     return Response({"Descriptor": {}, "Platforms": []})
 
 
@@ -64,18 +64,21 @@ async def info(context: Context, request: Request) -> Response:
 
 
 async def swarm(context: Context, request: Request) -> Response:
-    """Clients take an answer as proof of a manager."""
+    """Describe the swarm. Clients use this request to check that they are connected to a manager."""
     cluster = (await read(context, "cluster")).clusters[0]
     return Response(versioned(cluster) | {"JoinTokens": dict.fromkeys(("Worker", "Manager"), NO_JOIN_TOKEN)})
 
 
 async def unlock_key(context: Context, request: Request) -> Response:
-    """Docker's answer for a swarm that is not locked."""
+    """Return an empty key, as Docker does for a swarm that is not locked."""
     return Response({"UnlockKey": ""})
 
 
 async def _swarm(context: Context) -> Json:
-    """Works without a quorum. Docker's `self` is the first reachable manager, so that it stays the same between commands."""
+    """Return the `Swarm` part of `docker info`, even without a quorum.
+
+    Docker's `self` node is the first reachable manager by name, so that it stays the same between commands.
+    """
     tables, status = await fetch(context, "node", "cluster"), await context.cluster.status()
     managers = [node for node in tables.nodes if node.role is NodeRole.MANAGER]
     own = min(managers, key=lambda node: (manager_status(node, status) == "Unreachable", natural(node.name)))

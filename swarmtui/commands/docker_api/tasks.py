@@ -36,7 +36,7 @@ def _filters(tables: Tables) -> Mapping[str, Match[Task]]:
     services, nodes = {one.id: one for one in tables.services}, {one.id: one for one in tables.nodes}
 
     def has_label(task: Task, wanted: str) -> bool:
-        """The labels are the service's. Once that is removed, the task's own still name its stack."""
+        """Match the service's labels, or the task's if the service was removed: they still name its stack."""
         service = services.get(task.service_id)
         return label_matches(service.spec.labels if service else task.spec.container_spec.labels, wanted)
 
@@ -55,7 +55,7 @@ def _filters(tables: Tables) -> Mapping[str, Match[Task]]:
 
 
 def _slot(task: Task) -> int:
-    """Docker numbers a job's slots from 0, and its progress display would wait for ever for that one."""
+    """Return the slot as Docker numbers it. Job slots start at 0, and the CLI's progress display waits for slot 0."""
     return task.slot - 1 if task.slot and task.job_iteration else task.slot
 
 

@@ -31,9 +31,10 @@ async def confirm(
     details: Sequence[str] = (),
     effects: Callable[[View], Sequence[str]] = quorum_unchanged,
 ) -> None:
-    """Raises CommandFailed unless the user agrees. Asks again if the `effects` changed while the question was open.
+    """Ask for confirmation, and again if the `effects` changed meanwhile. Raises CommandFailed if the user declines.
 
-    Call it once per command, before the first write: the console answers by running the command again."""
+    Call this once per command, before the first write: the console answers by running the command again.
+    """
     if context.confirm is None or not is_asked(context, arguments):
         return
     interrupted, context.interrupted = context.interrupted, "nothing was changed"
@@ -50,7 +51,7 @@ async def confirm(
 
 
 def with_effect(effect: QuorumEffect, arguments: Arguments) -> Callable[[View], list[str]]:
-    """Returns the `effects` of a change that may stop a whole service but leaves the managers alone."""
+    """Return the `effects` of a change that may stop a whole service but does not affect the managers."""
 
     def effects(view: View) -> list[str]:
         return [stopped_services(effect(view, arguments)), *quorum_unchanged(view)]
@@ -59,5 +60,7 @@ def with_effect(effect: QuorumEffect, arguments: Arguments) -> Callable[[View], 
 
 
 def stopped_services(effect: Effect) -> str:
-    """Gives no count of tasks, which on a busy swarm would change before every answer."""
+    """Name the services that the change stops. A task count is omitted: on a busy swarm it would change at every
+    prompt.
+    """
     return f"this stops every running task of {', '.join(effect.last_replicas)}" if effect.last_replicas else ""

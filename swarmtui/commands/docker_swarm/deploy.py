@@ -1,4 +1,6 @@
-"""`stack deploy` on a Docker swarm: translate the project, check it, show the diff, confirm, hand it to Docker, and wait."""
+"""`stack deploy` on a Docker swarm: translate the project, check it, show the diff, confirm, hand it to Docker, and
+wait.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +39,8 @@ from swarmtui.project.export.stack_file import SwarmFile
 
 DEFAULT_TIMEOUT_S = 600.0
 
-# The first is printed without --detach, which older clients do not know. `check_images` has already reported the second.
+# Warnings of the docker command to hide. The first appears because --detach is omitted for older clients, and
+# `check_images` has already reported the second.
 _REDUNDANT_WARNINGS = re.compile(
     r"Since --detach=false was not specified.*\n.*default\.\s*"
     r"|image \S+ could not be accessed on a registry(?s:.*?)versions of the image\.\s*"
@@ -93,7 +96,7 @@ def _diff_text(context: Context, ready: _Deploy) -> str:
 async def _confirmed(
     context: Context, arguments: Arguments, project: Translated, reader: ValueReader, ready: _Deploy
 ) -> _Deploy:
-    """Asks again if the diff has changed while the question was open, because of a colleague or a new image."""
+    """Ask for confirmation, and again if another user or a new image changed the diff meanwhile."""
     while True:
         agreed = ready.report.lines()
         await confirm(context, arguments, f"deploy stack {ready.plan.stack}", agreed)
@@ -106,7 +109,7 @@ async def _confirmed(
 async def _prepare(
     context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown: Sequence[str]
 ) -> _Deploy:
-    """Shows the errors, and the warnings that are not among `shown`. Raises CommandFailed if there is an error."""
+    """Plan and check the deploy, showing errors and any warnings not yet `shown`. Raises CommandFailed on errors."""
     swarm, registries = context.swarm, Registries(context.swarm, context.place.environment)
     services = {one["Spec"]["Name"]: one for one in await swarm.get_unredacted("/services")}
     plan, values = await _make_plan(context, arguments, project.file, reader, services, registries)
@@ -175,7 +178,7 @@ async def _report(
     networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
     updated = {name: service for name, service in services.items() if name in preview.specs}
     deployed = await read_deployed(context.swarm, updated, networks)
-    known = set(credentials.in_pairs(project.variables))  # the file may have put one into a command
+    known = set(credentials.in_pairs(project.variables))  # the file may have interpolated one into a command
     diffs = [compare(spec, deployed, known) for spec in specs]
     for diff in (diff for diff in diffs if diff.dropped):
         engine = f"Docker Engine {context.swarm.engine_version}"
@@ -195,7 +198,10 @@ def _file_name(start: Path, path: Path) -> str:
 
 
 def _file_for_docker(plan: Plan) -> bytes:
-    """JSON is YAML, and far quicker to write. Docker's parser reads no surrogate pairs, so only what must be is escaped."""
+    """Encode the stack file as JSON, which is valid YAML and much quicker to write.
+
+    Docker's parser cannot read surrogate pairs, so only the characters that YAML forbids are escaped.
+    """
     text = json.dumps(escaped(plan.tables), ensure_ascii=False)
     return _UNSAFE_IN_YAML.sub(lambda found: f"\\u{ord(found[0]):04x}", text).encode()
 

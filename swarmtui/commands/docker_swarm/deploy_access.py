@@ -13,7 +13,7 @@ from swarmtui.project.export.wider_access import UNSUPPORTED
 
 
 def check_restrictions(plan: Plan, file: SwarmFile) -> None:
-    """A service that exists already runs without them, so it loses nothing."""
+    """Add an error for each restriction that Docker would ignore. Deployed services already run without them."""
     deployed = plan.in_stack("services")
     for service, key in file.ignored_restrictions:
         if plan.name_of(service) not in deployed:
@@ -21,7 +21,7 @@ def check_restrictions(plan: Plan, file: SwarmFile) -> None:
 
 
 def check_subpaths(plan: Plan, posted: Mapping[str, Any], diffs: Sequence[ServiceDiff]) -> None:
-    """An older docker command or engine silently mounts the whole volume. `posted` has the specs by name."""
+    """Add an error for each subpath that an older Docker would drop, mounting the whole volume. `posted` is by name."""
     too_old = {diff.name for diff in diffs if any(field.endswith("Subpath") for field in diff.dropped)}
     for key, service in plan.tables["services"].items():
         name = plan.name_of(key)

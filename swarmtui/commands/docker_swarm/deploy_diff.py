@@ -24,7 +24,9 @@ Json = Mapping[str, Any]
 
 @attrs.frozen
 class ServiceDiff:
-    """`replacement` is None for a new service. `dropped` names the fields that the engine is too old to store."""
+    """The diff of one service. `replacement` is None if it is new; `dropped` are fields the engine is too old to
+    store.
+    """
 
     name: str
     fields: tuple[FieldChange, ...]
@@ -34,7 +36,7 @@ class ServiceDiff:
 
 @attrs.frozen
 class Deployed:
-    """What a swarm runs of one stack, as unredacted JSON. `outdated` are the IDs of tasks that an update has not reached."""
+    """A stack's current state, as unredacted JSON. `outdated` holds the IDs of tasks that an update has not reached."""
 
     services: Mapping[str, Json] = attrs.field(repr=False)  # by name
     tasks: Mapping[str, Sequence[Json]] = attrs.field(repr=False)  # by service ID
@@ -44,7 +46,7 @@ class Deployed:
 
 
 async def read_deployed(swarm: DockerSwarm, services: Mapping[str, Json], networks: Collection[str]) -> Deployed:
-    """`networks` are the names or IDs by which the new specs refer to networks."""
+    """Read the services' tasks, nodes and networks. `networks` are the names or IDs that the new specs refer to."""
     ids = [service["ID"] for service in services.values()]
     tasks = await swarm.get_unredacted("/tasks", filters(service=ids)) if ids else []
     by_service = defaultdict(list)
@@ -66,7 +68,7 @@ async def _outdated(swarm: DockerSwarm, services: Mapping[str, Json], tasks: Seq
 
 
 def compare(posted: Json, deployed: Deployed, credentials: Collection[str]) -> ServiceDiff:
-    """`credentials` are hidden wherever they appear."""
+    """Compare a posted spec with the deployed service, hiding `credentials` wherever they appear."""
     name, new = posted["Name"], deployed.form.of_service(posted)
     dropped = tuple(dict.fromkeys(map(field_name, deployed.form.dropped(posted))))
     if (service := deployed.services.get(name)) is None:
@@ -77,7 +79,7 @@ def compare(posted: Json, deployed: Deployed, credentials: Collection[str]) -> S
 
 
 def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:
-    """If no task is meant to run, the last one decides: an update also starts a one-off task again."""
+    """Yield the tasks that an update considers: the live ones, or else the latest, since a one-off task runs again."""
     tasks = [task for task in deployed.tasks.get(service["ID"], ()) if task["DesiredState"] != "remove"]
     live = [task for task in tasks if task["DesiredState"] in LIVE]
     if not live and service["Spec"]["Mode"].get("Replicated") != {"Replicas": 0}:

@@ -60,7 +60,7 @@ def has_ended(task: Mapping[str, Any]) -> bool:
 
 @attrs.frozen
 class _Count:
-    """One poll of one service. `obstacle` says why it cannot get further, if nothing is starting or stopping."""
+    """The task counts of one poll. `obstacle` is why the service is stuck, if no task is starting or stopping."""
 
     ready: frozenset[str]
     wanted: int
@@ -86,7 +86,7 @@ def _count(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Count:
     activity = [task.state for task in live if not task.is_unplaceable and not task.state == task.desired == "running"]
     activity += ["stopping" for task in tasks if task.state == "running" and not task.is_live]
     obstacles = [task.error for task in current if task.is_unplaceable]
-    is_short = len({task.slot for task in (*live, *completed)}) < wanted  # or else the other slots have been removed
+    is_short = len({task.slot for task in (*live, *completed)}) < wanted  # otherwise the ended slots were scaled away
     given_up = [task for task in ended if is_short and task.desired == "shutdown" and task not in completed]
     obstacles += [f"not restarted after: {task.error or 'exit code 0'}" for task in given_up]
     has_old_tasks = any(task.state == "running" and not task.is_current for task in tasks)
@@ -115,16 +115,20 @@ class ServiceHealth:
         self._unchanged_since = 0.0
 
     def restart_timers(self) -> None:
-        """Time without a leader shows neither that the service is stable nor that it is stuck."""
+        """Restart the timers, because time without a leader shows neither that the service is stable nor that it is
+        stuck.
+        """
         self._count = None
 
     def observe(
         self, service: Mapping[str, Any], tasks: Sequence[TaskReport], now: float, others_healthy_at: float = -math.inf
     ) -> SlotProgress:
-        """`tasks` are oldest first. The mark is RUNNING if the service is healthy, and FAILED if waiting will not help.
+        """Record a poll, with `tasks` oldest first. The result's mark is RUNNING if healthy, FAILED if waiting cannot
+        help.
 
-        Swarm has no `depends_on`, so a service may crash until its database is up. It is in a crash loop only if it also
-        exited after `others_healthy_at`."""
+        Swarm has no `depends_on`, so a service may crash until its database is up. It is in a crash loop only if it
+        also exited after `others_healthy_at`.
+        """
         if job := service.get("JobStatus"):
             tasks = [task for task in tasks if task.job_iteration == job["JobIteration"].get("Index", 0)]
         count = _count(service, tasks)

@@ -1,4 +1,6 @@
-"""Checks that a Docker swarm can get a stack's images, by having the manager ask each registry with the user's login."""
+"""Checks that a Docker swarm can get a stack's images, by having the manager ask each registry with the user's
+login.
+"""
 
 from __future__ import annotations
 
@@ -14,12 +16,15 @@ from swarmtui.engine.registry_login import Login, login_for, registry_of
 
 
 async def find_login(image: str, environment: Mapping[str, str]) -> Login:
-    """Pass --with-registry-auth only if there is a login: docker would replace the one that a service has by an empty one."""
+    """Look up the user's login for the image's registry.
+
+    Pass --with-registry-auth only if there is one, or docker replaces the service's stored login with an empty one.
+    """
     return await trio.to_thread.run_sync(login_for, image, environment, abandon_on_cancel=True)
 
 
 class Registries:
-    """Asks for each login and each image once, however many services use it."""
+    """Caches registry logins and image lookups, so that each is requested once."""
 
     def __init__(self, swarm: DockerSwarm, environment: Mapping[str, str]) -> None:
         self._swarm, self._environment = swarm, environment
@@ -32,7 +37,7 @@ class Registries:
         return self._logins[registry]
 
     async def look_up(self, image: str) -> Any:
-        """Returns the image's digest and platforms. Raises Refused, or Unreachable if the registry is silent."""
+        """Return the image's digest and platforms. Raises Refused, or Unreachable if the registry does not respond."""
         tagged = image if ":" in image.rpartition("/")[2] else f"{image}:latest"
         if tagged not in self._answers:
             header = (await self.login(image)).header
@@ -75,7 +80,7 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], r
 
 
 async def _refusal(registries: Registries, image: str) -> str:
-    """Returns Docker's error, or nothing if the image can be pulled."""
+    """Return Docker's error, or "" if the image can be pulled."""
     try:
         await registries.look_up(image)
     except (Refused, Unreachable) as error:

@@ -1,7 +1,7 @@
 """Compares a translated project with what a Docker swarm has. No I/O.
 
-`docker stack deploy` stops at the first service that Docker refuses and leaves the stack half updated, so the common causes
-are found here first.
+`docker stack deploy` stops at the first service that Docker refuses and leaves the stack half updated, so the common
+causes are found here first.
 """
 
 from __future__ import annotations
@@ -24,9 +24,11 @@ BUILT_IN_NETWORKS = ("host", "bridge", "none")
 
 @attrs.define
 class Plan:
-    """`tables` are the stack file, without escapes. `existing` is the swarm's JSON by kind (`services`) and name.
+    """The plan of a deploy. Any entry in `errors` prevents it.
 
-    `changes` are the lines of the diff that are not about a service's fields. Any of `errors` prevents the deploy."""
+    `tables` is the stack file, unescaped. `existing` is the swarm's JSON by kind (such as `services`) and name.
+    `changes` are the lines of the diff that are not about a service's fields.
+    """
 
     stack: str
     tables: dict[str, Any] = attrs.field(repr=False)
@@ -40,7 +42,7 @@ class Plan:
 
     @property
     def variables(self) -> dict[str, list[str]]:
-        """The variables of all services, in the shape of a spec: docker's errors about the file may quote them."""
+        """The variables of all services in the shape of a spec, for redacting docker's errors about the file."""
         tables = (service.get("environment", {}) for service in self.tables["services"].values())
         return {"Env": [f"{name}={value}" for table in tables for name, value in table.items()]}
 
@@ -106,7 +108,7 @@ def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[st
 
 
 def _check_ports(plan: Plan) -> None:
-    """Two services may only share a port if both publish it in host mode."""
+    """Warn about public ports and report conflicts. Two services may share a port only if both use host mode."""
     names = set(map(plan.name_of, plan.tables["services"]))
     owners = {
         (port.get("PublishedPort"), port.get("Protocol"), port.get("PublishMode")): name
@@ -127,7 +129,7 @@ def _check_ports(plan: Plan) -> None:
 
 
 def _read_port(port: str | Mapping[str, Any]) -> tuple[str, str, str]:
-    """Returns the published port or range, the protocol and the mode."""
+    """Return the published port or range, the protocol and the mode."""
     if isinstance(port, str):
         numbers, _, protocol = port.partition("/")
         return numbers.rpartition(":")[0], protocol or "tcp", "ingress"
@@ -152,6 +154,6 @@ def _check_external(plan: Plan) -> None:
 
 
 def external_name(key: str, declared: Mapping[str, Any]) -> str:
-    """Empty if the stack creates it."""
+    """Return the name of an external object, or "" if the stack creates it."""
     external = declared.get("external")
     return str((external if isinstance(external, dict) else declared).get("name", key)) if external else ""

@@ -1,7 +1,8 @@
 """Finds out what `docker stack deploy` would send, without changing the swarm.
 
-Only the docker command knows how it converts a file, and that differs between its versions. So the command is run against a
-private socket, which answers its reads with what the swarm has, and records its writes instead of passing them on.
+Only the docker command knows how it converts a file, and that differs between its versions. So the command is run
+against a private socket, which answers its reads with what the swarm has, and records its writes instead of passing
+them on.
 """
 
 from __future__ import annotations
@@ -34,10 +35,10 @@ MANAGER_INFO = {"Swarm": {"LocalNodeState": "active", "ControlAvailable": True}}
 
 @attrs.define
 class Preview:
-    """`specs` are the services as they would be posted, unredacted and by name. `stderr` is redacted."""
+    """What a deploy would post. `specs` holds the unredacted services by name; `stderr` is redacted."""
 
     specs: dict[str, Any] = attrs.field(factory=dict, repr=False)
-    created: list[tuple[str, str]] = attrs.field(factory=list)  # the kind and name of everything else
+    created: list[tuple[str, str]] = attrs.field(factory=list)  # (kind, name) of the other new objects
     stderr: str = ""
 
 
@@ -49,7 +50,9 @@ async def preview_deploy(
     words: Sequence[str],
     file: bytes,
 ) -> Preview:
-    """`words` are those of the deploy, which reads `file`. Raises CommandFailed if the docker command rejects the file."""
+    """Run docker with the arguments `words` and `file` on stdin against the recorder. Raises CommandFailed if it
+    fails.
+    """
     recorder = _Recorder(swarm, plan, values, registries)
     async with _serving(recorder, swarm.api_version) as address:
         command = ("docker", "--host", address, *words)
@@ -126,9 +129,10 @@ def _explain(error: BaseException) -> ApiError:
 
 @asynccontextmanager
 async def _serving(recorder: _Recorder, api_version: str) -> AsyncIterator[str]:
-    """Yields the address. Only this user can enter the socket's directory.
+    """Serve the recorder on a private socket and yield its address.
 
-    With the engine's `api_version`, the docker command negotiates the same version as in the deploy."""
+    It offers the engine's `api_version`, so that the docker command negotiates the same version as in the real deploy.
+    """
 
     async def serve(stream: trio.SocketStream) -> None:
         await Connection(stream, recorder.answer, _explain, api_version).serve()

@@ -22,7 +22,11 @@ ROLLBACK_NOTE = "every update, even without a difference, overwrites the spec th
 
 @attrs.frozen
 class Report:
-    """`changes` are those besides the services' own. `conversions` are by service: what differs from `docker stack deploy`."""
+    """The diff of one deploy.
+
+    `changes` are those outside the services. `conversions` lists, by service, where the result differs from `docker
+    stack deploy`.
+    """
 
     stack: str
     files: Sequence[str]

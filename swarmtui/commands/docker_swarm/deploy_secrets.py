@@ -1,10 +1,11 @@
 """Stores a stack's secrets and configs in a Docker swarm.
 
-Docker cannot change a value, so a changed one gets a new name (`shop_token`, then `shop_token.v2`) and the services are updated
-to use it. Docker never returns a secret either, so a label holds a digest to compare with. Values reach Docker through a pipe.
+Docker cannot change a value, so a changed one gets a new name (`shop_token`, then `shop_token.v2`) and the services are
+updated to use it. Docker never returns a secret either, so a label holds a digest to compare with. Values reach Docker
+through a pipe.
 
-A secret that another program created has no digest. Docker accepts an update of its labels only together with the same value,
-so that is how the first deploy compares it.
+A secret that another program created has no digest. Docker accepts an update of its labels only together with the same
+value, so that is how the first deploy compares it.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from swarmtui.project.compose.secrets import ValueSource
 
 DIGEST_LABEL = "swarmtui.digest"
 NAME_LENGTH_MAX = 64
-OTHER_VALUE = "unknown"  # the digest of a secret that has turned out to differ from the file's
+OTHER_VALUE = "unknown"  # the digest label of a secret that is known to differ from the file's
 ONLY_LABELS = "only updates to Labels are allowed"
 
 
@@ -45,7 +46,7 @@ class NewValue:
 
 @attrs.frozen
 class NewLabels:
-    """For a value that the swarm has. With `data`, Docker refuses the labels unless the value is equal."""
+    """New labels for a stored secret or config. With `data`, Docker rejects them unless the stored value is equal."""
 
     kind: str
     stored: Mapping[str, Any] = attrs.field(repr=False)
@@ -61,7 +62,7 @@ class Values:
 
 @attrs.frozen
 class _Wanted:
-    """`base` is the name of its first version. `labels` do not include the digest."""
+    """A secret or config as the file declares it. `base` is the name of its first version; `labels` lack the digest."""
 
     kind: str
     base: str
@@ -91,7 +92,7 @@ class _Wanted:
 
 
 class ValueReader:
-    """Reads each value once, so that an edit while the question is open is not deployed unseen."""
+    """Reads each value once, so that an edit during the confirmation prompt is not deployed unseen."""
 
     def __init__(self) -> None:
         self._values: dict[tuple[str, str], bytes] = {}
@@ -105,9 +106,9 @@ class ValueReader:
 def plan_values(
     plan: Plan, sources: Sequence[ValueSource], reader: ValueReader, cluster_id: str, *, prune: bool
 ) -> Values:
-    """Makes the plan's file refer to each value as an external one. Returns what the swarm lacks."""
+    """Make the plan's file refer to each value as an external one, and return the values to create or relabel."""
     missing, relabelled = [], []
-    names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same one
+    names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same value
     for source in sources:
         with noting(plan.errors):
             wanted = _wanted(plan, source, reader.read(source), cluster_id)
@@ -132,14 +133,14 @@ def _wanted(plan: Plan, source: ValueSource, data: bytes, cluster_id: str) -> _W
 
 
 def _versions(plan: Plan, wanted: _Wanted) -> list[Mapping[str, Any]]:
-    """Returns the stored values that may be reused, first those that the stack's services use."""
+    """Return the stored values that may be reused, starting with those that the stack's services use."""
     used, own = _names_used(plan.in_stack("services"), wanted.kind, "Spec"), plan.in_stack(f"{wanted.kind}s")
     versions = {
         name: one
         for name, one in plan.existing[f"{wanted.kind}s"].items()
         if re.fullmatch(rf"{re.escape(wanted.base)}(\.v\d+)?", name) and (name in own or name in used)
     }
-    if wanted.kind != CONFIG and len(versions) > 1:  # an old secret without a digest is hardly the file's
+    if wanted.kind != CONFIG and len(versions) > 1:  # an unused secret without a digest is unlikely to match
         versions = {name: one for name, one in versions.items() if name in used or DIGEST_LABEL in labels_of(one)}
     return [versions[name] for name in sorted(versions, key=lambda name: name not in used)]
 
@@ -178,7 +179,9 @@ def _refer_to(plan: Plan, source: ValueSource, name: str) -> None:
 
 
 async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
-    """Raises CommandFailed if a secret differs. It is then marked, so that the next deploy plans a new version."""
+    """Write the labels. Raises CommandFailed if a secret's value differs, and marks it for the next deploy to
+    replace.
+    """
     different = []
     for change in changes:
         spec = change.stored["Spec"]
@@ -208,12 +211,12 @@ def _read(source: ValueSource) -> bytes:
 
 
 def _digest(data: bytes, salt: Sequence[str]) -> str:
-    """A password hash, because a label is easier to see than the secret."""
+    """Hash the value with a password hash, because a label is easier to read than the secret."""
     return Scrypt(json.dumps(salt).encode(), length=16, n=2**14, r=8, p=1).derive(data).hex()
 
 
 def _free_name(base: str, existing: Mapping[str, Any]) -> str:
-    """Counts on from the highest version, so that pruning does not make an old name mean a new value."""
+    """Return the name after the highest version, so that pruning never gives an old name to a new value."""
     suffixes = (name.removeprefix(f"{base}.v") for name in existing if name.startswith(f"{base}.v"))
     highest = max((int(suffix) for suffix in suffixes if suffix.isdecimal()), default=int(base in existing))
     name = f"{base}.v{highest + 1}" if highest else base
@@ -234,7 +237,7 @@ def _names_used(services: Mapping[str, Any], kind: str, *specs: str) -> set[str]
 
 
 def _prune(plan: Plan) -> None:
-    """Removes the values of earlier deploys that no service uses or could roll back to."""
+    """Plan to remove the values of earlier deploys that no service uses or could roll back to."""
     for kind in KINDS:
         needed = _names_used(plan.existing["services"], kind, "Spec", "PreviousSpec")
         needed |= {external_name(key, one) for key, one in plan.tables.get(f"{kind}s", {}).items()}

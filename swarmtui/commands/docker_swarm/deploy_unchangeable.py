@@ -20,7 +20,9 @@ Json = Mapping[str, Any]
 
 
 def check_networks(plan: Plan, created: Sequence[tuple[str, str]]) -> None:
-    """`created` are the kind and name of everything that Docker would create."""
+    """Report network conflicts and changes. `created` holds the (kind, name) of each object that Docker would
+    create.
+    """
     existing = plan.existing["networks"]
     for name in sorted(name for kind, name in created if kind == "network" and name in existing):
         plan.errors.append(f"a network named {name} exists outside this stack; to use it, declare it as external")
@@ -36,7 +38,7 @@ def check_networks(plan: Plan, created: Sequence[tuple[str, str]]) -> None:
 
 
 def _different_keys(declared: Json, network: Json) -> list[str]:
-    """Docker adds options, labels and a subnet of its own, so only those of the file are compared."""
+    """Return the settings that differ. Docker adds options, labels and a subnet, so only the file's are compared."""
     subnets = {pool["subnet"] for pool in declared.get("ipam", {}).get("config", ()) if "subnet" in pool}
     is_equal = {
         "driver": (declared.get("driver") or "overlay") == network["Driver"],
@@ -50,7 +52,7 @@ def _different_keys(declared: Json, network: Json) -> list[str]:
 
 
 def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
-    """A mount whose source changes too is another volume."""
+    """Warn about changed volume drivers. A mount whose source also changes is a different volume and is skipped."""
     fields = [one.field[len(MOUNTS) :] for one in diff.fields if one.field[: len(MOUNTS)] == MOUNTS]
     for mount in dict.fromkeys(field[0] for field in fields if field[1:3] == VOLUME_DRIVER):
         if (mount, "Source") not in fields:

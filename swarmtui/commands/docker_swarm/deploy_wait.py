@@ -21,7 +21,7 @@ OUTAGE_MAX_S = 120.0  # an election takes Docker up to a minute
 
 
 class StackWatch:
-    """`remember_exits` is called before the deploy, so that earlier failures are not blamed on it."""
+    """Waits for a deployed stack. Call `remember_exits` before the deploy, so that earlier failures are not counted."""
 
     def __init__(self, swarm: DockerSwarm, stack: str, out: Output, *, quiet: bool) -> None:
         self._swarm, self._stack, self._out, self._quiet = swarm, stack, out, quiet
@@ -35,7 +35,9 @@ class StackWatch:
         self._old_exits = {task["ID"] for task in tasks if has_ended(task)}
 
     async def wait(self, names: Collection[str], limit_s: float) -> None:
-        """Raises CommandFailed unless all become healthy, and TryLater if the swarm has stopped answering."""
+        """Wait until the services are healthy. Raises CommandFailed if one is not, or TryLater if the swarm is
+        unreachable.
+        """
         with trio.move_on_after(limit_s) as timeout:
             await self._follow([ServiceHealth(name, self._old_exits) for name in names])
         see = f"see: swarmtui stack ps --no-trunc {self._stack}"
@@ -66,7 +68,7 @@ class StackWatch:
                     if not self._quiet and state not in self._states and state.mark is not SlotMark.FAILED:
                         self._out.show(Line(f"{state.name}: {state.text}"))
                 marks, before = [state.mark for state in states], [state.mark for state in self._states]
-                # A failure must hold for two polls: a service that has just become healthy may be its cure.
+                # A failure must last two polls, because a service that has just become healthy may fix it.
                 has_failed = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == before
                 self._states, self._outage, answered_at = states, "", trio.current_time()
                 if has_failed or {*marks} == {SlotMark.RUNNING}:
@@ -74,7 +76,7 @@ class StackWatch:
             await trio.sleep(POLL_S)
 
     async def _poll(self, services: Sequence[ServiceHealth]) -> list[SlotProgress]:
-        # Services are read last: after a rollback the old tasks are up to date again, and only the service says why.
+        # Services are read last: after a rollback the old tasks are up to date again, and only the service shows why.
         tasks = await self._swarm.get("/tasks", filters(label=self._label))
         up_to_date = await self._swarm.get(
             "/tasks", {"filters": json.dumps({"label": self._label, "_up-to-date": ["true"]})}

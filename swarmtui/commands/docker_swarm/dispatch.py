@@ -42,7 +42,7 @@ _CHANGE = re.compile(
 
 
 async def run_on_docker(command: Command, context: Context, arguments: Arguments) -> None:
-    """Connects unless the context has a swarm already."""
+    """Run the command on the Docker swarm, connecting first unless the context already has a connection."""
     target, out = context.place.docker, context.out
     assert target is not None
     context.out = _HintingOutput(out, target.context)
@@ -75,7 +75,9 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
 
 
 def with_context(text: str, name: str) -> str:
-    """Adds `--docker NAME` and any `--write` to the commands that a message suggests, so that they can be pasted."""
+    """Add `--docker NAME`, and `--write` if needed, to the commands that a message suggests, so that they can be
+    pasted.
+    """
 
     def completed(hint: re.Match[str]) -> str:
         return f"{hint[0]}--docker {shlex.quote(name)} " + ("--write " if _CHANGE.match(text, hint.end()) else "")

@@ -27,9 +27,10 @@ async def run_docker(
     quiet: bool = False,
     ignore: re.Pattern[str] | None = None,
 ) -> None:
-    """Shows the command's warnings, except `ignore`, and, unless `quiet`, its output. Raises CommandFailed with Docker's error.
+    """Run docker and show its output, unless `quiet`, and its warnings, except `ignore`. Raises CommandFailed.
 
-    `specs` are the unredacted specs that Docker's messages may quote."""
+    `specs` are the unredacted specs that Docker's messages may quote.
+    """
     argv, environment = await context.swarm.docker_command(*words)
     done = await docker_command.run_docker(
         environment,

@@ -1,4 +1,6 @@
-"""`events` on a Docker swarm. New events are the differences between polls. Past ones are Docker's own, which omit tasks."""
+"""`events` on a Docker swarm. New events are the differences between polls. Past ones are Docker's own, which omit
+tasks.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +58,7 @@ async def _follow(context: Context, show_event: Callable[[Event], None]) -> None
 
 
 def _event(event: Fields, source: str, number: int) -> Event:
-    """Returns, for example, `service web updated: replicas 2 -> 5`."""
+    """Convert a Docker event to ours, with a text such as `service web updated: replicas 2 -> 5`."""
     kind, actor = event.text("Type"), event["Actor"]
     attributes = actor["Attributes"]
     keys = sorted(key.removesuffix(".new") for key in attributes.json if key.endswith(".new"))

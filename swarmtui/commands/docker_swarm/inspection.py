@@ -33,9 +33,10 @@ async def services(context: Context, arguments: Arguments) -> None:
 
 
 def _shown_spec(raw: dict[str, Any], record: Service) -> ServiceSpec:
-    """Without a stop signal in the spec, Docker uses the image's, which we do not know.
+    """Return the spec for --pretty, with the network names and assigned ports from `record`.
 
-    `record` has the networks' names and the ports that Docker chose."""
+    A missing stop signal stays empty, because Docker then uses the image's, which is unknown here.
+    """
     spec = read_service_spec(raw)
     signal = Fields(raw)["TaskTemplate"]["ContainerSpec"].text("StopSignal")
     networks = record.spec.task_template.container_spec.networks

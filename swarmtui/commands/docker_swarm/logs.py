@@ -57,7 +57,7 @@ async def _show(
 
 
 class _LogReader:
-    """`targets` are the IDs of the services, nodes and tasks whose lines are shown."""
+    """Prints the log lines of the services, nodes and tasks whose IDs are in `targets`."""
 
     def __init__(
         self, context: Context, arguments: Arguments, request: LogRequest, view: View, targets: set[str]
@@ -125,7 +125,7 @@ class _LogReader:
         self._context.out.show(Note(f"{service.name} was removed"))
 
     async def _accept(self, service: Service, line: LogLine | LogGap) -> tuple[Source, OutputLine] | None:
-        """Returns the line if it is wanted. A gap is shown as a note."""
+        """Return the line with its source, or None if it is filtered out. A gap is shown as a note."""
         if isinstance(line, LogGap):
             nodes = ", ".join(sorted({self._node_names.get(id, id) for id in line.node_ids}))
             self._context.out.show(
@@ -140,7 +140,9 @@ class _LogReader:
         return source, OutputLine(line.time, "stdout" if line.stream == STDOUT else "stderr", line.text)
 
     async def _look_up(self, service: Service, line: LogLine) -> None:
-        """A task that Docker has already deleted has no slot number, and is named after its node."""
+        """Fetch the line's task. One that Docker has already deleted has no slot number, and is named after its
+        node.
+        """
         self._tasks[line.task_id] = Task(
             id=line.task_id,
             service_id=service.id,

@@ -67,7 +67,7 @@ async def _change(
     view = await read_view(context.swarm, tasks=False)
     nodes = [resolve_node(word, view) for word in arguments.texts("nodes") or (arguments.text("node"),)]
     changes = {}
-    # The node that we are connected to goes last: once demoted, it takes no more changes.
+    # The node that we are connected to goes last, because once demoted it accepts no more changes.
     for node in sorted(nodes, key=lambda node: node.id == context.swarm.node_id):
         change = await begin_change(context.swarm, Node.TABLE, node.id, node.name)
         changes[node.name] = with_labels(change.setting(values), arguments)
@@ -106,7 +106,7 @@ def _check_role(values: Values, names: Sequence[str], view: View) -> None:
 
 
 def _effects(values: Values, names: Sequence[str], view: View) -> list[str]:
-    _check_role(values, names, view)  # a manager may have failed while the question was open
+    _check_role(values, names, view)  # a manager may have failed during the prompt
     lines = []
     if values.get(AVAILABILITY) is Availability.DRAIN:
         lines = _drain_effects(view, names)
@@ -116,7 +116,7 @@ def _effects(values: Values, names: Sequence[str], view: View) -> list[str]:
 
 
 def _drain_effects(view: View, names: Sequence[str]) -> list[str]:
-    """A service that is set not to restart is not moved either; `losses_by_drain` says so."""
+    """Describe the effects of a drain. Services that never restart are not moved; `losses_by_drain` reports those."""
     stranded = draining(view, names)
     restarted = {
         one.name

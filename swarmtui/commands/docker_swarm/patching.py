@@ -9,7 +9,7 @@ from swarmtui.docker_swarm.changes import Change, apply_change
 
 
 def with_labels(change: Change, arguments: Arguments) -> Change:
-    """Adds what --label-rm and --label-add ask for."""
+    """Add --label-rm and --label-add to the change."""
     for key in arguments.texts("label_rm"):
         if change.before(("Labels", key)) is None:
             raise CommandFailed(f"{change.name} has no label {key!r} to remove")

@@ -16,7 +16,7 @@ from swarmtui.objects.states import NodeState
 from swarmtui.util.natural_order import natural
 from swarmtui.wire.node_calls import Consistency, Records
 
-REST_FACTOR = 3  # a command that polls rests this many times as long as its last read took
+REST_FACTOR = 3  # the pause between reads, as a multiple of the last read's duration
 REST_MAX_S = 2.0
 
 
@@ -43,7 +43,7 @@ class SwarmReader:
 
 
 async def read_view(swarm: DockerSwarm, *, tasks: bool) -> View:
-    """The view's status covers the nodes and the quorum only."""
+    """Read the swarm as a view. Its status covers only the nodes and the quorum."""
     found = await swarm.snapshot(tasks=tasks)
     quorum = found.quorum
     status = swarm_status(
@@ -58,7 +58,7 @@ async def read_view(swarm: DockerSwarm, *, tasks: bool) -> View:
 def swarm_status(
     swarm: DockerSwarm, quorum: Quorum, leader: str | None = None, nodes: tuple[NodeStatus, ...] = ()
 ) -> ClusterStatus:
-    """Docker has no term to report; `status` leaves it out."""
+    """Build a cluster status with term 0, because Docker reports no term."""
     return ClusterStatus(swarm.cluster_id, swarm.context, 0, leader, quorum, not quorum.held, nodes, (), {}, ())
 
 

@@ -23,7 +23,7 @@ from swarmtui.docker_swarm.errors import Refused
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.stacks import STACK_LABEL
 
-KINDS = ("service", "secret", "config", "network")  # each after those that use it
+KINDS = ("service", "secret", "config", "network")  # in removal order: services use the others
 STOP_TIMEOUT_S = 120.0
 PERMANENT = "all their tasks stop, and this cannot be undone"
 
@@ -44,7 +44,7 @@ async def remove_services(context: Context, arguments: Arguments) -> None:
 
 
 async def remove_stacks(context: Context, arguments: Arguments) -> None:
-    """Removes exactly the objects that the question named."""
+    """Remove exactly the objects that the confirmation prompt listed."""
     stacks = {stack: await _contents(context, stack) for stack in arguments.texts("stacks")}
     details = [f"{kind}s: {', '.join(ids)}" for contents in stacks.values() for kind, ids in contents.items() if ids]
     await confirm(context, arguments, f"remove stack {', '.join(stacks)}", [*details, PERMANENT])
@@ -93,7 +93,9 @@ async def _remove_stack(context: Context, stack: str, contents: Contents, *, det
 
 
 async def _have_stopped(context: Context, stack: str) -> bool:
-    """Docker deletes a removed service's tasks once they have stopped, which a node that is down never reports."""
+    """Whether the stack's tasks are gone. Tasks on nodes that are down are ignored, because they never report a
+    stop.
+    """
     down = down_nodes((await fetch(context, "node")).nodes)
     return all(task.get("NodeID") in down for task in await _list(context, "task", stack))
 

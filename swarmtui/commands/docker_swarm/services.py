@@ -171,7 +171,7 @@ def _is_paused(change: Change) -> bool:
 
 
 def _warnings(changes: Sequence[Change]) -> list[str]:
-    """Returns the side effects that any write has on these services."""
+    """Return the side effects that any write has on these services."""
     lines = []
     for change in changes:
         if _is_paused(change):

@@ -21,7 +21,7 @@ STILL_S = 600.0  # Docker reports no progress while it pulls an image
 
 
 async def through_outages(context: Context, wait: Callable[[], Awaitable[None]]) -> None:
-    """Runs `wait`, and starts it again after each outage. Raises OutcomeUnknown if one lasts too long."""
+    """Run `wait`, restarting it after each outage. Raises OutcomeUnknown if an outage lasts too long."""
     while True:
         try:
             return await wait()
@@ -59,7 +59,7 @@ async def wait_until_converged(
     until_updated: bool = False,
     is_rollback: bool = False,
 ) -> None:
-    """Returns at once with --detach."""
+    """Wait until the services converge, unless --detach is given."""
     if arguments.flag("detach"):
         return
     for id in ids:
@@ -77,7 +77,9 @@ async def wait_until_converged(
 
 
 class DockerVerdict(UpdateVerdict):
-    """Docker's status does not say who began a rollback, but every write clears it: one that we see began after our write."""
+    """The result of an update on Docker. Every write clears the update status, so any rollback began after our
+    write.
+    """
 
     def __init__(self, *, fails_on_rollback: bool) -> None:
         super().__init__()

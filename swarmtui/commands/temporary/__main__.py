@@ -1,4 +1,6 @@
-"""The process that owns the cluster of one `swarmtui.start`. `client.temporary` starts it and describes the protocol."""
+"""The process that owns the cluster of one `swarmtui.start`. `client.temporary` starts it and describes the
+protocol.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +35,8 @@ Reply = Callable[[StartReply], None]
 def main() -> None:
     request = decode_json(sys.argv[1], StartRequest)
     reply = partial(_reply, os.dup(sys.stdout.fileno()))
-    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # what a build prints is no reply
-    signal.signal(signal.SIGTERM, lambda *_: None)  # it must not interrupt the removal
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keeps build output out of the reply pipe
+    signal.signal(signal.SIGTERM, lambda *_: None)  # SIGTERM must not interrupt the cleanup
     context = Context(out=Recorder(), place=Place(None, Path.cwd(), os.environ), machine=ThisMachine())
     root = state_directory() / "temporary"
     try:

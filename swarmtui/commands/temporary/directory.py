@@ -25,12 +25,12 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.datadir.output_directory import remove_output
 from swarmtui.engine.volume_engines import volume_engines
 
-LOCK_NAME = "lesson.lock"  # 0.6.0 locks its lessons under this name, and may be running one
+LOCK_NAME = "lesson.lock"  # 0.6.0 uses this name, and one of its lessons may be running
 
 
 @contextmanager
 def temporary_directory(context: Context, root: Path) -> Iterator[Path]:
-    """Yields a new directory below `root` to create a cluster in. Raises CommandFailed."""
+    """Yield a new directory below `root` for a cluster, and delete it afterwards. Raises CommandFailed."""
     with ExitStack() as stack:
         try:
             root.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -39,7 +39,7 @@ def temporary_directory(context: Context, root: Path) -> Iterator[Path]:
         except OSError as error:
             raise CommandFailed(f"cannot create a temporary cluster in {root}: {error.strerror}") from None
         stack.callback(trio.run, _delete, context, base)
-        # A directory without a cluster may be a new one that is about to be locked.
+        # Delete abandoned clusters. A directory without a cluster is skipped: it may be new and about to be locked.
         for left in list(root.glob(f"*/{CLUSTER_DIRECTORY}")):
             with suppress(OSError, CommandFailed, ClientError), _locked(left.parent):
                 trio.run(_delete, context, left.parent)
@@ -57,7 +57,9 @@ def _locked(directory: Path) -> Iterator[None]:
 
 
 async def _delete(context: Context, base: Path) -> None:
-    """If a step fails, the directory stays, so that the next temporary cluster tries again."""
+    """Shut down and delete the cluster. If a step fails, the directory stays for the next temporary cluster to
+    retry.
+    """
     directory = base / CLUSTER_DIRECTORY
     if holds_cluster(directory):
         manifest = context.machine.manifest(directory)
@@ -71,4 +73,4 @@ async def _delete(context: Context, base: Path) -> None:
             await delete_container_volumes(context, directory, manifest)
     remove_output(directory)
     shutil.rmtree(base, ignore_errors=True)
-    context.machine.clusters()  # forgets those whose directory is gone
+    context.machine.clusters()  # listing unregisters the clusters whose directory is gone

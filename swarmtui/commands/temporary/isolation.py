@@ -1,4 +1,4 @@
-"""Changes a project so that a temporary cluster shares no name, volume or network with the project's other clusters. Pure.
+"""Changes a project so that a temporary cluster shares no name, volume or network with the project's other clusters.
 
 Bind mounts, external networks and images stay shared.
 """
@@ -20,7 +20,7 @@ NAME_SUFFIX = "-test"  # so that --cluster NAME still selects the development cl
 
 
 def isolated(file: ClusterFile, project: Path, allowed_volumes: Collection[str]) -> ClusterFile:
-    """`project` is the directory of the file. Raises CommandFailed for a volume that other clusters would share."""
+    """Return the isolated project, whose directory is `project`. Raises CommandFailed for a shared volume."""
     _refuse_shared_volumes(file, allowed_volumes)
     services = {
         name: with_container(spec, _without_names(spec.task_template.container_spec))
@@ -40,7 +40,7 @@ def with_container(spec: ServiceSpec, container: ContainerSpec) -> ServiceSpec:
 
 
 def _refuse_shared_volumes(file: ClusterFile, allowed: Collection[str]) -> None:
-    """A process's volumes are always directories of its own cluster."""
+    """Raise CommandFailed if a container mounts a volume that other clusters share. Processes never share volumes."""
     shared = {
         mount.source
         for spec in file.services.values()
@@ -56,13 +56,15 @@ def _refuse_shared_volumes(file: ClusterFile, allowed: Collection[str]) -> None:
 
 
 def _without_names(container: ContainerSpec) -> ContainerSpec:
-    """Other containers still reach it by its `container_name`, which is also an alias."""
+    """Remove the fixed container and network names. The `container_name` still resolves, because it is also an
+    alias.
+    """
     labels = {key: value for key, value in container.labels.items() if key != NAME_LABEL}
     return attrs.evolve(container, labels=labels, networks=tuple(map(_on_own_network, container.networks)))
 
 
 def _on_own_network(attachment: NetworkAttachment) -> NetworkAttachment:
-    """On a network with a fixed name, a service's name would also resolve to the other clusters' containers."""
+    """Remove the network's fixed name, or service names would also resolve to other clusters' containers."""
     if attachment.network.external:
         return attachment
     return attrs.evolve(attachment, network=attrs.evolve(attachment.network, name=""))

@@ -1,7 +1,8 @@
 """Gives a temporary cluster ports that no other cluster uses.
 
-A published port is replaced by a free one. Addresses in the project that lead to the old port are changed with it: otherwise a
-service under test would connect to the development cluster. A port that a program itself listens on cannot be replaced.
+A published port is replaced by a free one. Addresses in the project that lead to the old port are changed with it:
+otherwise a service under test would connect to the development cluster. A port that a program itself listens on cannot
+be replaced.
 
 Temporary clusters reserve their ports, because a port that is free now is only bound a moment later.
 """
@@ -35,13 +36,13 @@ RETRY_S = 0.1
 LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]", "0.0.0.0")  # connecting to the last reaches this machine too
 ENGINE_HOSTS = ("host.docker.internal", "host.containers.internal")
 _ADDRESS = re.compile(r"(?<![\w.-])(\[::1\]|[\w.-]+):(\d{1,5})(?!\w)")
-_PORT_VARIABLE = re.compile(r"(\w+PORT)=(\d{1,5})")  # such as PGPORT, whose host is taken to be this machine
+_PORT_VARIABLE = re.compile(r"(\w+PORT)=(\d{1,5})")  # such as PGPORT; the host is assumed to be this machine
 # Connection strings of libpq, PDO and .NET, such as `host=localhost port=5432`.
 _HOST_KEYWORD = re.compile(r"(?<![\w.-])(?:host|hostaddr|server) *= *'?([\w.-]+)", re.IGNORECASE)
 _PORT_KEYWORD = re.compile(r"(?<![\w.-])(port *= *'?)(\d{1,5})(?!\w)", re.IGNORECASE)
 
 Take = Callable[[int], int]
-"""Reserves this many consecutive free ports, and returns the first."""
+"""Reserves the given number of consecutive free ports, and returns the first."""
 
 
 @attrs.frozen
@@ -54,7 +55,9 @@ class _Move:
 
 
 class Reservations:
-    """Each port is a locked byte of one file. The locks end with this process, however it ends."""
+    """Reserves ports among temporary clusters by locking one byte per port in a shared file, until this process
+    exits.
+    """
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file
@@ -68,7 +71,7 @@ class Reservations:
             raise CommandFailed(str(error)) from None
 
     async def wait_for(self, port: int, deadline: float) -> bool:
-        """Reserves this port once no other temporary cluster has it. `deadline` is on the monotonic clock."""
+        """Wait until the port can be reserved. Return False at `deadline`, which is on the monotonic clock."""
         while not self._lock(port):
             if time.monotonic() >= deadline:
                 return False
@@ -88,7 +91,7 @@ class Reservations:
 
 @contextmanager
 def open_reservations(directory: Path) -> Iterator[Reservations]:
-    """Raises CommandFailed."""
+    """Open the lock file in `directory`. Raises CommandFailed."""
     try:
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         file = (directory / LOCK_NAME).open("ab")
@@ -99,7 +102,7 @@ def open_reservations(directory: Path) -> Iterator[Reservations]:
 
 
 def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
-    """The ports that the cluster needs as they are written, each with its service."""
+    """Return the ports that cannot be replaced, each with its service's name."""
     fixed: dict[int, str] = {}
     for name, spec in file.services.items():
         ports = spec.endpoint_spec.ports
@@ -111,7 +114,10 @@ def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
 
 
 def with_own_ports(file: ClusterFile, take: Take, inherited: Mapping[str, str], *, free_ports: bool) -> ClusterFile:
-    """Pure but for `take`. `inherited` are the variables that processes get from the shell and `.env`."""
+    """Replace the project's ports with free ones from `take`, and update the addresses that refer to them.
+
+    `inherited` are the variables that processes get from the shell and `.env`.
+    """
     services, moves = {}, list[_Move]()
     for name, spec in file.services.items():
         services[name], moved = _with_new_ports(spec, take, free_ports)
@@ -128,7 +134,7 @@ def _is_replaced(port: PortConfig, free_ports: bool) -> bool:
 
 
 def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[ServiceSpec, list[_Move]]:
-    if free_ports and not spec.endpoint_spec.ports and (old := slot_ports(spec)):  # a line of a Procfile
+    if free_ports and not spec.endpoint_spec.ports and (old := slot_ports(spec)):  # a Procfile service
         first, container = take(len(old)), spec.task_template.container_spec
         variable = f"PORT={{{{add {first - 1} .Task.Slot}}}}"
         env = tuple(variable if entry.startswith("PORT=") else entry for entry in container.env)
@@ -138,7 +144,8 @@ def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[Se
     for port in spec.endpoint_spec.ports:
         if _is_replaced(port, free_ports):
             ports.append(attrs.evolve(port, published_port=take(1), published_range=()))
-            if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS:  # else no address can name it
+            # No address can refer to a random port.
+            if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS:
                 moves.append(_Move(spec, port.published_port, ports[-1].published_port))
         else:
             ports.append(port)
@@ -173,7 +180,7 @@ def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], text: str) ->
 
 
 def _probe_at_new_port(spec: ServiceSpec, test: tuple[str, ...], moves: list[_Move]) -> tuple[str, ...]:
-    """A `tcp` or `http` health check may name one of the service's published ports. Returns () for other checks."""
+    """Return a `tcp` or `http` health check with the service's ports replaced, or () for other checks."""
     targets = {port.target_port for port in spec.endpoint_spec.ports}
     own = {move.old: move.new for move in moves if move.service.name == spec.name and move.old not in targets}
     match test:
@@ -185,7 +192,7 @@ def _probe_at_new_port(spec: ServiceSpec, test: tuple[str, ...], moves: list[_Mo
 
 
 def _hosts_of(service: ServiceSpec, caller: ServiceSpec) -> tuple[str, ...]:
-    """The host names under which the caller reaches the service's published ports."""
+    """Return the host names under which `caller` reaches the service's published ports."""
     if not caller.task_template.is_container or caller.task_template.container_spec.network_mode == "host":
         return (*LOCAL_HOSTS, service.name)
     return ENGINE_HOSTS if service.task_template.is_container else (*ENGINE_HOSTS, service.name)

@@ -36,11 +36,14 @@ from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.util import loopback
 
-PORT_WAIT_S = 120.0  # for another test to finish with a fixed port, unless the caller gives a timeout
+PORT_WAIT_S = 120.0  # default wait for another test to release a fixed port
 
 
 async def start_project(context: Context, request: StartRequest, base: Path, reservations: Reservations) -> Path:
-    """Returns the cluster's `.swarmtui/`, in `base`, once it is healthy. Raises CommandFailed with all that is known."""
+    """Start the project in `base`, wait until it is healthy, and return its `.swarmtui/`.
+
+    Raises CommandFailed with the errors, notes and last task output.
+    """
     options = UpOptions(names=request.services, detach=True, quiet_build=True, wait_timeout=request.timeout_s)
     plan = await _plan(context, request, base, reservations)
     said = Recorder()
@@ -56,7 +59,7 @@ async def start_project(context: Context, request: StartRequest, base: Path, res
 
 
 async def _plan(context: Context, request: StartRequest, base: Path, reservations: Reservations) -> UpPlan:
-    """Reads the project as if it had no cluster."""
+    """Read the project, ignoring its existing cluster, and give it its own names and ports."""
     place = context.place
     paths = select(context, Scope.FILES, ProjectOptions(request.files)).files
     if not paths:
@@ -75,7 +78,7 @@ async def _plan(context: Context, request: StartRequest, base: Path, reservation
 async def _reserve_fixed_ports(
     context: Context, request: StartRequest, file: ClusterFile, reservations: Reservations
 ) -> None:
-    """Tests that need the same port take turns. They reserve in ascending order, so no two wait for each other."""
+    """Reserve the fixed ports, waiting for other tests that hold them. Ascending order prevents deadlocks."""
     deadline = time.monotonic() + (request.timeout_s or PORT_WAIT_S)
     advice = 'stop it, or publish "PORT:auto", listen on $PORT and leave free_ports on'
     for port, service in sorted(fixed_ports(file, free_ports=request.free_ports).items()):
@@ -89,7 +92,7 @@ async def _reserve_fixed_ports(
 
 
 def _inherited_variables(file: ClusterFile, project: Path, shell: Mapping[str, str]) -> dict[str, str]:
-    """What processes get from the shell and `.env`. The sources of secrets are withheld from them."""
+    """Return the variables that processes get from the shell and `.env`, which exclude the sources of secrets."""
     withheld = {source.variable for source in file.sources}
     variables = {**shell, **dot_env(project, shell)[0]}
     return {key: value for key, value in variables.items() if key not in withheld and not key.startswith("SWARMTUI_")}
@@ -107,12 +110,12 @@ async def _describe_failure(context: Context, plan: UpPlan, error: Exception, sa
 
 
 def _suspects(tasks: Sequence[Task]) -> set[str]:
-    """The services that have failed, or else those that are still starting, or else all."""
+    """Return the services that have failed, or else those that are still starting, or else all."""
     failed = {task.service_name for task in tasks if has_failed(task)}
     starting = {task.service_name for task in tasks if task.status.state is TaskState.STARTING}
     return failed or starting or {task.service_name for task in tasks}
 
 
 def _without_advice(text: str) -> str:
-    """`up` ends a message with a command to run on the cluster, which is gone when the caller reads it."""
+    """Strip the suggested command from a message of `up`, because the cluster is gone when the caller reads it."""
     return text.partition("; see: swarmtui ")[0].partition(". The cluster is still running")[0]
