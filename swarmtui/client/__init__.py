@@ -3,26 +3,23 @@
     async with swarmtui.connect() as cluster:
         version = await cluster.kv.put("color", "green")
 
-Each part builds on the ones above it:
+From the public interface down:
 
-    discovery         finds the cluster
-    connections       the nodes (roster), a connection to each (links), the leader and unresponsive managers (suspects)
-    hedged_requests   queries several managers and uses the first acceptable response
-    status, quorum    query all nodes and determine the leader and the fault tolerance
-    targets           what a word such as leader, web or web.2 means
-    writes            retries a write until its outcome is known, using sessions, leader_finder and write_watchdog
-    replicated_state  reads, writes and watches records through any manager
-    lookups           reads keys, confirmed by quorum_reads and batched by coalescing
-    health            waits until services are healthy; silent_tasks finds those that do not listen yet
-    power             kills, stops and restarts services and tasks
-    kv, locks, services, nodes, tasks, secrets, host, events, backup   the methods that programs call
-    cluster           `Cluster`, the public interface to all of these
     connection        `connect`; outside trio, asyncio_bridge or blocking_bridge passes calls to a trio_thread
     temporary         `start`, which runs a project on a temporary cluster and connects to it
+    discovery         finds the cluster's directory
+    cluster           `Cluster`, whose methods are in kv, locks, services, nodes, tasks, secrets, events and backup
+    power, health     kill, stop and restart services and tasks; wait until they are healthy
+    targets           resolves an argument such as leader, web or web.2
+    status, quorum    query all nodes and determine the leader and the fault tolerance
+    replicated_state  reads, writes and watches records through any manager; lookups reads single keys
+    requests/         batches requests, finds the leader, and retries a write until its outcome is known
+    routing/          keeps the connections to the nodes and the host, and chooses the manager to call
 
-A write succeeds, is refused, or has an unknown outcome; `errors` has the exceptions and their exit codes. A write that gets no
-response is retried within the client's session, so it is applied at most once. Unknown is raised when the retries time out.
-This package never prints and does not depend on a node's internals.
+A write goes from `kv.Keys.put` through `requests.writes` and `requests.leader_finder` to `wire.rpc`; `swarmtui.node`
+describes the rest of its path. It succeeds, is refused, or has an unknown outcome; `errors` has the exceptions and
+their exit codes. A write that gets no response is retried within the client's session, so it is applied at most once.
+Unknown is raised when the retries time out. This package never prints and does not depend on a node's internals.
 
 The names below are imported on first use, so that importing `discovery` does not load TLS.
 """
@@ -89,7 +86,7 @@ _HOMES = {
     "LockHeld": "locks",
     "LockLost": "locks",
 }
-"""The module of each name; all others are `errors`."""
+"""The module that defines each exported name. Names that are not listed are in `errors`."""
 
 
 def __getattr__(name: str) -> Any:

@@ -16,7 +16,7 @@ def as_text(what: str, value: object) -> str:
 
 
 def as_bytes(value: object) -> bytes:
-    """A text is taken as UTF-8."""
+    """Return a value as bytes, encoding a string as UTF-8."""
     if isinstance(value, bytes):
         return value
     if isinstance(value, str):
@@ -27,7 +27,7 @@ def as_bytes(value: object) -> bytes:
 
 
 def as_names(what: str, names: Sequence[str]) -> tuple[str, ...]:
-    """A type checker lets one name pass as a sequence of its letters."""
+    """Return the names as a tuple. Reject a single string, which type checkers accept as a sequence of strings."""
     if isinstance(names, str):
         raise wrong_type(what, "a list of names", names)
     return tuple(names)

@@ -56,7 +56,7 @@ class _AsyncioBridge:
                 yield await asyncio.wrap_future(hold.entered)
         except BaseException:
             hold.release()
-            with suppress(ClientError):  # the body's own error says more
+            with suppress(ClientError):  # the body's exception takes precedence
                 await asyncio.wrap_future(hold.job.done)
             raise
         hold.release()
@@ -64,7 +64,7 @@ class _AsyncioBridge:
 
 
 class _Body:
-    """A part of the current task that another thread may cancel. As with `asyncio.timeout`, the task itself goes on."""
+    """A block of the current task that another thread can cancel. As with `asyncio.timeout`, the task continues."""
 
     def __init__(self) -> None:
         task = asyncio.current_task()

@@ -17,8 +17,8 @@ from swarmtui.storage.backup import BackupRefused, BackupWriter, Head, Saved
 from swarmtui.wire.node_calls import NodeReport, StatePiece, StreamState
 from swarmtui.wire.rules import NO_QUORUM
 
-COMPARE_S = 2.0  # for managers to say how far they are; one that is paused says nothing at all
-PIECE_QUIET_S = 5.0  # between two pieces: a manager that was paused on the way keeps its connection and sends no more
+COMPARE_S = 2.0  # for the managers' status reports; a paused manager never answers
+PIECE_QUIET_S = 5.0  # between pieces; a paused manager keeps its connection open but sends nothing
 
 
 async def save_backup(
@@ -30,9 +30,11 @@ async def save_backup(
     stale: bool = False,
     with_secrets: bool = False,
 ) -> Saved:
-    """A consistent copy of everything in the store at a linearizable index, in one new file that only its owner can read.
-    `node` is the manager to ask ("": the leader, or whoever answers). `stale`: what that manager, or the most advanced one
-    that answers, has applied, with no quorum asked. Raises NoQuorum, NoLeader, Refused, NotReached."""
+    """Save the whole store at a linearizable index to a new file that only its owner can read.
+
+    `node` selects the manager; by default the leader is tried first. With `stale`, no quorum is needed and the most
+    up-to-date manager is tried first. Raises NoQuorum, NoLeader, Refused, NotReached.
+    """
     key = key_of(state.connections).encode() if with_secrets else b""
     if node:
         names = [node]
@@ -48,7 +50,7 @@ async def save_backup(
             return await _save_from(state, name, path, replace, stale, key)
         except BackupRefused as error:
             raise Refused("file", str(error)) from None
-        except ClientError as error:  # the next one may do
+        except ClientError as error:  # try the next manager
             failure = failure if _is_no_quorum(failure) else error
     if _is_no_quorum(failure):
         raise await _without_quorum(state)
@@ -65,7 +67,7 @@ async def _most_advanced_first(state: ReplicatedState) -> list[str]:
 
 
 async def _without_quorum(state: ReplicatedState) -> ClientError:
-    """Why it was refused, with the arithmetic, and that it can be had all the same."""
+    """Return the error for a backup that no quorum confirmed, which suggests --stale."""
     quorum = (await state.status()).quorum
     if quorum.known and quorum.reachable < quorum.needed:
         instead = "save the most up-to-date manager's state with --stale"
@@ -74,7 +76,7 @@ async def _without_quorum(state: ReplicatedState) -> ClientError:
 
 
 def _is_no_quorum(failure: ClientError | None) -> bool:
-    """It says more than that another one does not answer."""
+    """Whether the failure is a missing quorum, which is more informative than an unreachable manager."""
     return isinstance(failure, Refused) and failure.rule == NO_QUORUM
 
 
@@ -104,10 +106,10 @@ async def _save_from(state: ReplicatedState, name: str, path: Path, replace: boo
 
 
 async def _pieces(state: ReplicatedState, name: str, stale: bool) -> AsyncIterator[StatePiece]:
-    """However long all of it takes, as long as it goes on. Raises NotReached if it does not."""
+    """Yield a manager's state in pieces. There is no overall timeout, but a stall raises NotReached."""
     call = StreamState(stale=stale)
     answers = state.connections.stream(name, call)
-    patience_s = PIECE_QUIET_S if stale else PIECE_QUIET_S + call.timeout_s  # a quorum is asked before the first
+    patience_s = PIECE_QUIET_S if stale else PIECE_QUIET_S + call.timeout_s  # the first piece also waits for the quorum
     while True:
         with trio.move_on_after(patience_s) as waiting:
             answer = await anext(answers, None)

@@ -1,6 +1,6 @@
-"""The types of `with swarmtui.connect()`: each method with the parameters of the client's own, and its result without `await`.
+"""Static types for `with swarmtui.connect()`: the client's methods with the same parameters, but not async.
 
-Nothing is implemented here; `Proxy` finds the methods.
+Nothing is implemented here. At run time, `Proxy` looks the methods up on the real client.
 """
 
 from __future__ import annotations

@@ -14,7 +14,10 @@ from swarmtui.client.trio_thread import TrioThread
 
 
 class BlockingConnection:
-    """No generator, which would close when it is collected: a notebook keeps the cluster and drops the rest."""
+    """The context manager of a blocking client.
+
+    It is a class because a generator would close the connection when collected, and notebooks keep only the cluster.
+    """
 
     def __init__(self, connection: AbstractAsyncContextManager[Any]) -> None:
         self._thread = TrioThread(connection)
@@ -33,7 +36,7 @@ class BlockingConnection:
 
 
 class _Locks(threading.local):
-    """Those of one thread, by the event that says it is lost."""
+    """The locks that one thread holds, keyed by the event that signals their loss."""
 
     def __init__(self) -> None:
         self.held: dict[threading.Event, Fence] = {}
@@ -46,7 +49,7 @@ class _BlockingBridge:
 
     def call(self, work: Callable[[], Awaitable[Any]]) -> Any:
         for lost, fence in self._locks.held.items():
-            if lost.is_set():  # a thread cannot be cancelled, so this is the first chance to stop it
+            if lost.is_set():  # a thread cannot be cancelled, so its next call is the first chance to stop it
                 raise LockLost(fence.name, "its lease was revoked or could not be renewed")
         job = self.thread.start(work)
         try:

@@ -13,7 +13,7 @@ from swarmtui.objects.spec_changes import contradictions
 from swarmtui.objects.updates import resumed, rolled_back
 from swarmtui.wire.node_calls import Consistency, Records
 
-ATTEMPTS_MAX = 100  # each that fails is a change that somebody else has made
+ATTEMPTS_MAX = 100  # each failed attempt means that another writer succeeded
 
 Record = TypeVar("Record", Node, Service)
 
@@ -26,8 +26,10 @@ class ClusterCalls(Protocol):
 async def change_service(
     cluster: ClusterCalls, found: Service, change: Callable[[Service], Service], *, of_this_spec: bool = False
 ) -> Service:
-    """Writes what `change` makes of the whole record, as it is when it is written; returns that. `of_this_spec`: raises Conflict
-    if somebody else has written another spec meanwhile."""
+    """Apply `change` to a service's whole record and return the result, retrying on the new record after a conflict.
+
+    With `of_this_spec`, raise Conflict instead if the spec was changed concurrently.
+    """
     for _ in range(ATTEMPTS_MAX):
         record = change(found)
         if record == found:
@@ -46,19 +48,23 @@ async def change_service(
 
 
 async def roll_back(cluster: ClusterCalls, found: Service) -> Service:
-    """Brings the spec before back, and makes that of now the one before. Raises ValueError if there is none."""
+    """Swap the service's current and previous specs. Raises ValueError if there is no previous one."""
     return await change_service(cluster, found, lambda service: rolled_back(service, time.time()), of_this_spec=True)
 
 
 async def resume(cluster: ClusterCalls, found: Service) -> None:
-    """Lets an update that has paused go on, as it is now."""
+    """Resume the service's update if it is paused."""
     if resumed(found) is not found:
         now = await cluster.records(found.TABLE, consistency=Consistency.LINEARIZABLE)
         await change_service(cluster, found, lambda service: resumed(service, now.index))
 
 
 def spec_update(found: Record, record: Record) -> Update:
-    """Writes the spec alone, so that what the leader writes meanwhile is no conflict, unless the update's status changes with it."""
+    """Return the operation that replaces `found` with `record`.
+
+    It checks only the spec's version, so that the leader's status writes cause no conflict, unless it also changes the
+    update status.
+    """
     if isinstance(found, Service) and found.update_status != record.update_status:
         return Update(record, version=found.version)
     return Update(record, spec_version=found.spec_version)
@@ -67,9 +73,10 @@ def spec_update(found: Record, record: Record) -> Update:
 async def change_spec(
     cluster: ClusterCalls, found: Record, change: Callable[[Any], Any], wanted: Callable[[Record, Any], Record]
 ) -> Record:
-    """Writes what `change` makes of this record's spec, as `wanted` puts it into the record; returns that, or the record as
-    it is if there is nothing to change. If somebody else wrote meanwhile the change is made again of what is there now,
-    unless they contradict each other: then it raises Conflict."""
+    """Apply `change` to a record's spec and return the new record. `wanted` builds a record from the new spec.
+
+    After a concurrent update the change is applied again to the new spec. Raises Conflict if both set the same field.
+    """
     for _ in range(ATTEMPTS_MAX):
         spec = change(found.spec)
         if spec == found.spec:

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 @asynccontextmanager
 async def connect_to(path: Path, role: str = "", *, prefers_socket: bool = False) -> AsyncIterator[Cluster]:
-    """`connect`, where this `.swarmtui/` was found already. `prefers_socket`: see `wire.admin_socket`."""
+    """Connect to the cluster in a known `.swarmtui/` directory. For `prefers_socket`, see `wire.admin_socket`."""
     manifest = read_manifest(path)
     role = role or _default_role(path)
     try:
@@ -55,7 +55,7 @@ async def connect_to(path: Path, role: str = "", *, prefers_socket: bool = False
 
 
 def _default_role(path: Path) -> str:
-    """A task's own directory holds the certificate for tasks and no other."""
+    """Return `task` if the directory has only a task's certificate, otherwise `admin`."""
     admin, task = str(PeerRole.ADMIN), str(PeerRole.TASK)
     return task if (path / f"{task}.pem").exists() and not (path / f"{admin}.pem").exists() else admin
 
@@ -144,7 +144,7 @@ class Cluster:
         """Save a consistent snapshot of the cluster's state to a file that only its owner can read. Restore it with
         `swarmtui up --restore`. `stale` needs no quorum and uses the most up-to-date reachable manager. `with_secrets`
         includes the key that decrypts secrets. Raises NoQuorum, NoLeader, Refused or NotReached."""
-        from swarmtui.client.backup import save_backup  # what a `status` need not wait for
+        from swarmtui.client.backup import save_backup  # imported late, so that other commands start faster
 
         return await save_backup(
             self._state, Path(path), node=node, replace=replace, stale=stale, with_secrets=with_secrets

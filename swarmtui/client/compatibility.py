@@ -1,8 +1,9 @@
 """Refuses a request that the running cluster is too old to carry out.
 
-A node ignores fields that it does not know, so it would report success for an option that has no effect. `releases.json` lists
-the classes, fields and enum members of requests that each release added. Whatever is not listed up to the cluster's version is
-refused before it is sent, so a new field needs no marking. After a version bump, run `python -m tests.promises.releases`.
+A node ignores fields that it does not know, so it would report success for an option that has no effect.
+`releases.json` lists the classes, fields and enum members of requests that each release added. Whatever is not listed
+up to the cluster's version is refused before it is sent, so a new field needs no marking. After a version bump, run
+`python -m tests.promises.releases`.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from swarmtui.version import FIRST_RELEASE, __version__, rank
 from swarmtui.wire.host_calls import MakeNode, PowerNode
 
 RELEASES_FILE = Path(__file__).with_name("releases.json")
-OLDER_CLUSTER = "older-cluster"  # the rule of the refusal
+OLDER_CLUSTER = "older-cluster"  # the `rule` of the Refused error
 RECHECK_S = 1.0  # how long a cluster that was found up to date is assumed to stay so
 
 OPTIONAL = frozenset(
@@ -54,7 +55,7 @@ class VersionCheck:
         self._up_to_date_until = -math.inf
 
     def check(self, request: object) -> None:
-        """Raises Refused if the cluster would ignore or misread any part of this call or transaction."""
+        """Raise Refused if the cluster would ignore or misread any part of this call or transaction."""
         if trio.current_time() < self._up_to_date_until:
             return
         host = running_host(self._directory)
@@ -69,16 +70,16 @@ class VersionCheck:
 
 
 def unsupported(request: object, version: str) -> list[str]:
-    """Names what this version lacks to carry out the request."""
+    """Return the names of the features that the request needs and this version lacks."""
     if version == FIRST_RELEASE and _starts_node(request):
-        # Its nodes read their launcher from the installed package, and cannot run a newer one.
+        # That release's nodes load their launcher from the installed package, and cannot run a newer one.
         return ["starting a node after a newer version is installed"]
     return sorted(set(_unknown_names(request, schema_of(version))))
 
 
 @cache
 def schema_of(version: str) -> Schema:
-    """Returns what the releases up to this version understand."""
+    """Return the classes, fields and enum members that this version understands."""
     schema: dict[str, set[str]] = {}
     for release, added in json.loads(RELEASES_FILE.read_bytes()).items():
         if rank(release) <= rank(version):

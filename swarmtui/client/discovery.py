@@ -1,16 +1,16 @@
 """Finds the cluster to connect to, and lists the user's clusters on this machine.
 
-The first of these wins: the name or directory that was given, SWARMTUI_CLUSTER, the nearest `.swarmtui/` upward, and the
-cluster `demo` in the user's state directory if it runs. Commands add the rules that depend on project files
+The first match wins: the given name or directory, SWARMTUI_CLUSTER, the nearest `.swarmtui/` upward, and the cluster
+`demo` in the user's state directory if it is running. Commands add the rules that depend on project files
 (`commands.selection`).
 
-A directory that is found by searching must be the user's own and closed to others: whoever may write there could run
-commands as us.
+A directory that is found by searching must belong to the user and be writable by no one else, because anyone who can
+write to it could run commands as this user.
 
-Each `up` leaves a small note in the state directory, which is how clusters are found by name.
+Each `up` registers its cluster with a small file in the state directory, which is how clusters are found by name.
 
-A copy of a cluster's directory is no cluster until `up` makes one of it: whatever lies in it leads to the original
-(`datadir.directory_identity`).
+A copy of a cluster's directory is refused until `up` turns it into a separate cluster, because its addresses and
+certificates still lead to the original (`datadir.directory_identity`).
 """
 
 from __future__ import annotations
@@ -35,12 +35,12 @@ from swarmtui.storage.files import replace_file
 CLUSTER_VARIABLE = "SWARMTUI_CLUSTER"
 DEFAULT_NAME = "demo"
 DIRECTORY_DELETED = "the current directory no longer exists; change to another one"
-CLUSTERS_MAX = 1_000  # notes that are read
+CLUSTERS_MAX = 1_000  # registration files read
 
 
 @attrs.frozen
 class FoundCluster:
-    """One cluster of this user on this machine. `directory` is its `.swarmtui/`."""
+    """One of the user's clusters on this machine. `directory` is its `.swarmtui/`."""
 
     name: str
     id: str
@@ -50,7 +50,7 @@ class FoundCluster:
 
 
 class CopiedCluster(NoCluster):
-    """The directory that is meant is a copy of another cluster's, and what is in it leads there."""
+    """The selected directory is a copy of another cluster's, and still refers to that cluster."""
 
     def __init__(self, directory: Path, original: Path) -> None:
         super().__init__(
@@ -77,12 +77,12 @@ class UntrustedCluster(NoCluster):
 
 
 def default_base() -> Path:
-    """The directory that holds the packaged default cluster's `.swarmtui/`."""
+    """Return the directory that holds the default cluster's `.swarmtui/`."""
     return state_directory() / DEFAULT_NAME
 
 
 def read_manifest(directory: Path) -> Manifest:
-    """The manifest of this `.swarmtui/`. Raises NoCluster."""
+    """Read the manifest in a `.swarmtui/` directory. Raises NoCluster."""
     try:
         return manifest_file.read_manifest(directory)
     except manifest_file.UnreadableCluster as error:
@@ -90,7 +90,7 @@ def read_manifest(directory: Path) -> Manifest:
 
 
 def original_of(directory: Path) -> Path | None:
-    """The `.swarmtui/` that this one was copied from; None if it is a cluster's own. Raises NoCluster."""
+    """Return the `.swarmtui/` that this one was copied from, or None if it is not a copy. Raises NoCluster."""
     manifest = read_manifest(directory)
     return directory_identity.original_of(directory, manifest, _noted(manifest.id))
 
@@ -98,8 +98,10 @@ def original_of(directory: Path) -> Path | None:
 def find_cluster(
     selector: str | Path | None = None, start: Path | None = None, *, stopped_default: bool = False
 ) -> Path:
-    """The `.swarmtui/` that is meant; with `stopped_default` the packaged default's also when it does not run. Raises
-    NoCluster, and of that CopiedCluster."""
+    """Return the selected cluster's `.swarmtui/`. Raises NoCluster or its subclass CopiedCluster.
+
+    With `stopped_default`, the default cluster is found even if it is not running.
+    """
     found = _find(selector, start, stopped_default)
     original = original_of(found)
     if original is not None:
@@ -136,7 +138,7 @@ def _none_here() -> str:
 
 
 def _choice(found: FoundCluster, running: list[FoundCluster]) -> str:
-    """What `--cluster` takes for it: its name, or its directory if another one has the same."""
+    """Return the `--cluster` value that selects this cluster: its name if that is unique, otherwise its directory."""
     is_named_alone = [other.name for other in running].count(found.name) == 1
     return found.name if is_named_alone else str(found.directory.parent)
 
@@ -147,7 +149,7 @@ def _selected(chosen: str, start: Path) -> Path:
         if holds_cluster(directory):
             return directory.resolve()
     if os.path.isdir(closed := path / DIRECTORY_NAME):
-        check_trusted(closed)  # it cannot be read, so nobody can use it as it is
+        check_trusted(closed)  # it may be unreadable because it belongs to another user
     named = [found for found in list_clusters() if found.name == chosen]
     running = [found for found in named if found.running] or named
     if len(running) == 1:
@@ -159,10 +161,11 @@ def _selected(chosen: str, start: Path) -> Path:
 
 
 def nearest_cluster(start: Path) -> Path | None:
-    """The nearest `.swarmtui/` upward. Raises UntrustedCluster.
+    """Return the nearest `.swarmtui/` upward. Raises UntrustedCluster.
 
-    Anybody could plant one in a shared directory. So one that cannot be trusted is passed over for a cluster further
-    up, unless this user has started it."""
+    Another user could plant one in a shared directory, so an untrusted one is skipped in favour of a cluster further
+    up, unless this user started it.
+    """
     untrusted: UntrustedCluster | None = None
     for base in (start, *start.parents):
         directory = base / DIRECTORY_NAME
@@ -181,7 +184,7 @@ def nearest_cluster(start: Path) -> Path | None:
 
 
 def check_trusted(directory: Path) -> None:
-    """Raises UntrustedCluster if this may be a cluster's directory, and another user may have written it."""
+    """Raise UntrustedCluster if the directory may hold a cluster and another user could have written to it."""
     if os.path.isdir(directory) and not directory_identity.is_ours_alone(directory) and _may_hold_cluster(directory):
         raise UntrustedCluster(directory)
 
@@ -191,7 +194,7 @@ def _may_hold_cluster(directory: Path) -> bool:
 
 
 def _refuse_nearer_cluster_file(start: Path, cluster: Path) -> None:
-    """A cluster.toml describes a cluster, so nothing reaches past it to another one."""
+    """Raise NoCluster if a cluster.toml is nearer than the cluster, since that file describes a different one."""
     for base in takewhile(lambda base: base != cluster.parent, (start, *start.parents)):
         file = base / CLUSTER_FILE_NAME
         if os.path.isfile(file) and file.stat().st_uid == os.getuid():
@@ -199,7 +202,7 @@ def _refuse_nearer_cluster_file(start: Path, cluster: Path) -> None:
 
 
 def no_cluster_yet(file: Path, other: Path) -> str:
-    """Says why a command does not use the cluster `other`."""
+    """Return the message that explains why a command does not use the cluster `other`."""
     return (
         f"{file} has no cluster yet: start one with swarmtui up, or select the one in {other.parent} with --cluster "
         f"{shlex.quote(str(other.parent))}"
@@ -207,8 +210,7 @@ def no_cluster_yet(file: Path, other: Path) -> str:
 
 
 def holds_cluster(directory: Path) -> bool:
-    """It is some cluster's `.swarmtui/`. Raises NoCluster for one of ours that may not be looked into; what is not ours is
-    none."""
+    """Whether the directory is a cluster's `.swarmtui/`. Raises NoCluster if it is the user's own but unreadable."""
     try:
         return manifest_file.holds_manifest(directory)
     except PermissionError:
@@ -221,18 +223,18 @@ def holds_cluster(directory: Path) -> bool:
 
 
 def register_cluster(directory: Path) -> None:
-    """Leave a note of this `.swarmtui/`, so that it is found by name from anywhere."""
+    """Register a `.swarmtui/` directory, so that its cluster can be found by name from anywhere."""
     manifest = read_manifest(directory)
     notes = state_directory() / "clusters"
     notes.mkdir(parents=True, exist_ok=True, mode=0o700)
     note = notes / f"{manifest.id}.json"
     text = json.dumps({"name": manifest.name, "directory": str(directory.resolve())}) + "\n"
-    with suppress(FileNotFoundError):  # another `up` has just put the same note there
+    with suppress(FileNotFoundError):  # a concurrent `up` has just written the same file
         replace_file(note, text.encode(), durable=False)
 
 
 def _noted(cluster_id: str) -> Path | None:
-    """Where this cluster was at the last `up`."""
+    """Return the directory that the cluster's last `up` registered."""
     try:
         return Path(json.loads((state_directory() / "clusters" / f"{cluster_id}.json").read_text())["directory"])
     except (OSError, ValueError, KeyError, TypeError):
@@ -240,13 +242,13 @@ def _noted(cluster_id: str) -> Path | None:
 
 
 def _noted_directories() -> dict[Path, Path | None]:
-    """Each note, and the directory that it names."""
+    """Return the registered directories, keyed by their registration file."""
     notes = sorted((state_directory() / "clusters").glob("*.json"))[:CLUSTERS_MAX]
     return {note: _noted(note.stem) for note in notes}
 
 
 def list_clusters() -> list[FoundCluster]:
-    """Every cluster with a note that can be read, by name. Notes of those whose directory is gone are dropped."""
+    """Return the registered clusters, sorted by name. Delete the registrations of those that no longer exist."""
     found: list[FoundCluster] = []
     for note, directory in _noted_directories().items():
         if directory is None:
@@ -258,8 +260,8 @@ def list_clusters() -> list[FoundCluster]:
                 continue
             manifest = read_manifest(directory)
         except NoCluster:
-            continue  # a newer version's, say, which finds it by this note
-        if manifest.id != note.stem:  # its data was deleted, and another cluster lies there now with a note of its own
+            continue  # keep the registration: a newer version may be able to read this cluster
+        if manifest.id != note.stem:  # the cluster was deleted, and another one now uses its directory
             note.unlink(missing_ok=True)
             continue
         running = running_host(directory) is not None

@@ -41,7 +41,7 @@ class NoQuorum(TryAgain):
     """Too few managers are reachable to accept writes. Running tasks keep running."""
 
     def __init__(self, reachable: int, needed: int, voters: int, *, instead: str = "", known: bool = True) -> None:
-        """`instead`: what can be done without one. `known`: False if others may only be slow to answer."""
+        """`instead` suggests an alternative that needs no quorum. `known` is False if managers may just be slow."""
         super().__init__(
             f"no quorum: {reachable} of {voters} managers reachable, {needed} needed; running tasks keep running"
             + (f", or {instead}" if instead else "")

@@ -1,8 +1,8 @@
 """Merges the events of all nodes and the host into one stream that survives node failures.
 
-Held events are merged by time, with those that journals keep of processes that have ended.
-Live ones come as they arrive, each source by itself; when a source is lost it is asked
-again for what came after the last event that was seen of it, so nothing is told twice and a hole is announced.
+Past events come from each source's buffer and, for processes that have exited, from the journals. They are sorted by
+time. Live events are yielded as they arrive. After a disconnection a source resumes from its last event, so no event is
+repeated, and any loss is reported as a gap.
 """
 
 from __future__ import annotations
@@ -22,18 +22,18 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import GetStatus, NodeReport, Observe
 from swarmtui.wire.rpc import CallFailed
 
-HOST = ""  # the host among the sources
+HOST = ""  # the host's name as a source
 RETRY_S = 0.25
-HELD_QUIET_S = 1.0  # a host that said nothing for so long will not tell what it holds
+HELD_QUIET_S = 1.0  # for the host's buffered events
 BUFFER_EVENTS = 1_000
-LATE_S = 0.25  # after the moment at which the stream ends, for what happened before it to arrive
-SOURCES_LOOK_S = 0.5  # how often nodes that came or went are looked for
+LATE_S = 0.25  # how long after `until` to wait for events that are still in transit
+SOURCES_LOOK_S = 0.5  # between checks for nodes that joined or left
 
 
 async def merged_events(
     cluster: Connections, since: float | None, until: float | None, follow: bool
 ) -> AsyncIterator[Event]:
-    """See `Cluster.events`."""
+    """Yield the past and then the live events of all sources. See `Cluster.events`."""
     began = time.time()
     end = math.inf if until is None else until
     if since is None and follow:
@@ -46,12 +46,14 @@ async def merged_events(
             yield event
     if not follow or end <= began:
         return
-    last = {_source_of(cluster, event): event.seq for event in everything}  # which are in order of each source
-    told = {(event.node, event.seq, event.time) for event in kept}  # a node that was silent tells them again
+    # Each source's events are in sequence, so its last one wins.
+    last = {_source_of(cluster, event): event.seq for event in everything}
+    # A node that did not answer at first may send these again.
+    told = {(event.node, event.seq, event.time) for event in kept}
     send, receive = trio.open_memory_channel[Event](BUFFER_EVENTS)
     scope = trio.CancelScope()
     cluster.nursery.start_soon(_follow_all, cluster, last, since or began, send, scope)
-    last_call = max(end, time.time()) + LATE_S  # what is held may have been long in coming
+    last_call = max(end, time.time()) + LATE_S  # fetching the past events may have lasted beyond `end`
     try:
         while (news := await _next_before(receive, last_call)) is not None:
             if news.time <= end and (news.node, news.seq, news.time) not in told:
@@ -63,7 +65,7 @@ async def merged_events(
 
 
 async def _next_before(receive: trio.MemoryReceiveChannel[Event], end: float) -> Event | None:
-    """None once it is `end`, in seconds since the epoch. Raises EndOfChannel when there will never be another."""
+    """Return the next event, or None at the Unix time `end`. Raises EndOfChannel if the cluster was deleted."""
     with trio.move_on_after(max(0.0, end - time.time())):
         return await receive.receive()
     return None
@@ -76,7 +78,7 @@ async def _follow_all(
     send: trio.MemorySendChannel[Event],
     scope: trio.CancelScope,
 ) -> None:
-    """Until `scope` is cancelled or the cluster deleted: every source there is, also those that come later."""
+    """Follow every source, including nodes that join later, until `scope` is cancelled or the cluster is deleted."""
     followed: dict[str, trio.CancelScope] = {}
     with scope, send:
         async with open_unwrapping_nursery() as nursery:
@@ -103,6 +105,7 @@ def _source_of(cluster: Connections, event: Event) -> str:
 
 
 async def _held(cluster: Connections) -> list[Event]:
+    """Return the events in every source's buffer, skipping the sources that do not respond."""
     held: list[Event] = []
 
     async def tell(source: str) -> None:
@@ -111,7 +114,7 @@ async def _held(cluster: Connections) -> list[Event]:
                 if isinstance(answer, Event):
                     held.append(answer)  # noqa: PERF401 - what came counts, also of one who falls silent
         except (ClientError, CallFailed):
-            return  # it does not answer: what it held cannot be shown
+            return
 
     async def one(source: str) -> None:
         async with open_unwrapping_nursery() as nursery:
@@ -134,10 +137,10 @@ async def _held(cluster: Connections) -> list[Event]:
 
 
 async def _kept(cluster: Connections, held: list[Event]) -> list[Event]:
-    """What journals have from before the events that are held."""
+    """Return the journalled events that are older than each source's buffered events."""
     oldest = {_source_of(cluster, event): event for event in reversed(held)}
     if HOST not in oldest:
-        return []  # it did not answer, and is not waited for twice
+        return []  # the host did not answer, so do not wait for it again
     kept: list[Event] = []
     for source, journal in (await fetch_journals(cluster.host, cluster.manifest, events_only=True)).items():
         first = oldest.get(source)
@@ -158,9 +161,11 @@ async def _follow(
     send: trio.MemorySendChannel[Event],
     scope: trio.CancelScope,
 ) -> None:
-    """Until `scope` is cancelled. `seq` is the last event that was told of those that it held, None if it has not been heard.
-    What comes behind that is new whatever its time, for a clock may be put back; and so is all of another process, which counts
-    from 1."""
+    """Forward one source's events, reconnecting as needed, until `scope` is cancelled.
+
+    `seq` is the last event already received, or None if the source has not answered yet. Events are resumed by sequence
+    number rather than by time, because the clock may be set back. A restarted process numbers its events from 1 again.
+    """
     life: float | None = None
     with scope:
         while True:
@@ -180,12 +185,12 @@ async def _follow(
                         seq = answer.seq
                         await send.send(answer)
             except (ClientError, CallFailed):
-                pass  # it is asked again
+                pass  # retry
             await trio.sleep(RETRY_S)
 
 
 async def _life(cluster: Connections, source: str) -> float:
-    """Which process it is: no other has the same. Raises ClientError."""
+    """Return a value that identifies the source's current process. Raises ClientError."""
     if source == HOST:
         return (await cluster.host.report()).pid
     report = await cluster.ask(source, GetStatus())

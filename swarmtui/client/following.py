@@ -1,8 +1,8 @@
 """Watches records through a manager that is in contact with the quorum.
 
-A manager that is paused, or cut off, keeps its connection to us and tells nothing: nobody could see that by the stream alone.
-So whenever it is quiet for a while the manager is asked how it stands, and left if another one knows better. With no quorum
-anywhere there is nothing to miss, and it is kept.
+The stream of a paused or partitioned manager stays open and looks idle. So whenever a stream is idle for a while, the
+client checks that manager's status, and switches to another one that is in contact with the quorum. If no manager is,
+nothing can change, so the stream is kept.
 """
 
 from __future__ import annotations
@@ -18,13 +18,12 @@ from swarmtui.client.routing.suspects import is_in_touch
 from swarmtui.wire.node_calls import NodeReport, RecordsChanged, WatchRecords
 from swarmtui.wire.rules import NOT_A_MANAGER
 
-REJOIN_PAUSE_S = 0.1  # before a stream that was lost goes on with another manager;
-REJOIN_PAUSE_MAX_S = 5.0  # longer and longer, while streams end as soon as that
+REJOIN_PAUSE_S = 0.1  # before resuming a lost stream on another manager
+REJOIN_PAUSE_MAX_S = 5.0  # the delay doubles up to this while streams keep ending quickly
 
 
 class Pauses:
-    """Between the streams of one follower. Where a manager has no place for all who would follow it, they shall not all come
-    again at once."""
+    """Exponential backoff between a watcher's streams, so that watchers do not flood an overloaded manager."""
 
     def __init__(self) -> None:
         self._pause_s = REJOIN_PAUSE_S / 2
@@ -38,8 +37,10 @@ class Pauses:
 
 
 async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncIterator[RecordsChanged]:
-    """What one manager tells, until it is lost, or another one knows better: then ask again. Raises NoHost or NoCluster when
-    nothing runs any more."""
+    """Yield one manager's changes until it fails or loses contact with the quorum. The caller then calls again.
+
+    Raises NoHost or NoCluster if the cluster is stopped or deleted.
+    """
     source = await best_manager(cluster)
     if source is None:
         cluster.check_runs()
@@ -66,7 +67,7 @@ async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncItera
 
 
 async def best_manager(cluster: Connections) -> NodeReport | None:
-    """The first manager that is in touch with the quorum; if none is, whoever has applied most; None if nobody answers."""
+    """Return a manager that is in contact with the quorum, otherwise the most up-to-date one that responds."""
     reports = [
         report for report in await HedgedRequest(cluster, cluster.report, is_in_touch).answers() if report.raft_role
     ]

@@ -1,7 +1,7 @@
 """Waits until services are healthy, and reports the last output of those that are not.
 
-A replica is healthy when its task has the service's current spec, runs on a node that is running, passes its health check and
-listens on its port. A task without a health check must have run for a second, as for `depends_on`.
+A replica is healthy when its task has the service's current spec, runs on a node that is running, passes its health
+check and listens on its port. A task without a health check must have run for a second, as for `depends_on`.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import Consistency
 
-OUTPUT_LINES = 20  # of each service, in an error
-OUTPUT_LIMIT_S = 3.0  # to read them: a paused node never answers
+OUTPUT_LINES = 20  # per service, in an error message
+OUTPUT_LIMIT_S = 3.0  # for reading that output; a paused node never answers
 
 
 @attrs.frozen
 class Snapshot:
-    """`off` are the IDs of the nodes that do not run: the host knows that seconds before the managers do."""
+    """The cluster's state at one time. `off` has the IDs of nodes that are not running, which the host knows first."""
 
     nodes: Mapping[str, Node]
     tasks: Sequence[Task]
@@ -43,7 +43,7 @@ class Snapshot:
 
 
 def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
-    """A sentence, or "" if the service is healthy as far as the records tell. Pure."""
+    """Return why the service is unhealthy, or "" if it is healthy according to the records."""
     if service.stopped:
         return f"{service.name} is stopped"
     own = [task for task in snapshot.tasks if task.service_id == service.id]
@@ -74,7 +74,7 @@ def _is_younger(task: Task, age_s: float, snapshot: Snapshot) -> bool:
 
 
 async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s: float) -> None:
-    """Raises NotHealthy, Refused, NoHost or NoCluster."""
+    """Wait until the named services are healthy. Raises NotHealthy, Refused, NoHost or NoCluster."""
     reasons, unhealthy = ["the cluster did not respond"], list[str]()
     with trio.move_on_after(timeout_s):
         while True:
@@ -94,7 +94,7 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
 
 
 async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dict[str, str]:
-    """Returns the reason for each service, by name."""
+    """Return why each unhealthy service is unhealthy, keyed by its name."""
     host = await state.connections.host.report()
     read = await state.records(Service.TABLE, Task.TABLE, Node.TABLE, consistency=Consistency.LINEARIZABLE)
     nodes = {one.id: one for one in read.records if isinstance(one, Node)}
@@ -125,7 +125,7 @@ def _selected(services: Sequence[Service], names: Collection[str]) -> list[Servi
 
 
 async def last_output(tasks: Tasks, services: Collection[str]) -> list[str]:
-    """The last lines of each service under a heading: of the newest task that failed, or else of its newest task."""
+    """Return each service's last output lines under a heading: from its newest failed task, or else its newest task."""
     lines = []
     with trio.move_on_after(OUTPUT_LIMIT_S), suppress(ClientError):
         every = sorted(await tasks.list(), key=lambda task: (has_failed(task), task.spec_version))

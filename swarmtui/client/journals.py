@@ -24,7 +24,7 @@ KEPT = {cls.__name__: cls for cls in (Event, Mark, NodeReport, LogLines, Manifes
 
 
 class FetchedJournal:
-    """Iterates over (time, object). It is held compressed: a hundred nodes have a hundred of them."""
+    """A journal that iterates over (time, object). It is stored compressed, since there may be a hundred of them."""
 
     def __init__(self) -> None:
         self._pieces: list[bytes] = []
@@ -35,7 +35,7 @@ class FetchedJournal:
     def __iter__(self) -> Iterator[tuple[float, Any]]:
         for piece in self._pieces:
             for line in zlib.decompress(piece).splitlines():
-                with contextlib.suppress(MalformedObject):  # torn by a crash; the next process went on behind it
+                with contextlib.suppress(MalformedObject):  # a crash can leave a partial line in mid-file
                     if (found := decode_line(line, KEPT)) is not None:
                         yield found
 
@@ -43,7 +43,7 @@ class FetchedJournal:
 async def fetch_journals(
     host: HostClient, manifest: Manifest, *, events_only: bool = False
 ) -> dict[str, FetchedJournal]:
-    """By the name of the node, "" for the host; as many as the host gave before it failed or fell silent."""
+    """Return the journals keyed by node name ("" for the host). If the host fails, return those already received."""
     journals: dict[str, FetchedJournal] = {}
     with contextlib.suppress(ClientError, CallFailed), trio.move_on_after(PIECE_TIMEOUT_S) as patience:
         for name in ("", *(node.name for node in manifest.nodes)):

@@ -1,7 +1,8 @@
 """Watches key changes in log order, across manager failures.
 
-Another manager goes on behind the last index that was told. Managers remember thousands of changes, not all there ever were;
-where some are forgotten, or a reader was too slow, what is there now is compared with what was told, and marked (`missed`).
+After a failure, another manager resumes from the last reported index. Managers keep only some thousands of changes. If
+the needed ones are gone, or the reader was too slow, the current keys are compared with the reported ones, and the
+differences are marked `missed`.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ class KeyChange:
 
 
 async def watch_keys(cluster: Connections, prefix: str, after: int) -> AsyncIterator[KeyChange]:
-    """See `Keys.watch`."""
+    """Yield the changes of keys with this prefix. See `Keys.watch`."""
     told, pauses = _Told(after), Pauses()
     while True:
         call = WatchRecords((KeyValue.TABLE,), prefix, after=told.version, each=True)
@@ -43,16 +44,16 @@ async def watch_keys(cluster: Connections, prefix: str, after: int) -> AsyncIter
 
 
 class _Told:
-    """What the reader knows: all up to `version`, and which keys there were then."""
+    """What the reader has received: all changes up to `version`, and the keys that existed then."""
 
     def __init__(self, after: int) -> None:
         self.version = after
-        self._keys: dict[str, int] = {}  # their versions
+        self._keys: dict[str, int] = {}  # the version of each key
 
     def take(self, step: Sequence[RecordsChanged]) -> Iterator[KeyChange]:
-        """What is new in the parts of one step."""
+        """Yield the new changes in the parts of one update, and record them."""
         if step[-1].index < self.version:
-            return  # this manager has yet to learn what another one told
+            return  # this manager is behind the previous one
         changes = self._compare(step) if step[0].reset else self._read(step)
         self.version = max(self.version, step[-1].index)
         for change in changes:
@@ -72,11 +73,11 @@ class _Told:
         return changes
 
     def _compare(self, step: Sequence[RecordsChanged]) -> list[KeyChange]:
-        """Everything there is now, with what there was."""
+        """Return the differences between a full list of the current keys and the keys that the reader knows."""
         found = {key.id: key for part in step for key in _keys(part)}
         if not self.version:
             self._keys = {id: key.version for id, key in found.items()}
-            return []  # the beginning
+            return []  # the watch starts here
         news = [key for key in found.values() if key.version > self.version]
         changes = [
             KeyChange(key.id, key, key.version, missed=True) for key in sorted(news, key=lambda key: key.version)

@@ -1,22 +1,21 @@
 """A lock for applications: `async with cluster.kv.lock("deploy") as fence`.
 
-    locks/NAME                  who holds it. Its version is the fencing version: it rises with every holder
-    locks/NAME/LEASE            who waits; whose version is lowest is next
+    locks/NAME          the holder; this key's version is the fencing token, which increases with each holder
+    locks/NAME/LEASE    a waiter; the one with the lowest version is next
 
-All of it vanishes with the lease of whoever wrote it, and a holder keeps its lease alive. The lock is taken by a
-compare-and-swap that needs the key to be absent, so there is one holder whatever a waiter believes; the queue is for
-fairness, and the watch only wakes those who wait.
+Each key is deleted when its owner's lease expires, so the owner keeps renewing that lease. The lock is acquired by a
+compare-and-swap that requires the key to be absent, which alone guarantees a single holder. The queue only adds
+fairness, and the watch only wakes the waiters.
 
-**Losing it.** A lease that was renewed by a request *sent* at t is ended by no leader before t + its time (see
-`manager.leases`). So the holder needs no clock but its own: at that instant, less the grace that it needs to stop, the
-body is cancelled, and LockLost is raised when it has ended. A body that blocks the event loop keeps the lease from being
-renewed: it is cancelled at its first await after that time, and if there is none LockLost is raised all the same. Nothing
-here can end it sooner, so what blocks belongs into a thread. A holder that cannot even notice (a stopped process) is
-what the fencing version is for: whatever it writes to must refuse a version lower than one it has seen.
+**Losing the lock.** If a renewal was *sent* at time t, no leader expires the lease before t + TTL (see
+`manager.leases`), so the holder can rely on its own clock. The body is cancelled one grace period before that time, and
+LockLost is raised once it has exited. A body that blocks the event loop prevents renewals and can be cancelled only at
+its next await; LockLost is raised even if there is none. So run blocking code in a thread. A suspended holder cannot
+notice the loss at all, which is why the protected resource must reject a fencing token lower than one it has seen.
 
-**Waiting for the dead.** Whoever holds a lock and is killed keeps it until its lease ends. That its connection ended says
-nothing: it may live behind another manager, believing in the time that it was given. So a lease is short, and no shorter
-than what a change of leader takes.
+**Dead holders.** A killed holder keeps the lock until its lease expires. A closed connection is no proof of death: the
+holder may be connected to another manager and still rely on its lease. So leases are short, but outlast a change of
+leader.
 """
 
 from __future__ import annotations
@@ -51,13 +50,13 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import Consistency
 
 PREFIX = "locks/"
-TTL_MIN_S = 6.0  # of a lease, unless it is asked for: so long others wait for the lock of a holder that was killed
-GRACE_S = 2.0  # for the body to end, before the lease does
-RENEWALS = 5  # in the time of a lease
-ELECTIONS = 2  # that a lease outlasts, each of up to two election timeouts
-RETRY_S = 0.1  # after a refusal for want of a leader or a quorum
-LOOK_S = 2.0  # a waiter looks so often though nothing woke it: the manager that it watches may be cut off
-RELEASE_S = 3.0  # for the release; then the lease ends by itself
+TTL_MIN_S = 6.0  # the shortest default lease, and so the time for which a killed holder keeps the lock
+GRACE_S = 2.0  # for the body to exit before the lease expires
+RENEWALS = 5  # per TTL
+ELECTIONS = 2  # that a lease must outlast, each taking up to two election timeouts
+RETRY_S = 0.1  # while there is no leader or no quorum
+LOOK_S = 2.0  # a waiter also polls, because the manager that it watches may be partitioned
+RELEASE_S = 3.0  # for releasing the lock; after that the lease is left to expire
 
 LOCK_NAME = re.compile(r"[A-Za-z0-9_.:-]{1,128}")
 BLOCKED = (
@@ -67,8 +66,7 @@ BLOCKED = (
 
 
 def usual_ttl_s(election_timeout_s: float, grace_s: float = GRACE_S) -> float:
-    """The lease's time for a cluster with such elections: what is left of it just before a renewal, less the grace, is
-    enough for a leader to be replaced, and for its successor to die as well."""
+    """Return the default TTL: just before a renewal, enough is left for two elections and the grace period."""
     wanted_s = (ELECTIONS * 2 * election_timeout_s + grace_s) / (1 - 1 / RENEWALS)
     return min(max(TTL_MIN_S, wanted_s), LEASE_TTL_MAX_S)
 
@@ -112,8 +110,7 @@ async def hold_lock(
     grace_s: float = GRACE_S,
     holder: str = "",
 ) -> AsyncIterator[Fence]:
-    """Holds the lock while the body runs, by a lease of `ttl_s` (None: what elections here take). Waits for it for `timeout_s`
-    (None: for ever, 0: not at all). Raises LockHeld, LockLost, and what writes raise."""
+    """Hold the lock while the body runs. See `Keys.lock`. Raises LockHeld, LockLost and the errors of a write."""
     if not LOCK_NAME.fullmatch(name):
         raise Refused("invalid", f"invalid lock name {name!r}: expected 1 to 128 letters, digits or . _ : -")
     if ttl_s is None:
@@ -137,20 +134,20 @@ async def hold_lock(
 
 
 class _Contender:
-    """One who wants the lock, has it, or had it. `scope` is cancelled when it is lost."""
+    """One client's attempt to acquire and hold a lock. `scope` is cancelled when the lease is lost."""
 
     def __init__(self, state: ReplicatedState, name: str, lease: Lease, grace_s: float) -> None:
         self.scope = trio.CancelScope()
-        self._ended = False  # the lease, by somebody else
+        self._ended = False  # the lease was revoked or has expired
         self._state = state
         self._name = name
         self._key = PREFIX + name
         self._place = f"{self._key}/{lease.id}"
         self._lease = lease
         self._grace_s = grace_s
-        self._asked = False  # the lease may exist
-        self._begun = trio.Event()  # it does
-        self._version = 0  # of the lease, as far as is known
+        self._asked = False  # the lease was requested, so it may exist
+        self._begun = trio.Event()  # the lease exists
+        self._version = 0  # the lease's last known version
         self._valid_until = math.inf
         self._renewing = False
         self._moved = trio.Event()
@@ -161,7 +158,7 @@ class _Contender:
     # -------------------------------------------------------------------------------------------------------- taking
 
     async def take(self, timeout_s: float | None) -> Fence:
-        """Returns when the lock is held."""
+        """Acquire the lock, queueing for it if necessary. Raises LockHeld after the timeout."""
         deadline = math.inf if timeout_s is None else trio.current_time() + timeout_s
         held, waiting = await self._look()
         if held is None and not waiting and (version := await self._begin(self._key)):
@@ -176,11 +173,11 @@ class _Contender:
         )
 
     def _fence(self, version: int) -> Fence:
-        clock = trio.lowlevel.current_clock()  # which other threads can read too
+        clock = trio.lowlevel.current_clock()  # unlike `trio.current_time`, this works in other threads
         return Fence(self._name, version, lambda: self._valid_until - clock.current_time())
 
     async def _look(self) -> tuple[KeyValue | None, list[KeyValue]]:
-        """Who holds it, and who waits."""
+        """Return the holder's key, if any, and the waiters' keys."""
         found = await self._state.records(KeyValue.TABLE, consistency=Consistency.LINEARIZABLE, prefix=self._key)
         records = [record for record in found.records if isinstance(record, KeyValue)]
         waiting = [record for record in records if record.id.startswith(self._key + "/")]
@@ -190,7 +187,7 @@ class _Contender:
         return Put(key, self._lease.holder.encode(), 0, self._lease.id)
 
     async def _begin(self, key: str) -> int:
-        """The lease and its first key in one step. The version of both; 0 if somebody has the key."""
+        """Create the lease and its first key atomically. Return their version, or 0 if the key already exists."""
         asked_at = trio.current_time()
         self._asked = True
         try:
@@ -202,12 +199,14 @@ class _Contender:
         return self._version
 
     def _is_valid_from(self, asked_at: float) -> None:
-        """The deadline is the scope's own, so that it holds also when `keep` gets no turn."""
+        """Extend the deadline after a renewal. It is set on the scope, so it applies even if `keep` never runs
+        again.
+        """
         self._valid_until = asked_at + self._lease.ttl_s
         self.scope.deadline = self._valid_until - self._grace_s
 
     async def _wait(self, place: int) -> int:
-        """Until the lock is ours; its version."""
+        """Wait in the queue until the lock is acquired, and return its version."""
         version = 0
         async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(self._watch)
@@ -225,17 +224,17 @@ class _Contender:
             async for _ in self._state.watch_records(KeyValue.TABLE, prefix=self._key):
                 self._moved.set()
         except NoHost:
-            return  # whoever looks will meet it
+            return  # the next poll raises the same error
 
     async def _try(self, place: int) -> int:
-        """Takes the lock if it is free and it is our turn; 0 if not."""
+        """Acquire the lock if it is free and this client is first in the queue. Return its version, or 0."""
         try:
             held, waiting = await self._look()
             if held is not None or any((other.version, other.id) < (place, self._place) for other in waiting):
                 return 0
             return (await self._write(Remove(KeyValue.TABLE, self._place), self._put(self._key))).index
         except Conflict:
-            return 0  # somebody came from before the queue
+            return 0  # another client acquired it after seeing an empty queue
         except (Refused, NoHost):
             raise
         except ClientError:
@@ -245,7 +244,7 @@ class _Contender:
     # ------------------------------------------------------------------------------------------------------- keeping
 
     async def keep(self) -> None:
-        """Renews the lease until cancelled, or until it is lost."""
+        """Renew the lease until cancelled, or until it is lost."""
         await self._begun.wait()
         while not self._ended:
             await trio.sleep(self._lease.ttl_s / RENEWALS)
@@ -255,7 +254,7 @@ class _Contender:
         self.scope.cancel()
 
     def why_lost(self) -> str:
-        """Once the body has ended; "" if the lock was held to the last."""
+        """Return why the lock was lost, or "" if it was held until the body exited."""
         if self._ended:
             return "its lease was revoked"
         if not self.scope.cancelled_caught and trio.current_time() < self._valid_until:
@@ -265,14 +264,14 @@ class _Contender:
         )
 
     async def _renew(self) -> None:
-        """Until the lease is renewed, or has ended."""
+        """Retry a renewal until it succeeds or the lease is gone."""
         while True:
             asked_at = trio.current_time()
             try:
                 self._version = (await self._write(Update(self._lease, version=self._version))).index
                 self._is_valid_from(asked_at)
                 return
-            except Conflict as error:  # a renewal of ours whose answer did not come
+            except Conflict as error:  # an earlier renewal succeeded, but its response was lost
                 self._version = error.found or self._version
             except Refused as error:
                 if error.rule == Verdict.ABSENT:
@@ -283,7 +282,7 @@ class _Contender:
                 await trio.sleep(RETRY_S)
 
     async def give_up(self) -> None:
-        """Ends the lease, and with it all that is left of us. If that fails it ends by itself."""
+        """Remove the lease, which deletes this client's keys. If that fails, the lease expires on its own."""
         if not self._asked:
             return
         try:
@@ -293,7 +292,7 @@ class _Contender:
 
 
 def _holder_name() -> str:
-    """For people: who holds the lock."""
+    """Return a readable name for this process as a lock holder."""
     service, slot, node = (os.environ.get(f"SWARMTUI_{word}", "") for word in ("SERVICE", "SLOT", "NODE"))
     who = f"{service}.{slot} on {node}" if service and node else socket.gethostname()
     return f"{who}, pid {os.getpid()}"

@@ -1,10 +1,11 @@
 """Reads single keys, batching concurrent reads into a few calls.
 
-The usual read is asked of a manager to which there is a connection, and, at the same moment, of others for their word
-(`quorum_reads`): each answers from memory, and here is decided whether that confirms it, two hops after it was asked for. Where
-it does not, or nobody is there to be asked, or many keys are read at once, the manager is asked to confirm it by itself, with
-two hops more. No task waits for an answer but those who want it. Everything else takes a task of its own; and where nobody
-answers, or nobody leads, each key goes its own long way (`_alone`), which asks the others as well.
+A batch is read in the first of these ways that works:
+
+- A quorum read: one manager returns the values while others attest that they are current (`requests.quorum_reads`). All
+  answer from memory and the client checks the result, so this takes one round trip.
+- A confirmed read: one manager confirms the values itself, which takes a second round trip. Large batches start here.
+- Each key separately, from any manager that answers.
 """
 
 from __future__ import annotations
@@ -27,29 +28,28 @@ from swarmtui.wire.key_calls import KEYS_TOGETHER_MAX, Attest, Attestation, GetK
 from swarmtui.wire.node_calls import Consistency, GetKey
 from swarmtui.wire.rpc import CallFailed
 
-LINEARIZABLE = Consistency.LINEARIZABLE  # to fetch it from its enumeration costs 2 % of a read
-PATIENCE_S = 2.0  # with the one manager, as long as it is heard; the long way has its own
-WORD_PATIENCE_S = 0.03  # with the others' words, which cost each of them a fraction of a millisecond
-KEYS_EARLY = 50  # leave at once while no call is under way: the manager's work begins before all have asked
-KEYS_SOON = 256  # while fewer are under way: some hundred tasks have one call answered while another is asked
-KEYS_VOUCHED_MAX = 128  # in one call: with more this process is busy, and the manager had better confirm them
+LINEARIZABLE = Consistency.LINEARIZABLE  # looking up the enum member would cost 2 % of a read
+PATIENCE_S = 2.0  # for a manager that is responsive but has not answered the read
+WORD_PATIENCE_S = 0.03  # for attestations, which take a manager less than a millisecond
+KEYS_EARLY = 50  # the batch size while no call is in flight, so that the manager starts work early
+KEYS_SOON = 256  # the batch size while fewer keys than this are in flight, so that calls overlap
+KEYS_VOUCHED_MAX = 128  # keys in flight; with more, the client is busy and leaves confirmation to the manager
 
 
 @attrs.define(eq=False)
 class _Asked:
-    """One call that is under way and for whose answer no task waits. An object, not two functions that know each other:
-    those would be a cycle, left to the garbage collector with every read."""
+    """A GetKeys call in flight. Closures would form a reference cycle and add garbage with every read."""
 
     lookups: Lookups
     together: Coalescer[KeyBatch]
     batch: KeyBatch
-    count: int  # of keys
+    count: int  # keys in the call
     asked_at: float
     overdue_at: float
     manager: str
     link: Link
-    quorum: ReadQuorum | None = None  # None: the manager confirms it
-    silent: set[ReadPeer] = attrs.field(factory=set)  # who has not given its word yet
+    quorum: ReadQuorum | None = None  # None if the manager confirms the read itself
+    silent: set[ReadPeer] = attrs.field(factory=set)  # the managers whose attestation is outstanding
     words: list[Attestation] = attrs.field(factory=list)
     rows: KeyRows | None = None
     words_overdue_at: float = 0.0
@@ -61,7 +61,7 @@ class _Asked:
 
 @attrs.frozen(eq=False)
 class _Word:
-    """What one of the others shall say of it."""
+    """The callback for one manager's attestation."""
 
     asked: _Asked
     peer: ReadPeer
@@ -75,15 +75,16 @@ def _is_of_use(rows: KeyRows) -> bool:
 
 
 class Lookups:
-    """The reading side of one `Cluster`, for keys."""
+    """Implements `kv.get` for one `Cluster`."""
 
     def __init__(self, state: ReplicatedState) -> None:
         self._state = state
-        self._together: dict[str, Coalescer[KeyBatch]] = {}  # by the manager to ask, "": whoever is nearest
-        self._asked: dict[_Asked, None] = {}  # the oldest first
+        self._together: dict[str, Coalescer[KeyBatch]] = {}  # keyed by the preferred manager; "" for the leader
+        self._asked: dict[_Asked, None] = {}  # the calls in flight, oldest first
         self._looking = False
         self._quorum_reads = QuorumReads(state.connections)
-        self._unvouched: dict[_Asked, None] = {}  # whose words are not overdue yet; the oldest first
+        # The quorum reads whose attestations are not yet overdue, oldest first.
+        self._unvouched: dict[_Asked, None] = {}
         self._listening = False
 
     async def get(self, key: str, *, consistency: Consistency = LINEARIZABLE, manager: str = "") -> KeyValue | None:
@@ -110,7 +111,7 @@ class Lookups:
         return batch.values[place] if place < len(batch.values) else await self._alone(key)
 
     async def _alone(self, key: str, consistency: Consistency = LINEARIZABLE) -> KeyValue | None:
-        """What there is, from any manager that answers. Raises NoQuorum unless a stale read is asked for."""
+        """Read one key from any manager that answers. Raises NoQuorum unless a stale read is allowed."""
         records = (await self._state.read(GetKey(key, consistency))).records
         return next((record for record in records if isinstance(record, KeyValue)), None)
 
@@ -121,13 +122,14 @@ class Lookups:
         return together
 
     def _send_batch(self, manager: str, batch: KeyBatch) -> None:
+        """Start a quorum read of the batch if possible, otherwise a confirmed read."""
         under_way = sum([asked.count for asked in self._asked])
         quorum = self._quorum_reads.choose(manager) if under_way + len(batch) <= KEYS_VOUCHED_MAX else None
         if quorum is None or not self._send_together(manager, quorum, batch):
             self._send(manager, batch)
 
     def _send_together(self, manager: str, quorum: ReadQuorum, batch: KeyBatch) -> bool:
-        """Ask for the rows and for everybody's word. False if it cannot leave."""
+        """Start a quorum read: request the rows and the attestations. Return False if it cannot be sent now."""
         asked = self._new_asked(manager, quorum.source.link, batch)
         asked.quorum = quorum
         asked.silent.update(quorum.others)
@@ -148,8 +150,7 @@ class Lookups:
         return True
 
     def _send(self, manager: str, batch: KeyBatch) -> None:
-        """Ask the one manager, which confirms it. Mostly there is a connection: then the call leaves now, and its answer wakes
-        the tasks where it arrives."""
+        """Start a read that the manager confirms itself. Only if there is no connection does this need a task."""
         call = GetKeys(batch.untold)
         link = self._state.connections.find_link(manager or self._state.connections.leader)
         if link is None or not self._leave(self._new_asked(manager, link, batch), call):
@@ -166,7 +167,7 @@ class Lookups:
         self._asked[asked] = None
         self._fill(asked.together)
         if not caller.ask(call, asked.heard):
-            self._forget(asked)  # the connection is full, or has just ended
+            self._forget(asked)  # the send queue is full, or the connection has just closed
             return False
         if not self._looking:
             self._looking = True
@@ -174,7 +175,7 @@ class Lookups:
         return True
 
     async def _ask(self, manager: str, call: GetKeys, batch: KeyBatch) -> None:
-        """Where somebody must be dialled first, or it is not known who leads."""
+        """Read a batch from the first manager that answers, when the leader is unknown or not connected."""
 
         async def ask(name: str) -> KeyRows | None:
             try:
@@ -187,7 +188,7 @@ class Lookups:
         self._settle(manager, batch, next(filter(_is_of_use, found), None))
 
     def heard(self, asked: _Asked, answer: Answer | CallFailed | None) -> None:
-        """What came of it; None if it was given up. Only the first counts."""
+        """Handle the answer to GetKeys, or None if the call timed out. Ignored if the read has already ended."""
         if asked not in self._asked:
             return
         if type(answer) is KeyRows and answer.attestation is not None and not answer.refused:
@@ -197,7 +198,7 @@ class Lookups:
             self._end(asked, answer)
 
     def spoken(self, asked: _Asked, peer: ReadPeer, answer: Answer | CallFailed) -> None:
-        """What a peer says, perhaps when nobody waits for it any more."""
+        """Handle a manager's attestation, which may arrive after the read has ended."""
         if asked.words_are_overdue and peer in asked.silent:
             peer.owes -= 1
         if asked not in self._asked:
@@ -211,7 +212,7 @@ class Lookups:
             self._confirm(asked)
 
     def _judge(self, asked: _Asked) -> None:
-        """Once everybody has answered."""
+        """Once the rows and all attestations have arrived, deliver the rows or fall back to a confirmed read."""
         rows = asked.rows
         if rows is None or asked.silent:
             return
@@ -223,7 +224,7 @@ class Lookups:
             self._confirm(asked)
 
     def _confirm(self, asked: _Asked) -> None:
-        """Words are of no help: the manager shall confirm it."""
+        """Abandon the quorum read and request a confirmed read instead."""
         self._forget(asked)
         self._send(asked.manager, asked.batch)
 
@@ -238,7 +239,7 @@ class Lookups:
         self._fill(asked.together)
 
     def _fill(self, together: Coalescer[KeyBatch]) -> None:
-        """How many its next call waits for, within this moment: the more are under way, the more."""
+        """Set the size of the next batch, which grows with the number of keys in flight."""
         under_way = sum([asked.count for asked in self._asked if asked.together is together])
         together.full = KEYS_EARLY if not under_way else KEYS_SOON if under_way < KEYS_SOON else KEYS_TOGETHER_MAX
 
@@ -247,16 +248,14 @@ class Lookups:
             batch.tell_nothing()
             return
         batch.tell(answer.rows)
-        if batch.left:  # one answer has no room for more
+        if batch.left:  # the values did not all fit in one answer
             self._send(manager, batch)
 
     async def _look_after(self) -> None:
-        """While calls are under way: give those up whose manager is silent, or takes too long."""
+        """While calls are in flight, abandon those whose manager is unresponsive or too slow."""
         while self._asked:
             await trio.sleep_until(min([asked.overdue_at for asked in self._asked]))
-            await (
-                trio.lowlevel.checkpoint()
-            )  # what has come meanwhile is heard first: it may be this process that was busy
+            await trio.lowlevel.checkpoint()  # process queued responses first, in case it was this process that stalled
             now = trio.current_time()
             for asked in [asked for asked in self._asked if asked.overdue_at <= now]:
                 asked.overdue_at = min(asked.link.heard_at + QUIET_S, asked.asked_at + PATIENCE_S)
@@ -266,8 +265,7 @@ class Lookups:
         self._looking = False
 
     async def _listen(self) -> None:
-        """While words are due: do without those that take too long. What has come meanwhile is heard first, for it may be this
-        process that was busy."""
+        """While attestations are outstanding, stop waiting for the overdue ones, after processing queued responses."""
         while self._unvouched:
             oldest = next(iter(self._unvouched))
             await trio.sleep_until(oldest.words_overdue_at)
@@ -277,7 +275,7 @@ class Lookups:
         self._listening = False
 
     def _overdue(self, asked: _Asked) -> None:
-        """Who is silent owes a word. If it is the rows alone that are missing, they have their own time."""
+        """Fall back to a confirmed read if an attestation is missing. The rows have their own timeout."""
         del self._unvouched[asked]
         if asked.silent:
             asked.words_are_overdue = True

@@ -1,7 +1,7 @@
 """`cluster.nodes`: lists, updates, promotes, demotes, adds and removes nodes.
 
-What would cost the quorum is refused before anything is written, with the arithmetic, as docker refuses it; the leader's role
-manager judges again when it acts, and then goes on by itself, whoever leads. So every wait here may be given up.
+As in Docker, a change that would lose the quorum is refused before anything is written. The leader's role manager
+checks again before it acts, and completes the change without the client, so every wait here can safely be cancelled.
 """
 
 from __future__ import annotations
@@ -26,15 +26,16 @@ from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.host_calls import HostReport, Power
 from swarmtui.wire.node_calls import Consistency, Done, GetStatus, MayLeave, NodeReport, PeerReport, Records
 
-ROLE_TIMEOUT_S = 30.0  # for a role to be what it is wanted to be, or a node to be ready
-LEADER_PATIENCE_S = 3.0  # for an election to end
-QUORUM_PATIENCE_S = 1.0  # where too few managers answer for one: they may be on their way
+ROLE_TIMEOUT_S = 30.0  # for a role change to complete, or a new node to become ready
+LEADER_PATIENCE_S = 3.0  # for an election to finish
+QUORUM_PATIENCE_S = 1.0  # before reporting a missing quorum, since managers may be starting
 
-_OFF = {"stopped": "start", "down": "start", "paused": "resume"}  # of `status`, and what ends it
+# For each node state that is not running, the command that ends it.
+_OFF = {"stopped": "start", "down": "start", "paused": "resume"}
 
 
 class Host(Protocol):
-    """What is asked of the machine's host."""
+    """The methods of the host's client that `Nodes` uses."""
 
     async def report(self) -> HostReport: ...
     async def make(self, entry: NodeEntry) -> str: ...
@@ -43,7 +44,7 @@ class Host(Protocol):
 
 
 class ClusterCalls(Protocol):
-    """What is asked of the cluster."""
+    """The methods of `Cluster` that `Nodes` uses."""
 
     @property
     def manifest(self) -> Manifest: ...
@@ -102,7 +103,7 @@ class Nodes:
             raise Refused("demoting", f"{found.name} is being demoted; try again when it is a worker")
         if timeout_s > 0 and (wants or not await self._votes(found.id)):
             await self._check_runs(found, wants)
-            await self._leader()  # without one it would be waited for in vain
+            await self._leader()  # fail early if there is no leader to carry out the promotion
         if wants:
             await self._want_role(found, NodeRole.MANAGER)
         await self._until_votes(found.id, found.name, timeout_s, say)
@@ -130,7 +131,7 @@ class Nodes:
         await wait_until(f"{name} to become a voter", votes, why_not, timeout_s, say)
 
     async def _check_runs(self, node: Node, wants: bool) -> None:
-        """A stopped node would be waited for in vain. Raises Refused with the command that starts it."""
+        """Raise Refused, suggesting the command that starts the node, if it is not running."""
         status = await self._cluster.status()
         state = next((row.state for row in status.nodes if row.id == node.id), "")
         if state not in _OFF:
@@ -144,17 +145,17 @@ class Nodes:
         await self._change(node, lambda spec: attrs.evolve(spec, role=role))
 
     async def _check_may_leave(self, node: Node) -> None:
-        """Raises Refused with the arithmetic."""
+        """Raise Refused if demoting the node would lose the quorum."""
         leader = await self._leader()
         answer = await self._cluster.ask(leader, MayLeave(node.id))
         if isinstance(answer, Done) and answer.refused:
             raise Refused("quorum", f"{node.name} cannot be demoted: {answer.refused}")
 
     async def _leader(self) -> str:
-        """Who leads, after the election that may be under way. Raises NoQuorum, NoLeader."""
+        """Return the leader's name, waiting briefly for an election. Raises NoQuorum, NoLeader."""
         begun = trio.current_time()
         with trio.move_on_after(LEADER_PATIENCE_S):
-            while True:  # an election is nothing that could be waited for from outside
+            while True:  # clients are not notified of elections, so poll
                 status = await self._cluster.status()
                 if status.leader is not None:
                     return status.leader
@@ -187,7 +188,7 @@ class Nodes:
         return answer if isinstance(answer, NodeReport) else None
 
     async def _why_voteless(self, node_id: str) -> str:
-        """What keeps this node from being ready, or from voting."""
+        """Return why the node is not yet ready or not yet a voter, or "" if the reason is unknown."""
         status = await self._cluster.status()
         row = next((row for row in status.nodes if row.id == node_id), None)
         if status.leader is None:
@@ -204,7 +205,7 @@ class Nodes:
         return ""
 
     async def _why_still_manager(self, node_id: str) -> str:
-        """What keeps this node from being let go."""
+        """Return why the node's demotion has not completed, or "" if the reason is unknown."""
         status = await self._cluster.status()
         if status.leader is None:
             return _no_leader(status)
@@ -241,8 +242,10 @@ class Nodes:
         return await self.inspect(entry.id)
 
     async def _made(self, requested: NodeEntry) -> NodeEntry:
-        """With its record and its directory. One without a name gets the next that is free; the host decides between two
-        that join at the same moment, and whoever is second takes another."""
+        """Create the node's record and directory. A node without a name gets the next free one.
+
+        If two joins pick the same name, the host refuses the second, which then retries with another.
+        """
         while True:
             taken = {node.name for node in await self.list()} | {node.name for node in self._cluster.manifest.nodes}
             taken |= {node.name for node in (await self._cluster.host.report()).nodes}
@@ -277,7 +280,7 @@ class Nodes:
             here = self._cluster.manifest.node(node)
             if here is None:
                 raise Refused("absent", f"no such node: {node}; see swarmtui node ls")
-            await self._cluster.host.forget(here.id)  # its record is gone already: an earlier removal was broken off
+            await self._cluster.host.forget(here.id)  # an interrupted removal has already deleted the record
             return
         if NodeRole.MANAGER in (found.role, found.spec.role):
             await self._check_may_go(found, force)
@@ -293,7 +296,7 @@ class Nodes:
         try:
             await self._cluster.host.forget(found.id)
         except NoHost:
-            return  # it is of another machine, or its directory goes with the next order of this kind
+            return  # the node is on another machine, or a later removal will delete its directory
 
     async def _check_may_go(self, manager: Node, force: bool) -> None:
         is_off = manager.status.state is NodeState.DOWN or await self._is_off(manager)
@@ -311,7 +314,7 @@ class Nodes:
         )
 
     async def _is_off(self, node: Node) -> bool:
-        """The host of this machine knows that it has no power."""
+        """Whether the local host reports that the node has no process."""
         try:
             report = await self._cluster.host.report()
         except (NoHost, Refused, Unknown):

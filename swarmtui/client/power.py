@@ -1,4 +1,4 @@
-"""What `cluster.host.power` does to a service or a task: the same as the commands, without waiting for new tasks."""
+"""Implements `cluster.host.power` for services and tasks, like the commands but without waiting for new tasks."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from swarmtui.wire.host_calls import PowerAction
 
 
 async def switch(state: ReplicatedState, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction) -> None:
-    """Raises ClientError."""
+    """Apply a power action to a service or a task. Raises ClientError."""
     match target, action:
         case ServiceTarget(service), "stop":
             await change_service(state, service, stopped)
@@ -28,7 +28,7 @@ async def switch(state: ReplicatedState, names: Names, target: ServiceTarget | T
             await _start_ended(state, service)
         case ServiceTarget(service), "start" | "restart":
             is_paused = not service.restarted and phase_of(service) in (Phase.PAUSED, Phase.ROLLBACK_PAUSED)
-            if is_paused and current_tasks(names, service):  # they would get the version that failed
+            if is_paused and current_tasks(names, service):  # new tasks would run the spec that failed
                 raise Refused("update", f"the update of {service.name} is paused; roll it back or resume it first")
             await change_service(state, service, started)
         case TaskTarget(task), "start":
@@ -53,7 +53,7 @@ async def _restart_task(state: ReplicatedState, names: Names, target: TaskTarget
 
 
 async def _start_ended(state: ReplicatedState, service: Service) -> None:
-    """Gives a new task to each slot that the restart policy has left empty."""
+    """Start a new task in each slot that the restart policy has left empty."""
     records = (await state.records(Task.TABLE, service_id=service.id)).records
     tasks = [one for one in records if isinstance(one, Task)]
     filled = {task.name for task in tasks if task.desired_state <= TaskState.RUNNING}

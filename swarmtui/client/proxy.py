@@ -1,6 +1,6 @@
 """Exposes a `Cluster` that runs in a `TrioThread` to other threads, passing each call to a `Bridge`.
 
-What a method returns says how it is bridged, so a new method of the client needs nothing here.
+A method's return annotation determines how it is bridged, so a new client method needs no change here.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ import trio
 
 from swarmtui.client.trio_thread import TrioThread
 
-PARTS = ("kv", "services", "nodes", "tasks", "secrets", "configs", "host")  # of a cluster, with methods of their own
-END = object()  # of a stream
+PARTS = ("kv", "services", "nodes", "tasks", "secrets", "configs", "host")  # attributes that are proxied too
+END = object()  # marks the end of a stream
 
 
 class Bridge(Protocol):
-    """How a program waits: by blocking, or in asyncio."""
+    """Waits for the client's thread, either by blocking or in asyncio."""
 
     thread: TrioThread
 
@@ -30,7 +30,7 @@ class Bridge(Protocol):
 
 
 class Stream:
-    """A generator of the client, advanced one item a job: a slow reader slows it down as it does in trio."""
+    """An async generator of the client, advanced by one job per item so that a slow reader applies backpressure."""
 
     def __init__(self, thread: TrioThread, items: AsyncGenerator[Any, None]) -> None:
         self._thread, self._items = thread, items
@@ -41,7 +41,10 @@ class Stream:
             return await anext(self._items, END)
 
     def close(self) -> None:
-        """Without waiting: the garbage collector may call it. If that is in the client's thread, trio closes the generator."""
+        """Close the generator without waiting, because the garbage collector may call this.
+
+        If that happens in the client's own thread, trio closes the generator instead.
+        """
         with suppress(RuntimeError):
             self._thread.start(self._close)
 
@@ -70,7 +73,7 @@ class Proxy:
         setattr(self, name, bridged)
         return bridged
 
-    if not TYPE_CHECKING:  # which would take any misspelt name for valid
+    if not TYPE_CHECKING:  # a type checker would accept any misspelt attribute
         __getattr__ = _find
 
 

@@ -1,9 +1,9 @@
 """Determines the leader and the quorum from the reports of the managers and the host.
 
-Silence says nothing: on a busy machine a manager that is well answers late. So whoever answers is believed about the others: a
-leader says whom it hears, and a follower that has not lost its leader says that there is one, which has a majority or will
-step down by itself within an election timeout. That nobody leads is known only where too few are silent to have a leader
-among themselves; who is known not to run is not silent.
+A missing report proves nothing, because a healthy manager answers late on a busy machine. So the managers that do
+answer are trusted about the others. A leader reports which voters it can reach. A follower reports its leader, which
+either has a majority or will step down within an election timeout. "No leader" is certain only if the managers that did
+not answer, and are not known to be down, are too few to form a majority.
 """
 
 from __future__ import annotations
@@ -18,8 +18,12 @@ from swarmtui.wire.node_calls import NodeReport
 
 @attrs.frozen
 class Quorum:
-    """`reachable` of `voters` are with the leader; with no leader it is the most that any manager that answers can reach.
-    `held`: somebody leads, so writes are taken. `known` is False if too few answered to tell."""
+    """The state of the quorum.
+
+    `reachable` counts the voters in contact with the leader or, without a leader, with the best-connected manager.
+    `held` means that there is a leader, so writes are accepted. `known` is False if too few managers answered to be
+    sure.
+    """
 
     voters: int
     needed: int
@@ -30,8 +34,11 @@ class Quorum:
 
 @attrs.frozen
 class Judgement:
-    """`leader` is an id, "" if nobody is known to lead; `term` is the leader's, or the highest that anybody told of.
-    `heard` are the voters (ids) that certainly are with the leader, itself included."""
+    """The quorum and its leader.
+
+    `leader` is a node ID, or "" if none is known. `term` is the leader's, or else the highest reported. `heard` has the
+    IDs of the voters known to be in contact with the leader, including the leader.
+    """
 
     quorum: Quorum
     leader: str
@@ -42,15 +49,19 @@ class Judgement:
 def judge(
     reports: Collection[NodeReport], managers: Collection[str], off: Collection[str], refusing: Collection[str] = ()
 ) -> Judgement:
-    """`managers`: the ids to go by while nobody has said who votes; `off`: of the nodes that are known not to run, though they may
-    have been heard a moment ago; `refusing`: of those where nobody listens (yet), who certainly do not lead."""
+    """Determine the leader and the quorum from the managers' reports.
+
+    `managers` has the IDs of the voters to assume if no report lists them. `off` has those of the nodes known not to be
+    running, even if a report still counts them. `refusing` has those that refused a connection, which cannot be the
+    leader.
+    """
     spoken = {report.node_id: report for report in reports if report.raft_role}
     leading = _leading(spoken, {*off, *refusing})
     known = leading or max((one for one in spoken.values() if one.voters), key=lambda one: one.last, default=None)
     voters = {id for id, _ in known.voters} if known is not None else set(managers)
     needed = majority(len(voters))
     if leading is not None and not leading.holds_quorum and len(voters - set(off)) < needed:
-        leading = None  # whom it follows has just lost its majority
+        leading = None  # the follower's leader has just lost its majority
 
     def living(report: NodeReport) -> frozenset[str]:
         return frozenset((set(report.heard) & voters) - (set(off) - {report.node_id}))
@@ -66,12 +77,12 @@ def judge(
     leader = leading.leader_id
     following = {id for id, one in spoken.items() if one.leader_id == leader and one.term == term}
     heard = frozenset(({leader} | following) & voters)
-    reachable = max(needed, len(heard))  # some of those that it hears are silent to us
+    reachable = max(needed, len(heard))  # the leader has a majority, even if some of it did not answer this client
     return Judgement(Quorum(len(voters), needed, reachable, True), leader, term, heard)
 
 
 def _leading(spoken: Mapping[str, NodeReport], off: Collection[str]) -> NodeReport | None:
-    """Whose word it is that somebody leads: the leader's own, else a follower's about one that has not spoken."""
+    """Return the report that identifies the leader: its own, or a follower's if the leader did not answer."""
 
     def believed(one: NodeReport) -> bool:
         return one.holds_quorum or bool(one.leader_id and one.leader_id not in spoken and one.leader_id not in off)

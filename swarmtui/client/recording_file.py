@@ -1,6 +1,6 @@
 """Reads and writes recordings: gzipped JSON lines (`objects.timed_lines`), starting with a `Header`.
 
-It is flushed often and never rewritten, so that wherever a crash or a full disk cuts it off, all before the cut can be read.
+A recording is flushed often and never rewritten, so after a crash or a full disk it is readable up to the cut.
 """
 
 from __future__ import annotations
@@ -19,28 +19,28 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.timed_lines import decode_line, encode_line
 from swarmtui.version import __version__
 
-RECORDING_FORMAT = 1  # rises only if an older reader would go wrong: it skips lines and fields that it does not know
+RECORDING_FORMAT = 1  # increase only if older readers would misread a file; they skip unknown lines and fields
 GZIP = 16 + zlib.MAX_WBITS
-READ_BYTES = 4096  # at a time; unpacked they are 4 MB at most
+READ_BYTES = 4096  # at a time, which decompress to at most 4 MB
 LINE_BYTES_MAX = 32 * 1024 * 1024
 
 
 class RecordingError(Exception):
-    """The file cannot be written or read; one sentence says why."""
+    """A recording cannot be written or read."""
 
     exit_code = 1
 
 
 @attrs.frozen
 class Header:
-    """`version`: of the program that wrote it. The manifest of the cluster follows in the second line."""
+    """The first line of a recording; the second is the cluster's manifest. `version` is the writer's version."""
 
     format: int
     version: str
 
 
 class RecordingWriter:
-    """Makes a new file that its owner alone can read. All but `add` raise RecordingError, and the file is closed then."""
+    """Writes a new recording that only its owner can read. A failed write closes the file and raises RecordingError."""
 
     def __init__(self, path: Path, manifest: Manifest, now: float) -> None:
         self.path = path
@@ -84,7 +84,7 @@ class RecordingWriter:
 
 
 class RecordingReader:
-    """Raises RecordingError if this is no recording that can be opened. `damage` is a sentence once `items` ended early."""
+    """Reads a recording. Raises RecordingError if the file is not one. `damage` explains why `items` ended early."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -103,14 +103,14 @@ class RecordingReader:
         self.manifest: Manifest = manifest
 
     def items(self, classes: Mapping[str, type]) -> Iterator[tuple[float, Any]]:
-        """The objects of these classes with their times, up to the last whole one."""
+        """Yield the time and object of each complete line of these classes."""
         try:
             for line in self._lines():
                 if (found := decode_line(line, classes)) is not None:
                     yield found
         except EOFError:
             self.damage = f"{self.path.name} is truncated; showing it up to the last complete event"
-        except (MalformedObject, zlib.error):  # gzip has one checksum, at its end: the damage may lie anywhere before
+        except (MalformedObject, zlib.error):  # gzip's only checksum is at the end, so the damage may be anywhere
             self.damage = (
                 f"{self.path.name} is damaged; showing it up to the last complete event, and parts may be wrong"
             )
@@ -126,7 +126,10 @@ class RecordingReader:
                 raise MalformedObject("unterminated line")
 
     def _unpacked(self) -> Iterator[bytes]:
-        """Raises EOFError or zlib.error behind the last byte that can be had. `gzip` would lose a buffer's worth before a damaged place."""
+        """Yield every byte that can be decompressed, then raise EOFError or zlib.error if the file is damaged.
+
+        The `gzip` module would lose up to a buffer of data before the damage.
+        """
         unpacker = zlib.decompressobj(GZIP)
         with open(self.path, "rb") as file:
             while not unpacker.eof:

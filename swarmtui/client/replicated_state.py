@@ -30,7 +30,7 @@ from swarmtui.wire.node_calls import (
 from swarmtui.wire.rules import NOT_A_MANAGER
 
 PROPOSE_TIMEOUT_S = 10.0
-FIRST_CONNECTION_S = 8.0  # with the first connection of a read, after what its questions have waited
+FIRST_CONNECTION_S = 8.0  # how long a read waits for a pending connection after its first attempt failed
 
 
 def _is_fresh(records: Records) -> bool:
@@ -38,7 +38,7 @@ def _is_fresh(records: Records) -> bool:
 
 
 class ReplicatedState:
-    """All records of one cluster."""
+    """The client's access to all records of one cluster."""
 
     def __init__(self, connections: Connections) -> None:
         self.connections = connections
@@ -46,15 +46,13 @@ class ReplicatedState:
         self._writes = Writes(self.connections, LeaderFinder(self.connections))
 
     async def propose(self, *transactions: Transaction, timeout_s: float = PROPOSE_TIMEOUT_S) -> tuple[Outcome, ...]:
-        """The outcome of each. What is not answered is sent again until the time is over, and applied once. Raises NoHost
-        or NoQuorum if no manager answers at all."""
+        """Submit independent transactions and return the outcome of each. See `Cluster.propose`."""
         return await self._writes.submit_all(transactions, timeout_s)
 
     def transact(
         self, transaction: Transaction | OnePut, *, timeout_s: float = PROPOSE_TIMEOUT_S
     ) -> Coroutine[Any, Any, Result]:
-        """Its result once it is done; applied once, however often it had to be sent. Raises Conflict, Refused, NoQuorum,
-        NoLeader, Unknown, NoHost, by blame."""
+        """Commit one transaction and return its result. See `Cluster.transact`."""
         return self._writes.submit(transaction, timeout_s)
 
     async def records(
@@ -65,17 +63,17 @@ class ReplicatedState:
         node_id: str = "",
         prefix: str = "",
     ) -> Records:
-        """The objects of these tables, from the most advanced manager that answers; `stale` says if no quorum vouches
-        for them. Raises NoQuorum (linearizable reads only), NotReached, NoHost."""
+        """Return the records in these tables. See `Cluster.records`."""
         return await self.read(ListRecords(tables, consistency, service_id, node_id, prefix))
 
     async def read(self, call: ListRecords | GetKey) -> Records:
-        """The first fresh answer of all managers side by side, else the most advanced stale one."""
+        """Return the first fresh response from any manager, otherwise the most recent stale one."""
 
         def answers() -> Awaitable[list[Records]]:
             return HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh).answers()
 
-        pace = self.connections.clock.factor  # who learns of slow motion while it waits has given up too soon
+        # If the cluster turns out to be in slow motion, the first timeout was too short.
+        pace = self.connections.clock.factor
         found = await answers()
         if not found and (self.connections.clock.factor > pace or await self.connections.reach_any(FIRST_CONNECTION_S)):
             found = await answers()
@@ -98,25 +96,25 @@ class ReplicatedState:
         raise NoLeader(f"no leader yet ({found[0].refused}); try again, or {instead}")
 
     async def read_one(self, name: str, call: ListRecords | GetKey) -> Records | None:
-        """What this manager answers; None if it does not."""
+        """Read from one manager. Return None if it does not respond."""
         try:
             answer = await self.connections.ask(name, call)
         except (NotReached, Unknown):
             return None
         except Refused as error:
             if error.rule == NOT_A_MANAGER:
-                return None  # it was demoted a moment ago
+                return None  # it has just been demoted
             raise
         return answer if isinstance(answer, Records) else None
 
     async def status(self) -> ClusterStatus:
-        """Everybody asked side by side, 300 ms each: what `swarmtui status` shows."""
+        """Query all nodes concurrently and return what `swarmtui status` shows."""
         return (await self.status_with_sources())[0]
 
     async def names(self) -> Names:
-        """What `targets.resolve` needs. While no manager answers, only the nodes are known."""
+        """Return the objects that `targets.resolve` searches. If no manager responds, only the nodes are known."""
         status, records, _ = await self.status_with_sources()
-        if records is None and status.quorum.reachable:  # `status` has little patience with a busy manager
+        if records is None and status.quorum.reachable:  # a busy manager may have missed the short timeout of `status`
             with suppress(NoLeader, NoQuorum, NotReached):
                 records = await self.records("node", "service", "task")
         found = () if records is None else records.records
@@ -125,14 +123,13 @@ class ReplicatedState:
         return Names(status, nodes, services, tuple(record for record in found if isinstance(record, Task)))
 
     async def status_with_sources(self) -> tuple[ClusterStatus, Records | None, HostReport | None]:
-        """`status`, the nodes, services and tasks that it was made from, and the host's report; None for what did not come."""
+        """Return `status` with the records and the host report it is based on (None where unavailable)."""
         status, records, host = await gather_status(self.connections)
         self.connections.leader = status.leader or self.connections.leader
         return status, records, host
 
     async def watch_records(self, *tables: str, prefix: str = "") -> AsyncIterator[RecordsChanged]:
-        """Everything in these tables whose id begins with `prefix` (`reset`), then changes, for ever: when a manager is lost
-        another one goes on, again with everything first. Raises NoHost when nothing runs any more."""
+        """Yield the matching records and then their changes, across manager failures. See `Cluster.watch_records`."""
         pauses = Pauses()
         while True:
             async for change in follow_records(self.connections, WatchRecords(tables, prefix)):

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 V = TypeVar("V", bound=Secret | Config)
 Data = bytes | bytearray | str
 
-SERVICES_TOGETHER_MAX = 20  # that are given a new value in one transaction
+SERVICES_TOGETHER_MAX = 20  # services updated in one transaction
 
 
 class Values(Generic[V]):
@@ -74,7 +74,7 @@ class Values(Generic[V]):
         for _ in range(ATTEMPTS_MAX):
             generations, _ = await self._read(name)
             if generations and isinstance(lost := generations[-1], Secret) and not lost.fingerprint:
-                # It keeps its ID: a new one would update the services that use it, and run finished jobs again.
+                # Keep the secret's ID: a new one would update the services that use it, and run finished jobs again.
                 await self._write(Update(self._with_data(lost, _encoded(data)), version=lost.version))
                 continue
             if generations and _same(generations[-1], record):
@@ -95,8 +95,11 @@ class Values(Generic[V]):
             await self._write(*(Remove(self._kind, one.id) for one in generations[:OPERATIONS_MAX]))
 
     async def _spread(self, name: str, record: V | None) -> Sequence[Service]:
-        """Stores `record` together with the first services that get it, then goes on until all have the newest value: of two
-        people at once, both see to it that the later one's holds everywhere."""
+        """Store `record`, if given, and update the services until all use the newest value. Return those services.
+
+        The record is written in the same transaction as the first services. With two concurrent updates, both clients
+        roll out the later value.
+        """
         changed: dict[str, Service] = {}
         for _ in range(ATTEMPTS_MAX):
             generations, services = await self._read(name)
@@ -117,21 +120,21 @@ class Values(Generic[V]):
         raise self._contended(name)
 
     async def _forget(self, earlier: Sequence[V], services: Sequence[Service]) -> None:
-        """Earlier values are kept only for a rollback."""
+        """Remove the earlier values that no service needs, even for a rollback."""
         specs = [spec for service in services for spec in (service.spec, service.previous_spec)]
         needed = {reference.id for spec in specs for _, reference in references_of(spec)}
         unused = [Remove(self._kind, one.id) for one in earlier if one.id not in needed]
-        if unused:  # if that is refused, the next new value tries again
+        if unused:  # if this is refused, the next update tries again
             await self._state.propose(Transaction(tuple(unused[:OPERATIONS_MAX])))
 
     async def _read(self, name: str) -> tuple[Sequence[V], Sequence[Service]]:
-        """The generations of this name, the oldest first, and all services."""
+        """Return the generations of the named value, oldest first, and all services."""
         records = (await self._state.records(self._kind, Service.TABLE, consistency=Consistency.LINEARIZABLE)).records
         named = [one for one in records if isinstance(one, self._cls) and one.name.lower() == name.lower()]
         return sorted(named, key=lambda one: one.generation), [one for one in records if isinstance(one, Service)]
 
     async def _write(self, *operations: Operation) -> bool:
-        """False if somebody else was first."""
+        """Commit the operations. Return False if a concurrent change conflicted with them."""
         try:
             await self._state.transact(Transaction(operations))
         except Refused as error:
@@ -169,7 +172,7 @@ def _encoded(data: Data) -> bytes | bytearray:
 
 
 def key_of(cluster: Connections) -> SecretsKey:
-    """Raises Refused."""
+    """Return the cluster's key for secrets. Raises Refused."""
     from swarmtui.datadir.layout import Layout
     from swarmtui.datadir.secrets_keys import find_key
 
@@ -185,7 +188,7 @@ def key_of(cluster: Connections) -> SecretsKey:
 
 
 def find_value(kind: str, word: str, values: Sequence[V]) -> V:
-    """By its name, its id, or the beginning of one id alone. Raises Refused."""
+    """Return the value with this name, ID or unique ID prefix. Raises Refused."""
     found = [one for one in values if one.name.lower() == word.lower()]
     found = found or [one for one in values if word and one.id.startswith(word)]
     if len(found) != 1:
@@ -194,7 +197,7 @@ def find_value(kind: str, word: str, values: Sequence[V]) -> V:
 
 
 async def binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], ServiceSpec]:
-    """A function that gives each reference without an id the newest value of its name, or raises Refused."""
+    """Return a function that binds a spec's unbound references to the newest values, or raises Refused."""
     records = (await cluster.records(*KINDS)).records
     values = newest(one for one in records if isinstance(one, Secret | Config))
 

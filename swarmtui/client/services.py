@@ -88,7 +88,7 @@ class Services:
     async def wait_healthy(self, *services: str, timeout_s: float = 60.0) -> None:
         """Wait until every replica of these services is healthy or has completed; by default, of all services that are
         not stopped or scheduled. Raises NotHealthy after the timeout, or Refused if a service does not exist."""
-        from swarmtui.client.health import wait_healthy  # the command line never needs it
+        from swarmtui.client.health import wait_healthy  # imported late, because commands never need it
 
         await wait_healthy(self._state, [as_text("each service", name) for name in services], timeout_s)
 

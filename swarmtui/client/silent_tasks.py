@@ -1,6 +1,6 @@
 """Finds running tasks that are not listening on the port that their connections are sent to.
 
-A program may need a while to listen, or never do so, as one that knows nothing of `$PORT`.
+A program may need a while to start listening, or may never do so because it ignores `$PORT`.
 """
 
 from __future__ import annotations
@@ -17,19 +17,19 @@ from swarmtui.objects.states import TaskState
 from swarmtui.util import loopback
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
-LISTEN_PATIENCE_S = 10.0  # for a program to listen on its port
+LISTEN_PATIENCE_S = 10.0  # for a program to start listening
 CONNECT_LIMIT_S = 1.0
 HANG_UP_S = 0.05
-ASKED_MAX = 100  # tasks; so many say enough
+ASKED_MAX = 100  # tasks probed; more would add no information
 
 
 @attrs.frozen
 class Silent:
-    """A task that answers at none of its ports; `port` is the first."""
+    """A task that is listening on none of its ports. `port` is the first of them."""
 
     task: Task
     port: int
-    is_given: bool  # as `$PORT`, rather than by its number
+    is_given: bool  # the port was assigned through `$PORT` rather than configured
 
     def __str__(self) -> str:
         name = self.task.name
@@ -44,7 +44,7 @@ class Silent:
 async def silent_tasks(
     services: Iterable[tuple[Service, Iterable[Task]]], accepts: Callable[[int], Awaitable[bool]]
 ) -> list[Silent]:
-    """Of the running tasks of services that publish ports, those that accept no connection."""
+    """Return the running tasks that accept no connection, among the services that publish ports."""
     asked = [one for service, tasks in services for task in tasks if (one := _asked(service, task))][:ASKED_MAX]
     answering: set[str] = set()
 
@@ -60,8 +60,10 @@ async def silent_tasks(
 
 
 async def accepts(port: int) -> bool:
-    """Something of this machine accepts a connection there, and does not hang up at once: so does an engine that finds nobody
-    listening in its container."""
+    """Whether a local port accepts a connection and keeps it open.
+
+    A container engine accepts and then closes it at once if nothing is listening inside the container.
+    """
     with trio.move_on_after(CONNECT_LIMIT_S):
         if stream := await loopback.connect(port):
             async with stream:
@@ -70,7 +72,10 @@ async def accepts(port: int) -> bool:
 
 
 def _asked(service: Service, task: Task) -> tuple[Silent, set[int]] | None:
-    """Where a task may listen. Of several ports of its own one is enough: others may be for a debugger that nobody started."""
+    """Return the report for a silent task and the ports to probe, or None if the task need not listen.
+
+    One open port is enough, since the others may be optional, such as a debugger's.
+    """
     published = service.spec.endpoint_spec.ports
     port = task.status.port
     if (
@@ -81,7 +86,7 @@ def _asked(service: Service, task: Task) -> tuple[Silent, set[int]] | None:
     ):
         return None
     own = {one.published_port for one in published if is_own(one)}
-    if task.status.ports:  # of a container: it listens there by another number
+    if task.status.ports:  # a container, whose internal port differs from the published one
         ports = {one.published_port for one in task.status.ports}
         return Silent(task, task.status.ports[0].target_port, is_given=False), ports
     return Silent(task, port, is_given=any(not one.target_port for one in published)), {*process_ports(task), *own}

@@ -1,9 +1,9 @@
 """Queries the host and all nodes concurrently and summarizes the cluster's status.
 
-Who leads, and whether it has a quorum, is judged in `quorum`. Everybody has a moment to answer, and only while that cannot be
-told from what was said, a longer one; silence of all, the host included, says that the machine is busy. A manager that is
-silent is what the leader has it for; any other silence is `unknown`. That a node is down, paused or stopped is the host's to
-say, and only where the host is silent as well a refused dial says that a node is down.
+The timeout is short, and is extended only while the answers do not yet show who leads (see `quorum`). If nothing
+answers, not even the host, the machine is busy and the timeout is longest. A manager that does not answer is shown as
+the leader sees it, and any other such node as `unknown`. Only the host decides that a node is down, paused or stopped;
+without the host, a refused connection counts as down.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import trio
 
 from swarmtui.client.errors import ClientError, NoQuorum, NotReached
 from swarmtui.client.quorum import Judgement, judge
-from swarmtui.client.quorum import Quorum as Quorum  # by its old name, too
+from swarmtui.client.quorum import Quorum as Quorum  # re-exported for compatibility
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts, task_counts
 from swarmtui.objects.jobs import job_words, run_of
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -25,14 +25,14 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.host_calls import HostReport, NodePower, Power, PublishedPort
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
 
-if TYPE_CHECKING:  # it loads TLS and cryptography, which commands on a Docker swarm do not need
+if TYPE_CHECKING:  # importing it loads TLS and cryptography, which commands on a Docker swarm do not need
     from swarmtui.client.routing.connections import Connections
 
-STATUS_TIMEOUT_S = 0.3  # everybody, side by side
-PATIENCE_S = 1.3  # while nobody can tell who leads
-SILENCE_S = 5.0  # while nobody has said anything: on a busy machine handshakes alone may take seconds
-NEXT_S = 0.1  # after each answer: where one comes late, the others are on their way
-OBJECTS_TIMEOUT_S = 2.0  # of a manager that has just answered; there may be many
+STATUS_TIMEOUT_S = 0.3  # once the leader is known
+PATIENCE_S = 1.3  # while the leader is undetermined
+SILENCE_S = 5.0  # while nothing has answered; on a busy machine handshakes can take seconds
+NEXT_S = 0.1  # after each answer, because late answers tend to arrive together
+OBJECTS_TIMEOUT_S = 2.0  # for listing the records, of which there may be many
 
 _POWERED_OFF = {
     Power.KILLED: "down",
@@ -61,7 +61,7 @@ class NodeStatus:
     availability: str
     status: str
     disk: str = ""
-    why: str = ""  # it does not run, as the host has it
+    why: str = ""  # why the node is not running, according to the host
 
 
 @attrs.frozen
@@ -69,9 +69,9 @@ class ServiceStatus:
     name: str
     running: int
     wanted: int
-    stopped: bool = False  # by an order
-    completed: int = 0  # tasks that have done their work, and are not to run again
-    job: str = ""  # how far its run is, in words; "" if it is no job
+    stopped: bool = False  # stopped by the user
+    completed: int = 0  # tasks that finished successfully and will not be restarted
+    job: str = ""  # a description of a job's progress; "" for other services
 
 
 @attrs.frozen
@@ -92,7 +92,7 @@ class ClusterStatus:
 
 
 async def gather_status(cluster: Connections) -> tuple[ClusterStatus, Records | None, HostReport | None]:
-    """Raises NoHost if nothing runs that could answer."""
+    """Return the status, with the records and host report that it is based on. Raises NoHost if nothing is running."""
     heard = await _ask_all_nodes(cluster)
     if not heard.reports and heard.host is None:
         error = cluster.unreachable_error(len(cluster.manifest.managers))
@@ -107,11 +107,11 @@ async def gather_status(cluster: Connections) -> tuple[ClusterStatus, Records | 
 
 @attrs.define
 class _Heard:
-    """Who answered in time, by name, whose address refused a dial, and the host if it did."""
+    """The responses received so far. `reports` is keyed by node name."""
 
     manifest: Manifest
     reports: dict[str, NodeReport] = attrs.field(factory=dict)
-    refused: set[str] = attrs.field(factory=set)  # ids
+    refused: set[str] = attrs.field(factory=set)  # the IDs of the nodes that refused the connection
     host: HostReport | None = None
 
     @property
@@ -120,14 +120,14 @@ class _Heard:
 
     @property
     def judgement(self) -> Judgement:
-        """A refused dial is no sign of death to the host, who knows better: a node that is starting refuses, too."""
+        """The leader and quorum. If the host answered, it decides which nodes are off: a starting node refuses too."""
         off = {id for id, power in self.powers.items() if power.power is not Power.RUNNING}
         managers = [node.id for node in self.manifest.managers]
         return judge(self.reports.values(), managers, off if self.host else self.refused, self.refused)
 
 
 async def _ask_all_nodes(cluster: Connections) -> _Heard:
-    """Everybody side by side, for no longer than it takes to judge."""
+    """Query the host and all nodes concurrently, waiting only as long as needed to determine the leader."""
     heard = _Heard(cluster.manifest)
     begun = trio.current_time()
     async with open_unwrapping_nursery() as nursery:
@@ -142,7 +142,7 @@ async def _ask_all_nodes(cluster: Connections) -> _Heard:
 
         async def ask_node(node: NodeEntry) -> None:
             try:
-                await cluster.link(node.name).caller(SILENCE_S)  # a call alone waits less for its connection
+                await cluster.link(node.name).caller(SILENCE_S)  # `ask` alone would give up on the connection sooner
                 answer = await cluster.ask(node.name, GetStatus(), SILENCE_S)
             except ClientError as error:
                 if isinstance(error, NotReached) and error.refused:
@@ -157,7 +157,7 @@ async def _ask_all_nodes(cluster: Connections) -> _Heard:
             try:
                 heard.host = await cluster.host.report(SILENCE_S)
             except ClientError:
-                return  # without the host the nodes speak for themselves
+                return  # the nodes' reports are enough
             judge_now()
 
         nursery.start_soon(ask_host)
@@ -167,8 +167,11 @@ async def _ask_all_nodes(cluster: Connections) -> _Heard:
 
 
 async def _objects(cluster: Connections, manager: NodeReport, judgement: Judgement) -> Records | None:
-    """The objects as this manager has them. A leader that holds its quorum needs no further round, and without a leader there
-    is none to be had."""
+    """Read the nodes, services and tasks from a manager.
+
+    Only a follower's read needs confirming: a leader has just reported its quorum, and without a leader none is
+    possible.
+    """
     leads = manager.node_id == judgement.leader
     follows = judgement.quorum.held and not leads
     call = ListRecords((Node.TABLE, Service.TABLE, Task.TABLE), Consistency.VIEW if follows else Consistency.STALE)

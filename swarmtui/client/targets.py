@@ -1,9 +1,8 @@
 """Resolves targets such as `n1`, `leader`, `web`, `web.2` or an ID prefix to nodes, services and tasks.
 
-A word is looked up in this order, and the first kind that knows it decides: exact names and ids; the roles `leader`,
-`follower` and `worker`; the beginning of an id, if only one object has it. So a service called worker is what `worker` means.
-A name that a node and a service share is refused rather than guessed: `node/n1` and `service/n1` say which, and `node/worker`
-is the node even where a service has that name.
+The first of these that matches wins: an exact name or ID; the role `leader`, `follower` or `worker`; a unique ID
+prefix. So `worker` means a service of that name if there is one. A name that a node and a service share is refused as
+ambiguous. A prefix selects the kind: `node/n1`, `service/n1`, or `node/worker` for the role.
 """
 
 from __future__ import annotations
@@ -21,9 +20,9 @@ from swarmtui.objects.states import TaskState
 from swarmtui.objects.traffic import NODE_ROLES, End, EndKind, Place, TrafficRule
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
-LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # of `status`: a voter that answers
-DISTINCT_PREFIX_MIN = 4  # a shorter name, such as db, can begin a node's random ID by chance
-KIND_SEPARATOR = "/"  # no name has one
+LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # the states in `status` of a voter that responds
+DISTINCT_PREFIX_MIN = 4  # a shorter name, such as db, could be the prefix of a node's random ID by chance
+KIND_SEPARATOR = "/"  # cannot occur in a name
 
 
 class Kind(enum.StrEnum):
@@ -42,8 +41,8 @@ class NodeTarget:
 @attrs.frozen
 class TaskTarget:
     task: Task
-    node_name: str  # "" while it is assigned to none
-    is_slot: bool = attrs.field(default=False, eq=False)  # named as `web.2`, not by its id
+    node_name: str  # "" while the task is unassigned
+    is_slot: bool = attrs.field(default=False, eq=False)  # named as `web.2` rather than by ID
     kind = Kind.TASK
 
     @property
@@ -71,7 +70,7 @@ class ServiceTarget:
 
 Target = NodeTarget | TaskTarget | ServiceTarget
 EVERY_KIND: tuple[Kind, ...] = tuple(Kind)
-KNOWN_MAX = 20  # names that a refusal lists
+KNOWN_MAX = 20  # names listed in an error message
 
 
 class NoSuchTarget(Refused):
@@ -82,7 +81,7 @@ class NoSuchTarget(Refused):
 
 
 class SeveralTargets(Refused):
-    """More than one object could be meant."""
+    """More than one object matches."""
 
     def __init__(self, reason: str) -> None:
         super().__init__("ambiguous-target", reason)
@@ -100,7 +99,7 @@ class _NodeStatus(Protocol):
 
 
 class _Status(Protocol):
-    """The part of `ClusterStatus` that tells the roles. `status` needs the host's client, which needs this module."""
+    """The part of `ClusterStatus` that holds the roles. Importing that class here would be circular."""
 
     @property
     def nodes(self) -> Sequence[_NodeStatus]: ...
@@ -110,7 +109,7 @@ class _Status(Protocol):
 
 @attrs.frozen
 class Names:
-    """The objects that a word can mean."""
+    """The objects that a target can refer to."""
 
     status: _Status
     nodes: tuple[Node, ...] = ()
@@ -119,13 +118,13 @@ class Names:
 
 
 def node_names(view: Names) -> dict[str, str]:
-    """Name by id, of every node that is known."""
+    """Return the names of all known nodes, keyed by ID."""
     names = {node.id: node.name for node in view.nodes}
     return names | {node.id: node.name for node in view.status.nodes}
 
 
 def resolve(word: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) -> Target:
-    """What `word` means among objects of these kinds. Raises NoSuchTarget, SeveralTargets."""
+    """Return the object of these kinds that `word` refers to. Raises NoSuchTarget, SeveralTargets."""
     kind, slash, name = word.partition(KIND_SEPARATOR)
     if slash and kind in kinds:
         return resolve(name, view, (Kind(kind),))
@@ -151,7 +150,7 @@ def resolve(word: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) -> Tar
 
 
 def refuse_shared_host_name(word: str, nodes: Sequence[Node]) -> None:
-    """In a Docker swarm, a machine that left and joined again is two nodes, and neither has the plain name."""
+    """Raise SeveralTargets if several nodes have this host name, as when a machine rejoins a Docker swarm."""
     twins = [node for node in nodes if node.description.hostname == word]
     if word and len(twins) > 1:
         names = " or ".join(sorted(f"{node.name} ({node.status.state})" for node in twins))
@@ -159,8 +158,7 @@ def refuse_shared_host_name(word: str, nodes: Sequence[Node]) -> None:
 
 
 def resolve_end(word: str, view: Names) -> End:
-    """What `word` means as an end of a network fault. These faults once took only nodes, so a node's name, ID or role
-    still wins over a service's name."""
+    """Resolve one end of a network fault. For compatibility, a node's name, ID or role wins over a service's name."""
     if means_node(word, view):
         return End(EndKind.NODE, resolve(word, view, (Kind.NODE,)).name)
     match target := resolve(word, view):
@@ -173,19 +171,19 @@ def resolve_end(word: str, view: Names) -> End:
 
 
 def named_by(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
-    """The services and slots that these faults name, by each word that means one."""
+    """Return the services and slots that these faults name, keyed by each way of writing them."""
     ends = [end for rule in rules if rule for side in rule.sides for end in side if end.kind is EndKind.SERVICE]
     ends += [End(EndKind.SERVICE, end.name) for end in ends]
     return {word: end for end in ends for word in (str(end), word_for(end))}
 
 
 def resolve_healed(word: str, view: Names, named: Mapping[str, End]) -> End:
-    """What `word` means to `heal`. What a fault has `named` counts even if it was removed, or if no manager answers."""
+    """Resolve an argument of `heal`. A target `named` by a fault works even if it was removed or no manager answers."""
     return named[word] if word in named and not means_node(word, view) else resolve_end(word, view)
 
 
 def means_node(word: str, view: Names) -> bool:
-    """Whether an end of a fault is a node, whatever services there are."""
+    """Whether an end of a fault refers to a node, regardless of which services exist."""
     nodes = node_names(view)
     if word in (*NODE_ROLES, *nodes.values()) or word.startswith(f"{Kind.NODE}{KIND_SEPARATOR}"):
         return True
@@ -193,7 +191,7 @@ def means_node(word: str, view: Names) -> bool:
 
 
 def resolve_sides(sides: Sequence[Sequence[str]], view: Names) -> tuple[tuple[End, ...], ...]:
-    """The sides of one fault. Raises NoSuchTarget, SeveralTargets, or Refused if they mix nodes and services."""
+    """Resolve the sides of a fault. Raises NoSuchTarget, SeveralTargets, or Refused if they mix nodes and services."""
     ends = {word: resolve_end(word, view) for side in sides for word in side}
     nodes = [word for word, end in ends.items() if end.kind is EndKind.NODE]
     if nodes and len(nodes) < len(ends):
@@ -207,14 +205,14 @@ def resolve_sides(sides: Sequence[Sequence[str]], view: Names) -> tuple[tuple[En
 
 
 def word_for(end: End) -> str:
-    """A word that `resolve_end` takes for this end and no other."""
+    """Return an argument that `resolve_end` resolves unambiguously to this end."""
     if end.kind is EndKind.NODE:
         return end.name
     return f"{Kind.TASK if end.slot else Kind.SERVICE}{KIND_SEPARATOR}{end}"
 
 
 def current_tasks(view: Names, service: Service) -> list[Task]:
-    """The tasks of a service that are to run now, in the order of their slots."""
+    """Return the tasks of a service that should be running, sorted by slot."""
     tasks = [
         task
         for task in view.tasks
@@ -226,7 +224,7 @@ def current_tasks(view: Names, service: Service) -> list[Task]:
 
 
 def tasks_of(view: Names, target: Target) -> list[Task]:
-    """All tasks of a service, a node or a slot, including those that have ended; or the one task that an id names."""
+    """Return all tasks of a service, node or slot, including past ones, or the single task that an ID names."""
     if isinstance(target, ServiceTarget):
         return [task for task in view.tasks if task.service_id == target.id]
     if isinstance(target, NodeTarget):
@@ -237,12 +235,12 @@ def tasks_of(view: Names, target: Target) -> list[Task]:
 
 
 def has_process(task: Task) -> bool:
-    """It runs, be it healthy yet or not."""
+    """Whether the task's process is running, healthy or not."""
     return TaskState.STARTING <= task.status.state <= TaskState.RUNNING
 
 
 def live_tasks(view: Names, target: ServiceTarget | TaskTarget) -> list[Task]:
-    """The target's tasks that have a process: first the current ones, then those that are still stopping."""
+    """Return the target's tasks that have a process: first the current ones, then those that are still stopping."""
     down = down_nodes(view.nodes)
     live = [
         task
@@ -253,7 +251,7 @@ def live_tasks(view: Names, target: ServiceTarget | TaskTarget) -> list[Task]:
 
 
 def live_task(view: Names, target: TaskTarget) -> Task:
-    """The task itself, unless it has no process while an earlier task of the slot that was named is still stopping."""
+    """Return the target's task or, if that has no process, an earlier task of the named slot that is still stopping."""
     return target.task if has_process(target.task) else next(iter(live_tasks(view, target)), target.task)
 
 
@@ -267,7 +265,7 @@ def _candidates(view: Names) -> list[Target]:
 
 
 def _newest_of_each(targets: Sequence[Target]) -> list[Target]:
-    """A slot's name means its living task, else its newest."""
+    """Reduce the matching tasks to one: the slot's live task, or else its newest."""
     tasks = [target for target in targets if isinstance(target, TaskTarget)]
     others: list[Target] = [target for target in targets if not isinstance(target, TaskTarget)]
     if tasks:
@@ -278,7 +276,7 @@ def _newest_of_each(targets: Sequence[Target]) -> list[Target]:
 
 
 def _role(word: str, view: Names) -> NodeTarget | None:
-    """The node that leads; the first follower; the first worker that runs."""
+    """Return the leader, the first follower or the first running worker, as `word` selects."""
     for node in view.status.nodes:
         leads = node.name == view.status.leader
         follows = node.role == "manager" and node.state in LIVE_MANAGER_STATES and not leads

@@ -77,7 +77,8 @@ class Tasks:
         try:
             target = resolve(task, names, (Kind.TASK, Kind.SERVICE))
         except NoSuchTarget:
-            target = TaskTarget(await self.inspect(task), "")  # `Task.name` of a global service has the node's ID
+            # In `Task.name`, a global service's task is named by node ID.
+            target = TaskTarget(await self.inspect(task), "")
         assert not isinstance(target, NodeTarget)
         await signal_target(self._state, names, target, action)
 
@@ -96,7 +97,7 @@ class Tasks:
 async def signal_target(
     state: ReplicatedState, names: Names, target: ServiceTarget | TaskTarget, action: SignalAction
 ) -> None:
-    """After kill and stop, it returns when the managers know of the end, so that no later read shows the task as healthy."""
+    """Signal the target's tasks. After a kill or stop, wait until the store records it, so later reads see it."""
     tasks = live_tasks(names, target) if isinstance(target, ServiceTarget) else [live_task(names, target)]
     if not tasks:
         raise Refused("task", f"{target.name} has no running task")
@@ -108,7 +109,8 @@ async def signal_target(
 
 async def _signal(connections: Connections, task: Task, action: SignalAction) -> None:
     node = _node_of(task)
-    if await connections.report(node, SPEAKS_WITHIN_S) is None:  # a paused node would obey when it is resumed
+    # A paused node would send the signal later, on resuming.
+    if await connections.report(node, SPEAKS_WITHIN_S) is None:
         raise NotReached(connections.link(node).name, "it is not responding")
     answer = await connections.ask(node, SignalTask(task.id, action))
     if refused := getattr(answer, "refused", ""):
@@ -116,7 +118,7 @@ async def _signal(connections: Connections, task: Task, action: SignalAction) ->
 
 
 async def until_ended(state: ReplicatedState, tasks: Sequence[Task], *, with_grace: bool) -> None:
-    """Waits for tasks of one service that were told to end. It is no error if the managers cannot record that."""
+    """Wait until the store records that these tasks of one service have ended. Give up silently if it does not."""
     ids = {task.id for task in tasks}
     grace_ns = max(task.spec.container_spec.stop_grace_period_ns for task in tasks) if with_grace else 0
     with trio.move_on_after(grace_ns / SECOND_NS + REPORTED_WITHIN_S), suppress(ClientError):

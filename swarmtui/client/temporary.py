@@ -1,8 +1,9 @@
 """`start`: runs a project on a temporary cluster and connects to it.
 
-A separate process, `swarmtui.commands.temporary`, creates and owns the cluster, so that it is removed even if the caller is
-killed. That process gets a `StartRequest` as its argument and prints a `StartReply` as one line of JSON. When its standard
-input has a byte or is closed, it removes the cluster and exits. If the removal fails, it prints a second reply.
+A separate process, `swarmtui.commands.temporary`, creates and owns the cluster, so that it is removed even if the
+caller is killed. That process gets a `StartRequest` as its argument and prints a `StartReply` as one line of JSON. When
+its standard input has a byte or is closed, it removes the cluster and exits. If the removal fails, it prints a second
+reply.
 """
 
 from __future__ import annotations
@@ -90,7 +91,7 @@ async def _temporary_cluster(request: StartRequest, cwd: Path, environment: dict
         stdout=subprocess.PIPE,
         cwd=cwd,
         env=environment,
-        start_new_session=True,  # Ctrl-C and a closed terminal must not interrupt it
+        start_new_session=True,  # Ctrl-C and a closed terminal must not interrupt the owner
     )
     try:
         reply = await _read_reply(owner)
@@ -101,7 +102,7 @@ async def _temporary_cluster(request: StartRequest, cwd: Path, environment: dict
     finally:
         with trio.CancelScope(shield=True):
             error = await _release(owner)
-    if error:  # an exception of the block takes precedence
+    if error:  # not reached if the block raised, so that its exception takes precedence
         raise ClientError(f"the temporary cluster was not removed, and the next start will try again: {error}")
 
 
@@ -116,7 +117,7 @@ async def _read_reply(owner: trio.Process) -> StartReply:
 
 
 async def _release(owner: trio.Process) -> str:
-    """Waits until the cluster is removed. Returns the error, if any."""
+    """Make the owner remove the cluster, wait for that, and return the error, if any."""
     assert owner.stdin is not None
     assert owner.stdout is not None
     async with owner.stdin, owner.stdout:

@@ -1,4 +1,4 @@
-"""The client in a thread of its own, for programs that do not run trio. Work goes in as a job and comes out as a future."""
+"""Runs the client in its own trio thread, for programs that do not use trio. Each call is a job with a future."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 
 def _future() -> Future[Any]:
-    """One that a waiter cannot cancel, so that it always takes its result."""
+    """Return a future that cannot be cancelled, so that setting its result always succeeds."""
     future: Future[Any] = Future()
     future.set_running_or_notify_cancel()
     return future
@@ -28,7 +28,10 @@ def _closed() -> ClientError:
 
 
 class TrioThread:
-    """Holds `resource` open until `close`. `opened` gets the resource, or why there is none; `ended` comes last."""
+    """A trio thread that keeps `resource` open until `close` is called.
+
+    The future `opened` gets the resource or the error from opening it. `ended` completes when the thread is done.
+    """
 
     def __init__(self, resource: AbstractAsyncContextManager[Any]) -> None:
         self.opened, self.ended = _future(), _future()
@@ -36,13 +39,13 @@ class TrioThread:
         self._token: Future[trio.lowlevel.TrioToken] = _future()
         self._opening, self._life = trio.CancelScope(), trio.CancelScope()
         self._nursery: trio.Nursery | None = None
-        self._releases: set[trio.Event] = set()  # of what is held
+        self._releases: set[trio.Event] = set()  # one per active `Hold`
         self._thread = threading.Thread(target=self._run, args=(resource,), name="swarmtui", daemon=True)
         self._thread.start()
 
     @property
     def answers(self) -> bool:
-        """False where waiting for it would never end: in a forked child, and while the interpreter exits."""
+        """Whether the thread can be waited for. It cannot in a forked child, or while the interpreter exits."""
         return os.getpid() == self._pid and not sys.is_finalizing()
 
     def start(self, work: Callable[[], Awaitable[Any]]) -> Job:
@@ -59,11 +62,11 @@ class TrioThread:
         return Hold(self, context, on_lost, self._releases)
 
     def close(self) -> None:
-        """Cancels all jobs and releases what is held, or cancels the opening of the resource."""
+        """Cancel all jobs and release all holds, or cancel the opening of the resource."""
         self.soon(lambda: (self._life if self.opened.done() else self._opening).cancel())
 
     def soon(self, function: Callable[[], object]) -> bool:
-        """Has the thread call it; False if that has ended."""
+        """Schedule a function in the trio thread. Return False if the thread has ended."""
         with suppress(trio.RunFinishedError):
             if self.answers:
                 self._token.result().run_sync_soon(function)
@@ -108,7 +111,7 @@ class TrioThread:
 
 
 class Job:
-    """One call. `done` gets its result or its error."""
+    """One call in the trio thread. The future `done` gets its result or exception."""
 
     def __init__(self, thread: TrioThread, work: Callable[[], Awaitable[Any]]) -> None:
         self.done = _future()
@@ -132,10 +135,11 @@ class Job:
 
 
 class Hold:
-    """An `async with` whose body runs in another thread: from `entered` until `release`; then `job` is done.
+    """An `async with` in the trio thread whose body runs in another thread, from `entered` until `release`.
 
-    When the context cancels its body, as a lost lock does, `on_lost` is called, and the context stays entered until the body has
-    really ended: a lock must not be handed on earlier."""
+    If the context cancels its body, as a lost lock does, `on_lost` is called. The context still stays open until
+    `release`, because a lock must not pass to another holder while the body is running.
+    """
 
     def __init__(
         self,
@@ -151,7 +155,7 @@ class Hold:
         self.job.done.add_done_callback(self._fail_entry)
 
     def release(self) -> None:
-        """Also ends the wait for it."""
+        """Exit the context, or stop waiting to enter it."""
         if not self.entered.done():
             self.job.cancel()
         self._thread.soon(self._released.set)

@@ -9,14 +9,14 @@ import trio
 from swarmtui.client.errors import Unknown
 
 LOOK_S = 0.05
-QUIET_S = 1.0  # then it is said what is waited for
-SAID_AGAIN_S = 3.0  # at most so often, and only if it is something else
+QUIET_S = 1.0  # before the first progress message
+SAID_AGAIN_S = 3.0  # between progress messages; an unchanged one is not repeated
 
 Say = Callable[[str], None]
 
 
 def unheard(text: str) -> None:
-    """For whoever only wants to know how it ended."""
+    """Discard a progress message."""
 
 
 async def wait_until(
@@ -26,8 +26,10 @@ async def wait_until(
     timeout_s: float,
     say: Say = unheard,
 ) -> None:
-    """Returns when `look` is true, at once if there is no time to wait. What keeps it waiting (`why_not`) is said soon, and
-    in the Unknown that is raised after `timeout_s`: what was ordered goes on by itself."""
+    """Poll until `look` returns True. With a timeout of 0, return immediately.
+
+    While waiting, pass the result of `why_not` to `say`. Raises Unknown on timeout, since the change itself continues.
+    """
     if timeout_s <= 0:
         return
     says_at, said = trio.current_time() + QUIET_S, ""

@@ -1,1 +1,9 @@
-"""Knows the nodes of a cluster, keeps the connections to them, and chooses the node to call."""
+"""Tracks the nodes of a cluster, keeps the connections to them, and chooses the node to call.
+
+roster           the current nodes, from `cluster.json`
+links            the connection to one node or the host
+suspects         managers that are unresponsive or partitioned
+connections      all of the above for one client, with the last known leader
+hedged_requests  sends a request to several managers and uses the first acceptable response
+host             the client of the host process
+"""

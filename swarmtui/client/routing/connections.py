@@ -1,6 +1,6 @@
 """A client's connections to the nodes, with the last known leader and the unresponsive managers.
 
-Single nodes are asked here. Which of them to ask, and what several answers come to, is for the modules that build on it.
+This module calls individual nodes. The modules above it decide which nodes to call and combine their answers.
 """
 
 from __future__ import annotations
@@ -38,14 +38,14 @@ from swarmtui.wire.node_calls import GetStatus, NodeReport
 from swarmtui.wire.rpc import Broken, CallRefused, NotSent
 
 CALL_TIMEOUT_S = 5.0
-REPORT_TIMEOUT_S = 1.0  # for how a node is, which it says from memory
-QUICK_REPORT_S = 0.3  # for the same, where many are asked side by side
-LEADER_GRACE_S = 0.03  # for the leader itself to answer, once a manager that hears a quorum has
-QUIET_S = 1.0  # without an answer of a stream: whoever follows it may look whether it is worth following
+REPORT_TIMEOUT_S = 1.0  # for a status report, which a node serves from memory
+QUICK_REPORT_S = 0.3  # for a status report when many nodes are queried at once
+LEADER_GRACE_S = 0.03  # for the leader's own report, once a manager that can reach a quorum has answered
+QUIET_S = 1.0  # how long a stream may be idle before `when_quiet` is called
 
 
 class Connections:
-    """Those of one client. Every method may be called by any number of tasks at once."""
+    """The connections of one client. Any number of tasks may use them concurrently."""
 
     def __init__(self, directory: Path, manifest: Manifest, credentials: Credentials, nursery: trio.Nursery) -> None:
         self.directory = directory
@@ -55,20 +55,20 @@ class Connections:
         self.host = HostClient(directory, credentials, nursery, lambda: self.manifest)
         self.versions = VersionCheck(directory)
         self.suspects = Suspects(nursery, self.ask)
-        self.leader = ""  # the name of whoever led when we last heard
-        self.clock = StretchedClock()  # of our patience: in slow motion as slow as the nodes last said
-        self.index_seen = 0  # the highest log index that anybody told of
-        self.term_seen = 0  # the highest term in which somebody said to lead with a quorum
+        self.leader = ""  # the name of the last known leader
+        self.clock = StretchedClock()  # for timeouts; follows the slow motion that the nodes report
+        self.index_seen = 0  # the highest log index reported to this client
+        self.term_seen = 0  # the highest term in which a leader reported a quorum
 
     @property
     def manifest(self) -> Manifest:
-        """What the cluster was created as, and the nodes of this machine as they are now."""
+        """The cluster's settings and the current nodes on this machine."""
         return self._roster.manifest
 
     # ------------------------------------------------------------------------------------------------- single nodes
 
     async def ask(self, node: str, call: Call, timeout_s: float | None = None) -> Answer:
-        """One call to one node, by name or id. Raises NotReached, Refused, Unknown."""
+        """Send one call to a node, by name or ID. Raises NotReached, Refused, Unknown."""
         if timeout_s is None:
             timeout_s = REPORT_TIMEOUT_S if isinstance(call, GetStatus) else CALL_TIMEOUT_S * self.clock.factor
         self.versions.check(call)
@@ -77,9 +77,12 @@ class Connections:
     async def stream(
         self, node: str, call: Call, *, when_quiet: Callable[[], Awaitable[None]] | None = None
     ) -> AsyncIterator[Answer]:
-        """The answers of one node to a stream call. Raises NotReached, Refused; ends with the stream or its connection. After
-        each QUIET_S without one `when_quiet` is called, and may raise. By default a node that is silent is waited for only by
-        who follows what happens there: nothing does meanwhile."""
+        """Yield a node's answers to a streaming call. Raises NotReached, Refused.
+
+        `when_quiet` is called after each QUIET_S without an answer, and may raise. By default it checks that the node
+        still responds, except for a call with `follow`, which waits for a paused node because it misses nothing
+        meanwhile.
+        """
         self.versions.check(call)
         link = self.link(node)
         if when_quiet is None and not getattr(call, "follow", False):
@@ -107,19 +110,19 @@ class Connections:
             raise NotReached(node, "it stopped responding")
 
     def link(self, node: str) -> Link:
-        """The way to this node, by name or id. Raises Refused if there is none."""
+        """Return the link to a node, by name or ID. Raises Refused if there is no such node."""
         link = self.find_link(node)
         if link is None:
             raise Refused("absent", f"no such node: {node}; see swarmtui node ls")
         return link
 
     def find_link(self, node: str) -> Link | None:
-        """`link`, or None if there is no such node."""
+        """Return the link to a node, or None if there is no such node."""
         entry = self._roster.entry(node)
         return None if entry is None else self._roster.link(entry.id)
 
     async def report(self, node: str, timeout_s: float = QUICK_REPORT_S) -> NodeReport | None:
-        """What this node says of itself; None if it does not answer in time."""
+        """Return a node's status report, or None if it does not respond in time."""
         with trio.move_on_after(timeout_s):
             try:
                 answer = await self.ask(node, GetStatus(), timeout_s)
@@ -138,9 +141,11 @@ class Connections:
             self.term_seen = max(self.term_seen, report.term)
 
     async def reports(self, *, for_writing: bool = False, timeout_s: float = QUICK_REPORT_S) -> list[NodeReport]:
-        """What the managers say of themselves, those that answer in time. `for_writing`: no longer than it takes to find
-        one that leads with a quorum, and hardly longer than to find one that hears a quorum: it will know of the leader,
-        or wait for the next one."""
+        """Return the status reports of the managers that respond in time.
+
+        With `for_writing`, return as soon as the leader answers, or shortly after any manager that can reach a quorum
+        does, since that manager can forward a write to the current or next leader.
+        """
         found: list[NodeReport] = []
         async with open_unwrapping_nursery() as nursery:
 
@@ -158,13 +163,13 @@ class Connections:
             for manager in self.manifest.managers:
                 nursery.start_soon(ask, manager.name)
         if not found and self.clock.factor != 1:
-            self.clock.set(1)  # nobody is left to say that slow motion has ended
+            self.clock.set(1)  # no node is left to report the end of slow motion
         return found
 
     # ----------------------------------------------------------------------------------------------------- managers
 
     def managers(self) -> list[NodeEntry]:
-        """The managers, whoever led last first, those with a connection next, and last those that were of no use."""
+        """Return the managers in the order to try them: the leader, connected ones, the rest, and suspects last."""
 
         def use(node: NodeEntry) -> tuple[bool, bool, bool, str]:
             connected = self._roster.link(node.id).connected
@@ -173,8 +178,10 @@ class Connections:
         return sorted(self.manifest.managers, key=use)
 
     async def reach_any(self, timeout_s: float) -> bool:
-        """Wait for the first connection to a manager that none has answered yet; False if there is none in this time, or nobody is
-        dialled any more. Where many clients come in the same moment each is let in after a while."""
+        """Wait for the dials to managers that are in progress, and return whether one succeeded in time.
+
+        A dial can take long when many clients connect at once, because a node handles handshakes one at a time.
+        """
         coming = [link for node in self.manifest.managers if (link := self._roster.link(node.id)).is_dialled]
         reached = False
 
@@ -191,12 +198,12 @@ class Connections:
         return reached
 
     def heard_at(self, node: str) -> float:
-        """When this node was last heard (trio's clock), whatever it said; -inf without a connection."""
+        """Return when data last arrived from the node, on trio's clock (-inf if not connected)."""
         link = self.find_link(node)
         return link.heard_at if link is not None else -math.inf
 
     def suspect(self, node: str) -> None:
-        """It kept somebody waiting, or knows less than others: it is asked last until it is back."""
+        """Mark a node as slow or out of date, so that it is tried last until it recovers."""
         if node not in self.suspects:
             self.suspects.add(node)
             if self.leader == node:
@@ -204,21 +211,23 @@ class Connections:
 
     @property
     def is_deleted(self) -> bool:
-        """Its data is gone, so it will never answer again."""
+        """Whether the cluster's data has been deleted."""
         return self._roster.is_deleted
 
     @property
     def _may_run(self) -> bool:
-        """False if nothing of this cluster can run. A task, which runs itself, knows nothing of the host."""
+        """Whether the cluster may be running. A task cannot see the host, but its own existence implies that it
+        runs.
+        """
         return self._role is PeerRole.TASK or running_host(self.directory) is not None
 
     def check_runs(self) -> None:
-        """Raises NoHost or NoCluster if nothing of this cluster can answer any more."""
+        """Raise NoHost or NoCluster if the cluster is stopped or deleted."""
         if not self._may_run:
             raise self.unreachable_error(0)
 
     def unreachable_error(self, asked: int) -> ClientError:
-        """What it means that none of so many managers answers."""
+        """Return the error to raise when none of `asked` managers responded."""
         if self.is_deleted:
             return NoCluster(f"the cluster {self.manifest.name} was deleted: {self.directory} is gone")
         if not self._may_run:

@@ -1,8 +1,8 @@
 """Sends a request to several managers and uses the first acceptable response.
 
-The manager that is most likely to know is asked alone. When it says nothing for a moment, or its answer will not do, all
-others are asked side by side. Silence is told from work: who is busy with the answer, or sends it in many parts, is heard
-meanwhile, or says how it is when it is asked that; who does not is waited for only as long as nobody else has answered.
+The request goes first to the most promising manager alone. If that one stays quiet briefly or its response is not
+acceptable, it goes to all others concurrently. A manager that is still sending data, or that answers a status request,
+is busy and worth waiting for. Any other is silent, and is waited for only while there is no response at all.
 """
 
 from __future__ import annotations
@@ -17,14 +17,14 @@ from swarmtui.client.errors import Refused
 from swarmtui.client.routing.connections import Connections
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
-QUIET_S = 0.25  # without a word from who was asked: the others are asked as well
-SILENT_S = 0.3  # without a word though it was asked how it is: it is paused, or as good as that
+QUIET_S = 0.25  # without data from the first manager, before the others are tried
+SILENT_S = 0.3  # for a status request; a manager that misses this is treated as paused
 
 T = TypeVar("T")
 
 
 async def until_silent(cluster: Connections, node: str) -> None:
-    """Returns when this node has been quiet for a moment, and then did not even say how it is."""
+    """Wait until the node has sent nothing for a moment and then also fails to answer a status request."""
     while True:
         await _until_quiet(cluster, node)
         if await cluster.report(node, SILENT_S) is None:
@@ -32,8 +32,7 @@ async def until_silent(cluster: Connections, node: str) -> None:
 
 
 async def _until_quiet(cluster: Connections, node: str) -> None:
-    """Until nothing has been heard of it for a moment. What has come meanwhile is heard first: it may be this process that was
-    busy."""
+    """Wait until the node has sent nothing for QUIET_S. Queued data is read first, in case this process stalled."""
     quiet_at = trio.current_time() + QUIET_S
     while trio.current_time() < quiet_at:
         await trio.sleep_until(quiet_at)
@@ -43,8 +42,11 @@ async def _until_quiet(cluster: Connections, node: str) -> None:
 
 @attrs.define(eq=False)
 class HedgedRequest(Generic[T]):
-    """`ask` gives a manager's answer, None if there is none; `is_enough` says which answer ends it. `first`: whom to ask first,
-    "": whoever is most likely to know."""
+    """One request to the managers.
+
+    `ask` sends it to the named manager and returns the response or None. `is_enough` says whether a response is
+    acceptable. `first` overrides the choice of the first manager.
+    """
 
     cluster: Connections
     ask: Callable[[str], Awaitable[T | None]]
@@ -52,14 +54,14 @@ class HedgedRequest(Generic[T]):
     first: str = ""
     _names: list[str] = attrs.field(factory=list, init=False)
     _answers: dict[str, T | None] = attrs.field(factory=dict, init=False)
-    _late: str = attrs.field(default="", init=False)  # who was asked alone, and quiet for a moment
+    _late: str = attrs.field(default="", init=False)  # the first manager, if it exceeded QUIET_S
     _silent: set[str] = attrs.field(factory=set, init=False)
     _refusal: Refused | None = attrs.field(default=None, init=False)
     _scope: trio.CancelScope = attrs.field(factory=trio.CancelScope, init=False)
     _is_wide: bool = attrs.field(default=False, init=False)
 
     async def answers(self) -> list[T]:
-        """Those that came; at most one of them, or a few of the same moment, are enough. Raises Refused."""
+        """Send the request and return all responses received up to the first acceptable one. Raises Refused."""
         names = [manager.name for manager in self.cluster.managers()]
         self._names = sorted(names, key=lambda name: name != self.first) if self.first else names
         async with open_unwrapping_nursery() as nursery:
@@ -77,7 +79,7 @@ class HedgedRequest(Generic[T]):
         return found
 
     def _widen(self, nursery: trio.Nursery) -> None:
-        """All the others are asked, too."""
+        """Send the request to all other managers too."""
         if self._is_wide:
             return
         self._is_wide = True
@@ -96,7 +98,7 @@ class HedgedRequest(Generic[T]):
         self._judge()
 
     def _judge(self) -> None:
-        """End it once there is enough, or nobody is left who is worth waiting for."""
+        """End the request if a response is acceptable, or if no manager is left that is worth waiting for."""
         answers = [answer for answer in self._answers.values() if answer is not None]
         left = set(self._names) - self._answers.keys()
         if any(map(self.is_enough, answers)) or not left or (answers and left <= self._silent):
@@ -109,14 +111,14 @@ class HedgedRequest(Generic[T]):
         self._widen(nursery)
 
     async def _doubt(self, name: str) -> None:
-        """While it owes an answer: whether it is worth waiting for."""
+        """Mark the manager as silent if it stops responding before it has answered."""
         await until_silent(self.cluster, name)
         if name not in self._answers:
             self._silent.add(name)
             self._judge()
 
     def _take_note(self, was_enough: bool) -> None:
-        """Who was of no use, if somebody was: the next question goes elsewhere."""
+        """Mark the managers that gave no usable answer as suspects, so that the next request tries another first."""
         for name in self._names:
             answer = self._answers.get(name)
             lags = answer is not None and not self.is_enough(answer)

@@ -49,9 +49,9 @@ from swarmtui.wire.host_calls import (
 )
 from swarmtui.wire.node_calls import Done, Observe
 
-REPORT_TIMEOUT_S = 1.0  # from memory
-CONNECT_TIMEOUT_S = 5.0  # however long the order itself may take: a host that was stopped accepts nothing
-ORDER_TIMEOUT_S = 60.0  # a stop waits for the grace of the tasks
+REPORT_TIMEOUT_S = 1.0  # the host answers from memory
+CONNECT_TIMEOUT_S = 5.0  # independent of the call's timeout, because a suspended host never accepts
+ORDER_TIMEOUT_S = 60.0  # a stop waits for the tasks' grace period
 DOWN_TIMEOUT_S = 600.0
 
 
@@ -59,7 +59,7 @@ class HostClient:
     """`cluster.host`: control node processes and inject faults. Commands return a one-line message, and raise NoHost if
     the cluster is not running."""
 
-    _read_names: Callable[[], Awaitable[Names]]  # set by `ReplicatedState`, whose status needs this client first
+    _read_names: Callable[[], Awaitable[Names]]  # set by `ReplicatedState`, which is created after this client
     _switch_tasks: Callable[[Names, ServiceTarget | TaskTarget, PowerAction], Awaitable[None]]  # set by `Cluster`
 
     def __init__(
@@ -142,11 +142,13 @@ class HostClient:
         return resolve_sides(sides, await self._names())
 
     async def _names(self) -> Names:
-        self._info()  # raises NoHost, which says more than that no service is known
+        self._info()  # raise NoHost rather than a misleading "no such service"
         return await self._read_names()
 
     def _are_nodes(self, words: Sequence[str]) -> bool:
-        """Names of nodes need no lookup, which takes a second while some nodes are silent."""
+        """Whether all names are node names. Those need no lookup, which takes a second if some nodes are
+        unresponsive.
+        """
         return {node.name for node in self._manifest().nodes}.issuperset(words)
 
     async def pace(
@@ -159,7 +161,8 @@ class HostClient:
         stop: bool = False,
     ) -> str:
         """Slow the cluster down by `factor`, or by `steps` from its current pace. Lasts ten minutes, `for_s` seconds,
-        or with `hold` until this client disconnects. `stop` makes all timers stand still, with no default time limit."""
+        or with `hold` until this client disconnects. `stop` makes all timers stand still, with no default time limit.
+        """
         factor = PACE_MAX if stop else factor
         holder, answered = new_id() if hold else "", trio.Event()
         if hold:
@@ -170,7 +173,7 @@ class HostClient:
             answered.set()
 
     async def _hold_pace(self, holder: str, answered: trio.Event) -> None:
-        """Signs leave before the order is answered too: with a mute node that takes most of a hold."""
+        """Keep renewing the hold. Start before SetPace is answered, which is slow if a node is unresponsive."""
         while True:
             await trio.sleep(HOLD_S / 5)
             was_answered = answered.is_set()
@@ -213,7 +216,7 @@ class HostClient:
         try:
             return await self._order(ShutDown(), DOWN_TIMEOUT_S)
         except Unknown:
-            return "the cluster is down"  # the host ended before its answer left
+            return "the cluster is down"  # the host exited before sending its answer
 
     async def observe(self, call: Observe | ReadJournal) -> AsyncIterator[Answer]:
         """Yield the host's events or a journal. Raises NoHost, NotReached or Broken."""
@@ -236,5 +239,5 @@ class HostClient:
             await self._link.caller(min(timeout_s, CONNECT_TIMEOUT_S))
             return await self._link.ask(call, timeout_s)
         except NotReached as error:
-            info = self._info()  # raises NoHost if that is why
+            info = self._info()  # raises NoHost if the host has exited
             raise NotReached(error.node, f"{error.reason} (its pid is {info.pid})", refused=error.refused) from None

@@ -1,7 +1,7 @@
 """A connection to one node or the host, opened on first use and reopened when lost.
 
-A dial outlives who asked for it: on a busy machine, or where many clients dial in the same moment, a handshake may take longer
-than the patience of one question, and were it begun anew by each, none would ever end.
+A dial continues after its caller has timed out. On a busy machine a handshake can take longer than one call's timeout,
+and if each call started a new one, none would ever finish.
 """
 
 from __future__ import annotations
@@ -27,23 +27,23 @@ from swarmtui.wire.node_calls import (
 )
 from swarmtui.wire.rpc import Broken, Caller, CallRefused, NotSent
 
-PATIENCE_S = 2.0  # of who asks, with the connection,
-DIAL_TIMEOUT_S = 30.0  # which may still come: a thousand clients of the same moment are let in one after another
+PATIENCE_S = 2.0  # how long a call waits for a connection
+DIAL_TIMEOUT_S = 30.0  # for the dial itself; a node admits a thousand simultaneous clients one at a time
 
 READS: tuple[type, ...] = (GetStatus, ListRecords, GetKey, GetKeys, Attest, LogRange, GetHost)
-"""Calls that change nothing: asking twice does no harm."""
+"""The calls that change nothing and are therefore safe to retry."""
 
 
 @attrs.define(eq=False)
 class _Dial:
-    """One that is under way; `error` is why it has failed."""
+    """A dial in progress. `error` is set if it failed."""
 
     over: trio.Event = attrs.field(factory=trio.Event)
     error: ClientError | None = None
 
 
 class Link:
-    """The way to one node. Any number of tasks may use it at once."""
+    """The connection to one node. Any number of tasks may use it concurrently."""
 
     def __init__(
         self, name: str, node_id: str, address: Callable[[], str], credentials: Credentials, nursery: trio.Nursery
@@ -56,9 +56,9 @@ class Link:
         self._caller: Caller | None = None
         self._dialling: _Dial | None = None
         self.crowded = ""
-        """Why it takes no more connections, if that is what the last dial came to: it lives all the same."""
+        """The node's message if it refused the last dial for having too many connections."""
         self.is_refused = False
-        """Nobody listened there at the last dial."""
+        """Whether nothing was listening at the last dial."""
 
     @property
     def connected(self) -> bool:
@@ -66,23 +66,23 @@ class Link:
 
     @property
     def is_dialled(self) -> bool:
-        """It has not refused, and may answer yet."""
+        """Whether a dial is in progress."""
         return self._dialling is not None
 
     @property
     def live(self) -> Caller | None:
-        """Somebody to ask at once, if there is a connection."""
+        """The open connection's caller, or None if there is no connection."""
         caller = self._caller
         return caller if caller is not None and caller.connection.ended is None else None
 
     @property
     def heard_at(self) -> float:
-        """When the other side last said anything (trio's clock); -inf without a connection."""
+        """When data last arrived from the node, on trio's clock (-inf if not connected)."""
         caller = self._caller
         return caller.connection.heard_at if caller is not None else -math.inf
 
     async def caller(self, timeout_s: float = PATIENCE_S) -> Caller:
-        """Somebody to ask. Raises NotReached."""
+        """Return the connection's caller, dialling first if necessary. Raises NotReached."""
         timeout_s = max(0.0, timeout_s)
         with trio.move_on_after(timeout_s):
             while (caller := self.live) is None:
@@ -91,8 +91,10 @@ class Link:
         raise NotReached(self.name, f"connection timed out after {round(timeout_s, 2):g} s")
 
     async def _dialled(self) -> None:
-        """Wait for the end of the dial that is under way, or of one that begins now: only of that the failure is told.
-        Raises NotReached, or why there is no address."""
+        """Wait for the dial in progress, or start one and raise its error, if any.
+
+        The failure of an earlier dial may be out of date, so it is not raised; the caller dials again.
+        """
         if self._dialling is not None:
             await self._dialling.over.wait()
             return
@@ -103,8 +105,11 @@ class Link:
             raise dialling.error
 
     async def ask(self, call: Call, timeout_s: float) -> Answer:
-        """One call, one answer. What only reads is asked once more on a new connection if the old one turns out to be
-        dead; anything else that was sent and not answered is Unknown. Raises NotReached, Refused, Unknown."""
+        """Send one call and return its answer. Raises NotReached, Refused, Unknown.
+
+        If the connection breaks, a read is retried once on a new one. Any other call that was already sent raises
+        Unknown.
+        """
         deadline = trio.current_time() + timeout_s
         may_repeat = isinstance(call, READS)
         while True:
@@ -121,7 +126,7 @@ class Link:
                 may_repeat = False
 
     async def _dial(self, dialling: _Dial) -> None:
-        """The connection, from its dial to its end."""
+        """Dial the node, then receive its answers until the connection closes."""
         try:
             connection = await dial(self._address(), self._credentials, self._node_id, timeout_s=DIAL_TIMEOUT_S)
         except DialRefused:

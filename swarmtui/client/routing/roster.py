@@ -15,22 +15,22 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.wire.certificates import Credentials
 
-LOOK_S = 0.1  # how old what we know of the file may be
+LOOK_S = 0.1  # between checks of the file
 
 
 class Roster:
-    """`manifest` is never older than LOOK_S. Another cluster's file in the same place is not believed."""
+    """The current nodes and their links. If another cluster's manifest replaces the file, it is ignored."""
 
     def __init__(self, directory: Path, manifest: Manifest, credentials: Credentials, nursery: trio.Nursery) -> None:
         self._file = Layout(directory).manifest
         self._manifest = manifest
         self._credentials = credentials
         self._nursery = nursery
-        self._entries: dict[str, NodeEntry] = {}  # by name and by id: asked for with every write
-        self._links: dict[str, Link] = {}  # by node id
+        self._entries: dict[str, NodeEntry] = {}  # keyed by both name and ID, because every write looks one up
+        self._links: dict[str, Link] = {}  # keyed by node ID
         self._index()
         self._seen = self._stamp()
-        self._looked_at = float("-inf")  # so that what changed while we connected is seen at once
+        self._looked_at = float("-inf")  # check on first use, in case the file changed while connecting
 
     @property
     def manifest(self) -> Manifest:
@@ -39,21 +39,21 @@ class Roster:
 
     @property
     def is_deleted(self) -> bool:
-        """The directory is gone, or another cluster has taken its place."""
+        """Whether the directory is gone or now belongs to another cluster."""
         if not self._file.parent.exists():
             return True
         try:
             return read_manifest(self._file.parent).id != self._manifest.id
         except NoCluster:
-            return False  # the host writes a lost file again
+            return False  # the host rewrites a missing manifest
 
     def entry(self, name_or_id: str) -> NodeEntry | None:
-        """The node of this name or id, as the manifest is now."""
+        """Return the current entry of the node with this name or ID."""
         self._look_now_and_then()
         return self._entries.get(name_or_id)
 
     def link(self, node_id: str) -> Link:
-        """The way to the node of this id, which is in the manifest."""
+        """Return the link to a node, which must be in the manifest."""
         link = self._links.get(node_id)
         if link is None:
             entry = self._manifest.node(node_id)
@@ -71,7 +71,7 @@ class Roster:
         self._entries = {node.id: node for node in nodes} | {node.name: node for node in nodes}
 
     def _stamp(self) -> tuple[int, int]:
-        """What a file that is replaced never has again."""
+        """Return the file's inode and modification time, to detect that it was replaced."""
         try:
             found = os.stat(self._file)
         except OSError:
@@ -91,7 +91,7 @@ class Roster:
         try:
             manifest = read_manifest(self._file.parent)
         except NoCluster:
-            return  # its directory is going: what we know is the last there was
+            return  # the directory is being deleted; keep the last manifest
         self._seen = stamp
         if manifest.id == self._manifest.id:
             self._manifest = manifest

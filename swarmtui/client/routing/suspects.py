@@ -1,7 +1,7 @@
 """Tracks managers that are unresponsive or cut off from the quorum.
 
-Whoever met one has gone on with another manager; here it is remembered, so that one trouble costs one delay and not one
-with every question. A suspect is asked last. Whether it is back is looked for in the background, and nobody waits for that.
+A suspect is tried last, so that one failed manager delays one request rather than every request. A background task
+polls it until it recovers.
 """
 
 from __future__ import annotations
@@ -14,18 +14,18 @@ from swarmtui.client.errors import ClientError, NotReached
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.node_calls import GetStatus, NodeReport
 
-LOOK_S = 0.5  # between two looks whether a suspect is back,
-LOOK_MAX_S = 4.0  # which come ever more seldom
-PATIENCE_S = 10.0  # with one look: a process that was paused answers when it goes on
+LOOK_S = 0.5  # the first delay between polls of a suspect
+LOOK_MAX_S = 4.0  # the delay doubles up to this
+PATIENCE_S = 10.0  # for one poll; a paused process answers as soon as it is resumed
 
 
 def is_in_touch(report: NodeReport) -> bool:
-    """This manager leads with a quorum, or follows a leader and hears a majority."""
+    """Whether the manager is a leader with a quorum, or a follower that has a leader and can reach a majority."""
     return report.holds_quorum or (bool(report.leader_id) and len(report.heard) > len(report.voters) // 2)
 
 
 class Suspects:
-    """By name. `ask` asks one node, for so many seconds, and raises ClientError."""
+    """The names of the suspect managers. `ask(name, call, timeout_s)` calls one node and raises ClientError."""
 
     def __init__(self, nursery: trio.Nursery, ask: Callable[[str, Call, float], Awaitable[Answer]]) -> None:
         self._nursery = nursery
@@ -36,12 +36,12 @@ class Suspects:
         return name in self._names
 
     def add(self, name: str) -> None:
-        """One that is none yet."""
+        """Add a manager that is not a suspect yet, and start polling it."""
         self._names.add(name)
         self._nursery.start_soon(self._look_for, name)
 
     async def _look_for(self, name: str) -> None:
-        """Until it is back, or gone for good."""
+        """Poll a suspect until it no longer delays requests, then remove it."""
         pause_s = LOOK_S
         while not await self._is_back(name):
             await trio.sleep(pause_s)
@@ -52,7 +52,7 @@ class Suspects:
         try:
             report = await self._ask(name, GetStatus(), PATIENCE_S)
         except NotReached as error:
-            return error.refused  # whoever is dead says so at once: that keeps nobody waiting
+            return error.refused  # a dead node refuses immediately, which delays no request
         except ClientError:
             return True  # it has left the cluster
         return not isinstance(report, NodeReport) or not report.raft_role or is_in_touch(report)
