@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from swarmtui.version import __version__
 
-TYPE_CHECKING = False  # type checkers take it for true; `typing` itself takes longer to import than all that is here
+TYPE_CHECKING = False  # type checkers treat this as true; importing `typing` would be slow
 if TYPE_CHECKING:
     from typing import Any
 

@@ -1,9 +1,9 @@
-"""Starts a module of this package as a program of its own, where nothing can pass for a module of the standard library:
+"""Runs a module of this package as a program, without letting other packages shadow the standard library:
 
-    python -P program.py MODULE [ARGUMENT ...]
+   python -P program.py MODULE [ARGUMENT ...]
 
-`python -m` puts the directory that it stands in before everything else. That would have to be the package's parent, and with
-an installed package it holds whatever else was installed: an old backport (pathlib, typing, enum) would win.
+`python -m` would have to run in the package's parent directory, and would put that first on `sys.path`. For an
+installed package that is site-packages, where an old backport (pathlib, typing, enum) would then take precedence.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import sys
 
 
 def command(module: str, *arguments: str) -> list[str]:
-    """The argument vector that does so, with this interpreter."""
+    """Return the command line that runs `module` with this interpreter."""
     return [sys.executable, "-P", os.path.realpath(__file__), module, *arguments]
 
 

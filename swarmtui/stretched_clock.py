@@ -1,7 +1,7 @@
-"""The clock of slow motion: trio's, running slower by a factor that may change while somebody waits.
+"""The clock for slow motion: trio's clock, slowed by a factor that may change during a wait.
 
-It can also stand still. It never jumps and never runs faster than real time. So whatever is promised to last at least some
-seconds, as a lock's lease, does so at every pace.
+It can also stand still. It never jumps and never runs faster than real time, so a guaranteed minimum duration, such as
+a lock's lease, holds at every pace.
 """
 
 from __future__ import annotations
@@ -16,17 +16,17 @@ import trio
 
 from swarmtui.objects.slow_motion import Stretch
 
-CHANGES_KEPT = 32  # of the factor
+CHANGES_KEPT = 32  # how many past factors are remembered
 
 
 class StretchedClock:
-    """Until a factor is set it reads exactly as `trio.current_time`."""
+    """A clock that runs `factor` times slower than trio's. Until a factor is set, it equals `trio.current_time`."""
 
     def __init__(self) -> None:
         self.factor = 1.0
         self.is_stopped = False
         self._real_then = self._own_then = 0.0  # both clocks at the last change
-        self._earlier: deque[tuple[float, float]] = deque(maxlen=CHANGES_KEPT)  # (until when, factor), newest first
+        self._earlier: deque[tuple[float, float]] = deque(maxlen=CHANGES_KEPT)  # (end time, factor), newest first
         self._watchers: set[Callable[[], None]] = set()
 
     def now(self) -> float:
@@ -35,13 +35,13 @@ class StretchedClock:
         return self._own_then + (trio.current_time() - self._real_then) / self.factor
 
     def real(self, moment: float) -> float:
-        """When this clock will read `moment`, by trio's clock, if the factor stays."""
+        """Convert a time on this clock to trio's clock, assuming that the factor does not change."""
         if self.is_stopped and moment > self._own_then:
             return math.inf
         return self._real_then + (moment - self._own_then) * self.factor
 
     def factor_of_last(self, seconds: float) -> float:
-        """By how much these last seconds of this clock were stretched, on average."""
+        """Return the average factor over the last `seconds` of this clock."""
         mean = later = self.factor
         for until, factor in self._earlier:
             if (before_s := seconds - (self.now() - until)) > 0:
@@ -59,7 +59,7 @@ class StretchedClock:
 
     @contextmanager
     def watched(self, changed: Callable[[], None]) -> Iterator[None]:
-        """Calls `changed` now, and after each change."""
+        """Call `changed` now, and after each change of the factor while the body runs."""
         changed()
         self._watchers.add(changed)
         try:
@@ -76,7 +76,7 @@ class StretchedClock:
             yield scope
 
     def move_on_at(self, moment: float) -> AbstractContextManager[trio.CancelScope, bool]:
-        """As trio's. The cast tells type checkers that it may swallow a cancellation."""
+        """Like `trio.move_on_at`, on this clock. The cast tells type checkers that it may swallow a cancellation."""
         return cast("AbstractContextManager[trio.CancelScope, bool]", self._scope_until(moment))
 
     def move_on_after(self, seconds: float) -> AbstractContextManager[trio.CancelScope, bool]:
@@ -84,9 +84,12 @@ class StretchedClock:
 
 
 class NodeClock(StretchedClock):
-    """With what else slow motion means to a node. `beat_share`: what a heartbeat's interval or a link's delay is multiplied by,
-    on this clock; below 1 only in the middle of a change. `transit_s`: how long a Raft message is held back, on this clock.
-    `links` times the messages on their way. It has the same factor but never stops, so that they still arrive."""
+    """A node's clock, with the other slow-motion settings.
+
+    `beat_share` scales heartbeat intervals and link delays, and is below 1 only while the pace is changing. `transit_s`
+    is how long each Raft message is delayed, on this clock. `links` times the messages in transit: it has the same
+    factor but never stops, so that they still arrive.
+    """
 
     def __init__(self) -> None:
         super().__init__()
@@ -104,5 +107,6 @@ class NodeClock(StretchedClock):
 
 
 NODE_CLOCK = NodeClock()
-"""A node is a process, so there is one. Consensus, the leader's loops, agents' sessions and links go by it. Tasks, their health
-checks, disks and observers keep real time."""
+"""The clock of this node process. Consensus, the leader's loops, agent sessions and links use it. Tasks, health checks,
+disks and observers use real time.
+"""

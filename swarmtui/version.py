@@ -1,4 +1,4 @@
-"""The version of this program, which imports nothing else."""
+"""The version of swarmtui. This module imports nothing."""
 
 __version__ = "0.7.0"
 
@@ -6,5 +6,5 @@ FIRST_RELEASE = "0.1.0"
 
 
 def rank(version: str) -> tuple[int, ...]:
-    """Returns a key that sorts versions by their numbers. "" sorts first."""
+    """Return a key that sorts versions by their numbers. "" sorts first."""
     return tuple(map(int, "".join(one if one.isdecimal() else " " for one in version).split()))

@@ -1,5 +1,7 @@
-"""Stops a streaming command as soon as its output pipe is closed. A write would tell, but `logs -f web | head -2` may have
-nothing to write for hours."""
+"""Stops a streaming command as soon as its output pipe is closed.
+
+A failed write would also reveal that, but `logs -f web | head -2` may have nothing to write for hours.
+"""
 
 from __future__ import annotations
 
@@ -15,8 +17,7 @@ LOOK_S = 0.1
 
 @asynccontextmanager
 async def while_read(stream: IO[str]) -> AsyncIterator[None]:
-    """What is within is cancelled when the other end of this pipe or terminal is closed. Raises BrokenPipeError then, in a
-    group."""
+    """Cancel the body when the reader of this pipe or terminal closes it, and raise BrokenPipeError in a group."""
     async with trio.open_nursery() as nursery:
         nursery.start_soon(_until_closed, stream)
         yield
@@ -26,7 +27,7 @@ async def while_read(stream: IO[str]) -> AsyncIterator[None]:
 async def _until_closed(stream: IO[str]) -> None:
     try:
         descriptor = stream.fileno()
-    except OSError:  # no file: a text in memory
+    except OSError:  # an in-memory stream has no descriptor
         return
     poll = select.poll()
     poll.register(descriptor, select.POLLHUP)  # Linux always reports it, macOS only when asked

@@ -1,16 +1,17 @@
-"""Hands a command to the warm process (`warm`), which has everything imported and runs it in a fork.
+"""Hands a command to the warm process (`warm`), which has everything imported and runs the command in a fork.
 
-    words, environment, umask -->
-                              <-- starting, if the warm process has to be made first
-                              <-- its pid, and the fingerprint of what it imported: ready
-    go, with our open files   -->            nothing has begun before this
-                              <-- exit code, or minus the signal that ended it; or that it could not begin
+   this process                      the warm process and its fork
+   arguments, environment, umask -->
+                                 <-- STARTING, if the warm process must be started first
+                                 <-- the fork's pid and the fingerprint of its code
+   GO, with our open files       --> the command begins only now
+                                 <-- the exit code, the negated signal number, or NOT_BEGUN
 
-Until `go` the command is ours whatever fails, and once it has begun nobody runs it a second time. Our files leave us no sooner:
-who reads a pipe of ours waits for everybody who has it, one that was stopped too. The copy ends when we do. Signals
-that a command answers are passed on; any other ends us, and so the copy.
+After any failure before GO, this process runs the command itself. A command that has begun is never run a second time.
+Our files are sent only with GO, because a suspended warm process that held our output pipe would block the pipe's
+reader. SIGINT and SIGTSTP are forwarded to the fork; any other signal kills this process, and so the fork.
 
-Imports next to nothing, as every command begins here.
+Every command starts here, so this module imports very little.
 """
 
 from __future__ import annotations
@@ -31,20 +32,20 @@ from swarmtui.util.local_sockets import (
     socket_paths,
 )
 
-STARTING_S = 1.0  # for a warm process that is made for us: it has a quarter as much to import as we
-PATIENCE_S = 0.05  # with a warm process that is stopped or busy
+STARTING_S = 1.0  # the timeout while a warm process starts; it imports a quarter as much as we would
+PATIENCE_S = 0.05  # the timeout for a warm process that is suspended or busy
 ANSWER_BYTES_MAX = 64
 HOST_INFO = ".swarmtui/host.json"
 HOST_INFO_BYTES_MAX = 4096
-UNKNOWN = 3  # the exit code of what may have been done or not
+UNKNOWN = 3  # the exit code for an unknown outcome
 INTERRUPTED = 130
 PASSED_SIGNALS = (signal.SIGINT, signal.SIGTSTP)
 GO = b"!"
-NOT_BEGUN = b"?"  # our files did not arrive: the copy may have no more open, or a security module keeps them from it
+NOT_BEGUN = b"?"  # our files did not arrive, because of a descriptor limit or a security module
 
 
 def hand_over(words: list[str]) -> int | None:
-    """The exit code; None if the command is ours to run."""
+    """Run a command in a warm process and return its exit code, or None if this process must run it."""
     if not runs_commands() or not (sys.stdin and sys.stdout and sys.stderr) or _is_watched():
         return None
     try:
@@ -54,14 +55,14 @@ def hand_over(words: list[str]) -> int | None:
             if (ready := _ask(path, words, deadline)) is not None:
                 return _run(*ready)
     except (EOFError, OSError):
-        pass  # declined, as it would be by the next; or no descriptor is left, and we may still do without
+        pass  # the command was declined, as any warm process would, or we are out of descriptors
     except KeyboardInterrupt:
         return INTERRUPTED
     return None
 
 
 def _warm_sockets() -> list[str]:
-    """Any cluster's will do. That of the cluster in this directory is first: it has the certificate ready."""
+    """Return the sockets of all compatible warm processes, this directory's first: it has its certificate loaded."""
     ours = f"-{interpreter_hash()}-"
     paths = [path for path in socket_paths() if ours in path]
     if len(paths) > 1 and os.path.isfile(HOST_INFO):
@@ -72,7 +73,7 @@ def _warm_sockets() -> list[str]:
 
 
 def _is_watched() -> bool:
-    """By a debugger, a profiler or whoever uses `python -i` or `-X`: they are to see the command, not us."""
+    """Whether a debugger, a profiler, `python -i` or `-X` is in use, which needs the command to run in this process."""
     monitoring = getattr(sys, "monitoring", None)  # from Python 3.12 on, cProfile and debuggers use this instead
     if monitoring and (monitoring.get_tool(monitoring.PROFILER_ID) or monitoring.get_tool(monitoring.DEBUGGER_ID)):
         return True
@@ -80,14 +81,14 @@ def _is_watched() -> bool:
 
 
 def _ask(path: str, words: list[str], deadline: float) -> tuple[socket, int] | None:
-    """The connection to a copy that is ready, and its pid. Raises EOFError if the command is declined."""
+    """Send the request, and return the connection to the ready fork and its pid. Raises EOFError if it declines."""
     connection = socket(AF_UNIX, SOCK_STREAM)
     try:
         connection.settimeout(max(0.001, deadline - time.monotonic()))
         connection.connect(path)
         if is_own_user(connection):
             _send(connection, words)
-            files = fingerprint()  # while the copy is made
+            files = fingerprint()  # computed while the warm process prepares the fork
             connection.settimeout(max(0.001, deadline - time.monotonic()))
             answer = connection.recv(ANSWER_BYTES_MAX)
             if answer == STARTING:
@@ -100,7 +101,7 @@ def _ask(path: str, words: list[str], deadline: float) -> tuple[socket, int] | N
             if imported == files:
                 return connection, int(pid)
     except OSError:
-        pass  # it has ended, or does not answer
+        pass  # the warm process has exited or timed out
     connection.close()
     return None
 
@@ -116,11 +117,11 @@ def _send(connection: socket, words: list[str]) -> None:
 
 
 def _run(connection: socket, pid: int) -> int | None:
-    """Lets the copy begin, and ends as it does. None, or OSError, if it has not begun."""
+    """Let the fork begin, and return its exit code or die of its signal. None or OSError means that it never began."""
     here = open_path(".")
     files = b"".join(number.to_bytes(4, sys.byteorder) for number in (0, 1, 2, here))
     connection.settimeout(None)
-    blocked = signal.pthread_sigmask(signal.SIG_BLOCK, PASSED_SIGNALS)  # they wait until they can be passed on
+    blocked = signal.pthread_sigmask(signal.SIG_BLOCK, PASSED_SIGNALS)  # until the forwarding handlers are installed
     try:
         connection.sendmsg([GO], [(SOL_SOCKET, SCM_RIGHTS, files)])
         before = {number: signal.getsignal(number) for number in PASSED_SIGNALS}
@@ -142,18 +143,18 @@ def _run(connection: socket, pid: int) -> int | None:
         return None
     status = int(answer)
     if status < 0:
-        if -status != signal.SIGKILL:  # which has no handler, and an OSError would have the command run again
+        if -status != signal.SIGKILL:  # setting its handler raises OSError, which would rerun the command
             signal.signal(-status, signal.SIG_DFL)
         os.kill(os.getpid(), -status)
     return status
 
 
 def _pass_signals(copy: int) -> None:
-    """Ctrl-C and Ctrl-Z, unless whoever started us has them ignored."""
+    """Forward Ctrl-C and Ctrl-Z to the fork, unless our parent made us ignore them."""
 
     def tell(number: int) -> None:
         try:
-            os.kill(copy, number)  # who has just ended keeps its pid for long: others get the next ones
+            os.kill(copy, number)  # pids are assigned in order, so an exited fork's is not reused soon
         except OSError:
             pass
 
@@ -163,7 +164,7 @@ def _pass_signals(copy: int) -> None:
     def stop(*_: object) -> None:
         tell(signal.SIGSTOP)
         signal.signal(signal.SIGTSTP, signal.SIG_DFL)
-        os.kill(os.getpid(), signal.SIGTSTP)  # we are back here when the shell lets us go on
+        os.kill(os.getpid(), signal.SIGTSTP)  # returns when the shell resumes us
         signal.signal(signal.SIGTSTP, stop)
         tell(signal.SIGCONT)
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def run_lab(context: Context, order: ListLab | OpenLab, share: Share | None) -> int:
-    """Return the exit code. Raises CommandFailed."""
+    """Run a `lab` command and return the exit code. Raises CommandFailed."""
     if isinstance(order, ListLab):
         context.out.show(_listing(order))
         return DONE

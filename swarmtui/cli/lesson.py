@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 def open_lesson(context: Context, order: OpenLesson, share: Share | None) -> int:
-    """The exit code. Raises what commands do."""
+    """Run a `lesson` or `tour` command and return the exit code."""
     lesson = load_tour(check_command) if order.is_tour else find_lesson(order.word, context.place.start, check_command)
     if order.only_read:
         steps = counted(len(lesson.steps), "step")
@@ -78,14 +78,17 @@ def check_command(words: Sequence[str]) -> None:
 
 
 async def run_command(cluster: Cluster, words: Sequence[str], request_log: RequestLog) -> str:
-    # Nothing needs to be held: the cluster ends with the lesson.
+    # Nothing has to stay running after the command, because the cluster ends with the lesson.
     answer = await run_order(cluster, words, stays=False, request_log=request_log)
     return (answer.error or f"exit code {answer.exit_code}") if answer.exit_code else ""
 
 
 @contextmanager
 def _signals_interrupt() -> Iterator[None]:
-    """No signal may leave the cluster behind. SIGTERM is as Ctrl-C; a closed terminal is noticed by whoever next uses it."""
+    """Turn SIGTERM into Ctrl-C and ignore SIGHUP, so that the cluster is always deleted.
+
+    A closed terminal is still detected by the next read or write.
+    """
 
     def interrupt(*_: object) -> None:
         signal.raise_signal(signal.SIGINT)

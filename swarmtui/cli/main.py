@@ -1,10 +1,10 @@
 """Parses and runs one command line and returns its exit code.
 
-    0 done    1 refused or failed, nothing changed    2 wrong usage    3 outcome unknown
-    4 no cluster or no quorum, try later    130 interrupted
+   0 done    1 refused or failed, nothing changed    2 wrong usage    3 outcome unknown
+   4 no cluster or no quorum, try later    130 interrupted
 
-Whatever goes wrong is one line on standard error that says what happened and what to do next. Help and mistakes end here; only
-what is to run imports what that takes (`run_command`).
+Every error is one line on standard error that says what happened and what to do next. Help and usage errors are handled
+here, without the slow imports of `run_command`.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from swarmtui.interpreter.streams import open_missing_streams, replace_unsayable
 
 
 def main(words: Sequence[str] | None = None) -> int:
-    """Runs one command and returns its exit status."""
+    """Run one command line and return its exit code."""
     open_missing_streams()
     try:
         parsed = parse(sys.argv[1:] if words is None else words)
@@ -32,15 +32,15 @@ def main(words: Sequence[str] | None = None) -> int:
 
 
 def obey(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
-    """Does what was parsed, with the standard streams. `when_done`: see `run_command.run`."""
+    """Run a parsed command or print its help, on the standard streams. See `run_command.run` for `when_done`."""
     try:
         code = _run(parsed, when_done) if parsed.help is None else _show(parsed.help)
         sys.stdout.flush()
         return code
     except BrokenPipeError:
         silence(sys.stdout)
-        return DONE  # whoever reads has had enough, as `| head`
-    except OSError as error:  # of standard output alone: `run_command` tells of every other
+        return DONE  # the reader closed the pipe early, as `| head` does
+    except OSError as error:  # from standard output; `run_command` reports all other errors
         from swarmtui.interpreter.terminal import OutputLost
 
         silence(sys.stdout)
@@ -60,5 +60,5 @@ def _run(parsed: Parsed, when_done: Callable[[], None] | None) -> int:
     from swarmtui.cli.run_command import run_here
 
     gc.freeze()
-    gc.enable()  # an order may run for days, as `events --follow`
+    gc.enable()  # a command such as `events --follow` may run for days
     return run_here(parsed, when_done)

@@ -1,6 +1,6 @@
 """Runs a parsed command in the shell: finds the cluster, prints the output and returns the exit code.
 
-A traceback is never shown: an error that nobody expected is written to a file, and the line says where.
+The user never sees a traceback. An unexpected error is written to a file, and the error message names that file.
 """
 
 from __future__ import annotations
@@ -55,11 +55,12 @@ if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine
     from swarmtui.console.share.presenter import Share
 
-FOLLOWING = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watch")})  # they end when nobody reads them
+# Stopped when their output is closed.
+FOLLOWING = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watch")})
 
 
 def run_here(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
-    """`run` with the standard streams of this process."""
+    """Call `run` with the standard streams of this process."""
     environment = {**os.environ, "TERM": "dumb"} if parsed.is_plain else os.environ
     terminal = shell_terminal(parsed.format, quiet=parsed.arguments.flag("quiet"), environment=environment)
     try:
@@ -72,8 +73,11 @@ def run_here(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int
 def run(
     parsed: Parsed, terminal: Terminal, machine: Machine | None = None, when_done: Callable[[], None] | None = None
 ) -> int:
-    """Runs what was parsed and answers with the exit code. `when_done` is called once a command has succeeded with its cluster
-    and all its output is written, before the connections are closed."""
+    """Run a parsed command and return its exit code.
+
+    `when_done` is called when a command has succeeded on its cluster and written all its output, before the connections
+    are closed.
+    """
     place = Place(
         selector=os.environ.get(CLUSTER_VARIABLE) or None,
         start=working_directory(),
@@ -110,7 +114,7 @@ def run(
 
 
 def _obey(command: Command, context: Context, arguments: Arguments, when_done: Callable[[], None] | None = None) -> int:
-    """Runs the command in trio; expected errors become their line and exit code."""
+    """Run the command under trio, and turn an expected error into a message and an exit code."""
     terminal = context.out
     assert isinstance(terminal, Terminal)
     try:
@@ -157,7 +161,7 @@ async def _execute(
 
         if await run_without_cluster(context, command, arguments, directory):
             return
-    if reads_project(command):  # the project that it reads must be this cluster's
+    if reads_project(command):  # the command must read the selected cluster's project
         context.place = attrs.evolve(context.place, selector=str(directory))
     async with context.machine.connect(directory) as cluster:
         context.found, context.interrupted = cluster, command.interrupted
@@ -192,7 +196,7 @@ def _follow_up(command: Command, context: Context, arguments: Arguments, termina
 
 
 def _open_console(console: OpenConsole, command: Command, context: Context, share: Share | None) -> int:
-    from swarmtui.console.start import open_console  # textual is imported for those alone who need it
+    from swarmtui.console.start import open_console  # Textual is slow to import
 
     rest = console.rest_of_up
 
@@ -240,7 +244,7 @@ def _open_lesson(context: Context, order: OpenLesson, terminal: Terminal, share:
 
 
 def _fail(error: BaseException, terminal: Terminal) -> int:
-    """The line and the exit code of an expected error; any other is raised."""
+    """Print an expected error and return its exit code. Any other error is raised again."""
     code = exit_code_of(error)
     if code is None:
         raise error from None
@@ -249,7 +253,7 @@ def _fail(error: BaseException, terminal: Terminal) -> int:
 
 
 def _report_unexpected(error: Exception, terminal: Terminal) -> int:
-    """An error of ours: its details go into a file, and one line says so."""
+    """Write an internal error's traceback to a file, and print one line that names the file."""
     import tempfile
     import traceback
 
@@ -266,12 +270,12 @@ def _report_unexpected(error: Exception, terminal: Terminal) -> int:
 
 
 def _standard_input(limit: int) -> bytes:
-    """To be cached: a command may read its project several times, and standard input can be read only once."""
+    """Read standard input. The caller must cache the result, since a command may read its project several times."""
     return sys.stdin.buffer.read(limit)
 
 
 def _ask_person(question: str) -> bool:
-    """Anything but yes is no, and so is the end of the input."""
+    """Ask a yes-or-no question on the terminal. Anything but yes, including end-of-file, means no."""
     sys.stderr.write(f"{question} [y/N] ")
     sys.stderr.flush()
     return sys.stdin.readline().strip().lower() in ("y", "yes")

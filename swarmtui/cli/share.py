@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 @contextmanager
 def share_if_asked(context: Context, arguments: Arguments) -> Iterator[Share | None]:
-    """Yield None without `--share`. Raises CommandFailed if the address cannot be used."""
+    """Share the screen while the body runs, or yield None without `--share`. Raises CommandFailed."""
     address = share_address(arguments)
     if address is None:
         yield None

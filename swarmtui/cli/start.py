@@ -1,8 +1,7 @@
 """The `swarmtui` entry point, which keeps startup and exit fast.
 
-Where a cluster runs, its warm process runs most commands (`handover`). Else what is imported stays until the process
-ends: nobody looks for garbage in it, neither while it is made nor, as Python otherwise does with every object there is,
-at the very end. Together that is a fifth of the time that `swarmtui ps` takes.
+If a cluster is running, its warm process runs most commands (`handover`). Otherwise garbage collection is switched off
+during the imports and at exit, which saves a fifth of the time that `swarmtui ps` takes.
 """
 
 from __future__ import annotations
@@ -14,15 +13,15 @@ import sys
 
 from swarmtui.platforms import IS_LINUX, IS_WINDOWS, USE_WSL
 
-COMPLETE = "__complete"  # how the shells ask, at every press of Tab (`commands.verbs.completion`)
-# No warm process is woken to decline these.
+COMPLETE = "__complete"  # the hidden command that shells run on Tab (`commands.verbs.completion`)
+# A warm process would decline these, so none is contacted.
 LASTING = ("up", "down", "console", "run", "exec", "attach", "watch", "docker")
 ON_DOCKER = ("--docker", "--write")
-UP_COLLECTS_AFTER = 100_000  # new objects: it goes on importing until the cluster runs
+UP_COLLECTS_AFTER = 100_000  # allocations between collections; `up` keeps importing until the cluster runs
 
 
 def main() -> int:
-    """The console script and `python -m swarmtui`: see `main.main`."""
+    """Run the `swarmtui` command and return its exit code."""
     if IS_WINDOWS:
         print(f"swarmtui: {USE_WSL}", file=sys.stderr)
         return 1
@@ -32,8 +31,8 @@ def main() -> int:
 
         status = hand_over(words)
         if status is not None:
-            os._exit(status)  # there is nothing to tidy up
-    gc.disable()  # until all is imported
+            os._exit(status)  # skips the interpreter's cleanup
+    gc.disable()  # enabled again after the imports
     if words[:1] == ["up"]:
         gc.set_threshold(UP_COLLECTS_AFTER)
     if asks_what_fits(words):
@@ -47,5 +46,5 @@ def main() -> int:
 
 
 def asks_what_fits(words: list[str]) -> bool:
-    """It is a shell that completes a word."""
+    """Whether these arguments are a shell's completion request."""
     return words[:1] == [COMPLETE] and len(words) > 2

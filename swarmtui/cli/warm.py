@@ -1,7 +1,7 @@
 """A cluster's warm process, which preloads the commands and forks to run each one.
 
-It is itself a copy of the host's fork server, whose memory it shares (`host/forking/command_socket`). `handover` is the other side,
-and says what passes between the two; `warm_copy` is what a copy does. One copy is always made before it is asked for.
+It is a fork of the host's fork server, whose memory it shares (`host.forking.command_socket`). `handover` is the client
+and describes the protocol, and `warm_fork` is what each fork runs. One spare fork is made in advance.
 """
 
 from __future__ import annotations
@@ -35,50 +35,52 @@ LATER = (
     "swarmtui.commands.machine.machine",
     "swarmtui.commands.query.quorum_advice",
 )
-"""What commands import only once they run."""
+"""Modules that commands import only when they run."""
 
 
 def prepare(directory: Path) -> None:
-    """All that every copy would otherwise do for itself."""
+    """Do the imports and the setup that every fork would otherwise repeat."""
     for name in LATER:
         import_module(name)
     for _ in REGISTRY.values():
-        pass  # all are imported
-    codec.prepare()  # once more: what was imported has registered more classes
+        pass  # iterating imports every command's module
+    codec.prepare()  # again, because these imports registered more classes
     converter.get_structure_hook(Manifest)
     parse(["status"])
     layout = Layout(directory)
-    with contextlib.suppress(OSError, NotCertified):  # each command says so itself
+    with contextlib.suppress(OSError, NotCertified):  # each command will report the error itself
         preload_credentials(layout.certificate("admin"), layout.authority_certificate)
 
 
 class Copy(NamedTuple):
-    """One that takes a connection through its channel, and ends without."""
+    """A fork that waits to receive a client's connection on `channel`, and exits if the channel closes."""
 
     pid: int
     channel: socket.socket
 
 
 class Server:
-    """`parent` is a pipe that ends with the cluster, `imported` the fingerprint of the code in this process."""
+    """The warm process's main loop. The pipe `parent` closes when the cluster stops; `imported` fingerprints our
+    code.
+    """
 
     def __init__(self, listener: socket.socket, parent: int, imported: str) -> None:
         self._listener = listener
         self._parent = parent
         self._imported = imported
-        self._copies: dict[int, socket.socket] = {}  # by pid, with the connection to whoever it works for
+        self._copies: dict[int, socket.socket] = {}  # the client connection of each busy fork, keyed by pid
         self._spare: Copy | None = None
         self._signals, self._signal_writer = nonblocking_pipe()
 
     def serve(self, first: socket.socket | None, idle_s: float | None) -> None:
-        """Takes commands until the parent ends or none has come for `idle_s`, and then awaits those that run."""
+        """Serve commands until the parent exits or `idle_s` passes without one, then wait for the running commands."""
         signal.set_wakeup_fd(self._signal_writer, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda number, frame: None)
         if first is not None:
             self._take(first)
         while True:
             if self._spare is None and not self._copies:
-                with contextlib.suppress(OSError):  # no more processes now
+                with contextlib.suppress(OSError):  # out of processes
                     self._spare = self._copy(early=True)
             ready = self._wait(self._listener.fileno(), self._parent, limit_s=None if self._copies else idle_s)
             if self._parent in ready or not ready:
@@ -92,16 +94,18 @@ class Server:
             self._wait()
 
     def _wait(self, *more: int, limit_s: float | None = None) -> set[int]:
-        """Which of these descriptors have something; meanwhile looks after the copies."""
+        """Wait for these descriptors and return the ready ones. Also reap forks, and kill those whose client is
+        gone.
+        """
         waiting = select.poll()
         for descriptor in (self._signals, *more):
             waiting.register(descriptor, select.POLLIN)
         for connection in self._copies.values():
-            waiting.register(connection, 0)  # its end is told unasked
+            waiting.register(connection, 0)  # poll reports a hangup even with an empty mask
         ready = {descriptor for descriptor, _ in waiting.poll(None if limit_s is None else limit_s * 1000)}
         for pid, connection in self._copies.items():
             if connection.fileno() in ready:
-                os.kill(pid, signal.SIGKILL)  # not reaped yet, so it is the one
+                os.kill(pid, signal.SIGKILL)  # the fork is not reaped yet, so the pid is still valid
         if self._signals in ready:
             os.read(self._signals, 4096)
             self._reap()
@@ -115,13 +119,13 @@ class Server:
             copy, self._spare = self._spare or self._copy(early=False), None
             with copy.channel:
                 socket.send_fds(copy.channel, [GO], [connection.fileno()])
-        except OSError:  # no more processes now, or it was killed
+        except OSError:  # out of processes, or the spare fork was killed
             connection.close()
         else:
             self._copies[copy.pid] = connection
 
     def _copy(self, *, early: bool) -> Copy:
-        """`early`: before anybody has asked. Raises OSError."""
+        """Fork a process for one command. `early` means that no client is waiting for it yet. Raises OSError."""
         ours, theirs = socket.socketpair()
         with theirs:
             pid = os.fork()
@@ -130,7 +134,7 @@ class Server:
         return Copy(pid, ours)
 
     def _reap(self) -> None:
-        with contextlib.suppress(ChildProcessError):  # there are none
+        with contextlib.suppress(ChildProcessError):  # no children are left
             while (ended := os.waitpid(-1, os.WNOHANG))[0]:
                 pid, status = ended
                 if self._spare is not None and self._spare.pid == pid:
@@ -139,5 +143,5 @@ class Server:
                 elif pid in self._copies:
                     with self._copies.pop(pid) as connection, contextlib.suppress(OSError):
                         code = os.waitstatus_to_exitcode(status)
-                        if code < 0:  # else it has said so itself
+                        if code < 0:  # killed by a signal, so the fork could not report its own exit code
                             connection.send(str(code).encode())

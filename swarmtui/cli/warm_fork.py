@@ -1,8 +1,8 @@
 """Runs one command in a fork of the warm process.
 
-It takes from whoever asked all that makes an ordinary process of it: open files, directory, environment, umask, limits,
-priority, locale and time zone. Only `brief` commands are run here. What keeps the copy from being an exact one is
-declined, before anything has begun, and an ordinary process does it.
+The fork adopts the caller's open files, directory, environment, umask, limits, priority, locale and time zone. It runs
+only `brief` commands. If it could not behave exactly like an ordinary process, it declines before the command begins,
+and the caller runs the command itself.
 """
 
 from __future__ import annotations
@@ -35,15 +35,16 @@ from swarmtui.platforms.linux_calls import limit_of, peer_of
 REQUEST_LIMIT_S = 1.0
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}
 LIMITS = [getattr(resource, name) for name in dir(resource) if name.startswith("RLIMIT_")]
-WITHIN_REACH = {resource.RLIMIT_AS, resource.RLIMIT_CPU, resource.RLIMIT_DATA, resource.RLIMIT_FSIZE}  # of a command
+# Limits that a command could hit.
+WITHIN_REACH = {resource.RLIMIT_AS, resource.RLIMIT_CPU, resource.RLIMIT_DATA, resource.RLIMIT_FSIZE}
 
 
 class Declined(Exception):
-    """This is not for a copy."""
+    """The caller must run this command itself."""
 
 
 def become_command(channel: socket.socket, imported: str, *, early: bool) -> NoReturn:
-    """Does what an ordinary process would. The connection to whoever asks comes through the channel."""
+    """Receive a caller's connection on `channel`, run its command and exit."""
     try:
         _forget_signals()
         close_files(channel.fileno())
@@ -51,7 +52,7 @@ def become_command(channel: socket.socket, imported: str, *, early: bool) -> NoR
             _try_a_command()
         _, descriptors, _, _ = socket.recv_fds(channel, 1, 1)
         if not descriptors:
-            raise Declined  # the warm process has ended
+            raise Declined  # the warm process has exited
         connection = socket.socket(fileno=descriptors[0])
         _end(connection, _run(connection, imported))
     except (Declined, OSError):
@@ -63,7 +64,7 @@ def become_command(channel: socket.socket, imported: str, *, early: bool) -> NoR
 
 
 def _end(connection: socket.socket, code: int) -> NoReturn:
-    """Tells the exit code. The system closes connections to nodes much faster than a goodbye to each would."""
+    """Send the exit code and exit. The kernel closes the connections to nodes much faster than we could."""
     try:
         for stream in (sys.stdout, sys.stderr):
             with contextlib.suppress(OSError, ValueError):
@@ -71,15 +72,17 @@ def _end(connection: socket.socket, code: int) -> NoReturn:
         for standard in range(3):
             with contextlib.suppress(OSError):
                 os.close(standard)
-        os.chdir("/")  # to end takes a moment, and whoever asked may unmount at once what it stands in
+        os.chdir("/")  # the caller may unmount its directory before we have exited
         connection.send(str(code).encode())
     finally:
         os._exit(0)
 
 
 def _try_a_command() -> None:
-    """One that finds no cluster. Memory is copied when it is first written to, and for a command that takes as long as
-    its work: most of what every command writes to is ours after this."""
+    """Run a dummy command that finds no cluster, to trigger copy-on-write before a caller is waiting.
+
+    Copying the pages that a command writes to takes as long as the command's own work.
+    """
     streams = sys.stdout, sys.stderr
     with open(os.devnull, "w") as nowhere:
         sys.stdout = sys.stderr = nowhere
@@ -88,7 +91,7 @@ def _try_a_command() -> None:
 
 
 def _forget_signals() -> None:
-    """As a fresh interpreter has them."""
+    """Reset the signal handlers and the mask to those of a fresh interpreter."""
     signal.set_wakeup_fd(-1)
     signal.pthread_sigmask(signal.SIG_SETMASK, ())
     for number in signal.valid_signals() - PYTHON_IGNORES - {signal.SIGKILL, signal.SIGSTOP}:
@@ -96,7 +99,7 @@ def _forget_signals() -> None:
 
 
 def _run(connection: socket.socket, imported: str) -> int:
-    """The exit code. Raises Declined, OSError before it has begun."""
+    """Run the caller's command and return its exit code. Raises Declined or OSError before the command begins."""
     connection.settimeout(REQUEST_LIMIT_S)
     mask, encoding, errors, reads_terminal, count, *rest = _receive(connection)
     words, environment = rest[: int(count)], rest[int(count) :]
@@ -120,7 +123,7 @@ def _run(connection: socket.socket, imported: str) -> int:
 
 
 def _command(words: list[str], when_done: Callable[[], None], *, reads_terminal: bool) -> Callable[[], int]:
-    """What runs it."""
+    """Return a function that runs this command line. Raises Declined."""
     if asks_what_fits(words):
         return lambda: answer(words[1:])
     try:
@@ -128,12 +131,12 @@ def _command(words: list[str], when_done: Callable[[], None], *, reads_terminal:
     except UsageProblem:
         raise Declined from None
     if parsed.help is not None:
-        return lambda: obey(parse(words))  # once more: it is as wide as the terminal
+        return lambda: obey(parse(words))  # parsed again, to wrap the help to the caller's terminal
     if not parsed.name or not REGISTRY[parsed.name].brief or parsed.values.get("follow"):
         raise Declined
     if parsed.docker:  # ssh may need the caller's controlling terminal
         raise Declined
-    if reads_terminal:  # in the background it would be stopped for that
+    if reads_terminal:  # a background process that reads the terminal is suspended
         raise Declined
     return lambda: obey(parsed, when_done)
 
@@ -168,13 +171,13 @@ def _take_environment(environment: list[str]) -> None:
 
 
 def _take_limits(connection: socket.socket) -> None:
-    """Of whoever asked."""
+    """Copy the caller's resource limits and priority."""
     pid, _ = peer_of(connection)
     try:
         for limit in LIMITS:
             try:
                 resource.setrlimit(limit, limit_of(pid, limit))
-            except ValueError:  # our own is lower, and may not be raised
+            except ValueError:  # our hard limit is lower and cannot be raised
                 if limit in WITHIN_REACH:
                     raise
         os.setpriority(os.PRIO_PROCESS, 0, os.getpriority(os.PRIO_PROCESS, pid))
@@ -183,7 +186,7 @@ def _take_limits(connection: socket.socket) -> None:
 
 
 def _open_streams(encoding: str, errors: str) -> None:
-    """As the interpreter opens them."""
+    """Reopen the standard streams in the way that the interpreter does at startup."""
     sys.stdin = sys.__stdin__ = _stream(0, "rb", encoding, errors)  # type: ignore[misc]
     sys.stdout = sys.__stdout__ = _stream(1, "wb", encoding, errors)  # type: ignore[misc]
     sys.stderr = sys.__stderr__ = _stream(2, "wb", encoding, "backslashreplace")  # type: ignore[misc]

@@ -1,1 +1,12 @@
-"""A client for the container engine (Docker or Podman): its address, API, registry logins and labels."""
+"""A client for the container engine (Docker or Podman), and the engine objects that belong to a cluster.
+
+address, registry_login, proxies    settings from the environment and Docker's config.json
+api, responses                      the Engine API's requests and responses
+image_platform, image_pull          an image's platform, and the progress of a pull
+labels                              the labels and names of a cluster's containers, networks and volumes
+networks, named_volumes             finding or creating a project's networks and volumes
+adopted_volumes, kept_volumes,
+volume_engines, recreate            records about volumes and containers in the cluster's directory
+hosts_file, blocked_peers           the processes that a container can reach, and the peers that it cannot
+leftovers, removal                  removing the containers of stopped nodes
+"""

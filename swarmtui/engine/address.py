@@ -1,8 +1,8 @@
 """Finds the container engine: the one that `docker` would use in this shell, or Podman if there is no Docker.
 
-    DOCKER_HOST  >  DOCKER_CONTEXT  >  the current context of ~/.docker/config.json  >  /var/run/docker.sock  >  Podman's sockets
-
-Only engines of this machine are taken: the ports of another one's containers could not be reached.
+The order of precedence is DOCKER_HOST, DOCKER_CONTEXT, the current context in ~/.docker/config.json,
+/var/run/docker.sock and Podman's sockets. Only local engines are accepted, because the ports of remote containers would
+be unreachable.
 """
 
 from __future__ import annotations
@@ -21,20 +21,20 @@ from urllib.parse import urlsplit
 from swarmtui.platforms import IS_MACOS
 
 DOCKER_SOCKET = "/var/run/docker.sock"
-PODMAN_SOCKET = "podman/podman.sock"  # below XDG_RUNTIME_DIR, or below /run for root's
+PODMAN_SOCKET = "podman/podman.sock"  # below XDG_RUNTIME_DIR, or below /run for root
 PODMAN_MACHINE_SOCKET = "podman/podman-machine-default-api.sock"  # below TMPDIR, on macOS
 PODMAN_MACHINE_LINK = ".local/share/containers/podman/machine/podman.sock"  # below HOME, on macOS
 TLS_VARIABLES = ("DOCKER_TLS_VERIFY", "DOCKER_TLS")
 CONFIG_BYTES_MAX = 1024 * 1024
-OWN_API_PREFIX = "swarmtui-api-"  # begins the names of the sockets of `swarmtui docker`
+OWN_API_PREFIX = "swarmtui-api-"  # the name prefix of the sockets that `swarmtui docker` serves
 
 
 class NoEngine(Exception):
-    """What is named cannot be used, whatever runs. One sentence with what to do."""
+    """The configured engine address is invalid or unsupported. The message tells the user what to do."""
 
 
 def find_engine(environment: Mapping[str, str], exists: Callable[[str], bool] = os.path.exists) -> str:
-    """`unix:///path` or `http://127.0.0.1:port`. Asks nobody, so it need not answer. Raises NoEngine."""
+    """Return `unix:///path` or `http://127.0.0.1:port`, without contacting the engine. Raises NoEngine."""
     if host := environment.get("DOCKER_HOST"):
         address = _checked(host, "DOCKER_HOST")
         for variable in TLS_VARIABLES:
@@ -50,7 +50,7 @@ def find_engine(environment: Mapping[str, str], exists: Callable[[str], bool] = 
 
 
 def unreachable_text(address: str, reason: object) -> str:
-    """Say that the engine does not answer at this address, and how to start it."""
+    """Return a message that the engine is unreachable, with advice on how to start it."""
     advice = "start it"
     if address.endswith((PODMAN_MACHINE_SOCKET, PODMAN_MACHINE_LINK)):
         advice += " with: podman machine start"
@@ -61,7 +61,7 @@ def unreachable_text(address: str, reason: object) -> str:
 
 
 def _podman_sockets(environment: Mapping[str, str]) -> list[str]:
-    """The places of Podman's socket, beginning with the usual one on this system."""
+    """Return the possible paths of Podman's socket, the usual one for this system first."""
 
     def below(variable: str, path: str) -> list[str]:
         return [os.path.join(environment[variable], path)] if environment.get(variable) else []
@@ -72,18 +72,18 @@ def _podman_sockets(environment: Mapping[str, str]) -> list[str]:
 
 
 def _has_only_podman(environment: Mapping[str, str]) -> bool:
-    """Podman's own `docker` command is a script, and comes without `dockerd`. Docker Desktop sets a context."""
+    """Whether Podman is installed and Docker is not. This checks `dockerd`, since Podman may provide a `docker`."""
     path = environment.get("PATH", "")
     return shutil.which("podman", path=path) is not None and shutil.which("dockerd", path=path) is None
 
 
 def config_directory(environment: Mapping[str, str]) -> Path:
-    """Where the docker command keeps contexts and logins."""
+    """Return the directory in which the `docker` command keeps its contexts and logins."""
     return Path(environment.get("DOCKER_CONFIG") or Path(environment.get("HOME", "/")) / ".docker")
 
 
 def read_docker_config(environment: Mapping[str, str]) -> dict[str, Any]:
-    """Its config.json; {} where there is none, or none that can be read."""
+    """Return the content of Docker's config.json, or {} if it is missing or unreadable."""
     return _read_table(config_directory(environment) / "config.json")
 
 
@@ -106,7 +106,7 @@ def _host_of_context(name: str, environment: Mapping[str, str]) -> str:
 
 
 def _checked(host: str, source: str) -> str:
-    with suppress(ValueError):  # no address at all
+    with suppress(ValueError):  # not a valid URL
         parts = urlsplit(host if "://" in host else f"tcp://{host}")
         if parts.scheme == "unix" and parts.path:
             if os.path.basename(os.path.realpath(parts.path)).startswith(OWN_API_PREFIX):

@@ -1,7 +1,7 @@
 """Keeps the anonymous volumes of containers that swarmtui 0.5.0 started.
 
-Those volumes have random names and no label, and an engine can change neither. So each is recorded in a file of the cluster's
-directory, named after its slot and path, before its container is removed.
+Those volumes have random names and no label, and an engine can change neither. So each is recorded in a file of the
+cluster's directory, named after its slot and path, before its container is removed.
 """
 
 from __future__ import annotations
@@ -22,9 +22,11 @@ RANDOM_NAME = re.compile("[0-9a-f]{64}")
 
 
 async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, str], *, hold: bool = False) -> None:
-    """Records the anonymous volumes of the tasks with these labels. A running 0.5.0 node deletes them with its containers unless
-    they are in use: `hold` mounts them in a container that never starts and that `down` removes last. Raises EngineAway,
-    EngineRefused and OSError."""
+    """Record the anonymous volumes of the tasks with these labels. Raises EngineAway, EngineRefused or OSError.
+
+    A running 0.5.0 node deletes such volumes with its containers unless they are in use. `hold` therefore mounts them
+    in a container that never starts and that `down` removes last.
+    """
     for container in await engine.list_containers(labels):
         try:
             volumes = await _anonymous_volumes(engine, container)
@@ -33,12 +35,12 @@ async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, st
             if volumes and hold:
                 await engine.create(f"swarmtui-volumes-{container['Id'][:12]}", _holder(container, volumes))
         except EngineRefused as error:
-            if error.status not in (404, 409):  # it has just ended, or an interrupted attempt holds its volumes
+            if error.status not in (404, 409):  # the container is gone, or an earlier attempt already holds its volumes
                 raise
 
 
 async def _anonymous_volumes(engine: Engine, container: Json) -> dict[str, str]:
-    """Returns their names by path. A volume that was mounted by its name is somebody else's, however random that name looks."""
+    """Return a container's anonymous volumes by path. Volumes mounted by name are excluded, even with random names."""
     mounts = [one for one in container.get("Mounts") or () if RANDOM_NAME.fullmatch(one.get("Name") or "")]
     if not mounts or not container["Labels"].get(NODE):
         return {}
@@ -50,7 +52,7 @@ async def _anonymous_volumes(engine: Engine, container: Json) -> dict[str, str]:
 
 
 def _slot_of(container: Json) -> str:
-    """Only the container's name, PROJECT.SERVICE.SLOT.TASK, has the slot."""
+    """Return SERVICE.SLOT, taking the slot from the container's name, PROJECT.SERVICE.SLOT.TASK."""
     slot = container["Names"][0].rpartition(".")[0].rpartition(".")[2]
     return f"{container['Labels'][SERVICE]}.{slot}"
 
@@ -72,8 +74,10 @@ def _record(directory: Path, address: str, key: str, name: str) -> None:
 
 
 def claim_volume(directory: Path, key: str, name: str) -> str:
-    """Returns the adopted volume that stands in for the slot volume `name`, or "". The first use renames the record, so that a later
-    service of the same name does not inherit it. Raises OSError."""
+    """Return the adopted volume that stands in for the slot volume `name`, or "". Raises OSError.
+
+    The first use renames the record, so that a later service of the same name does not inherit the volume.
+    """
     record = directory / DIRECTORY_NAME / name
     with contextlib.suppress(FileNotFoundError):
         record.with_name(key).rename(record)

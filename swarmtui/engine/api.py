@@ -1,7 +1,8 @@
 """A client for the parts of the Docker Engine API that tasks need, with one method per request.
 
-Docker's API, which Podman speaks too. Requests go to version 1.41, the oldest that has all this, or to the oldest that the engine still serves.
-`EngineAway` means that nothing answers, and may pass; `EngineRefused` is the engine's own answer, in its own words.
+Podman serves the same API. Requests use version 1.41, the oldest with all these features, or else the oldest that the
+engine still supports. `EngineAway` means that the engine is unreachable, which may be temporary. `EngineRefused`
+carries the engine's own error message.
 """
 
 from __future__ import annotations
@@ -38,18 +39,18 @@ __all__ = ["Attachment", "Engine", "EngineAway", "EngineRefused", "Output"]
 
 API_MINOR = 41
 IMAGE_PLATFORM_MINOR = 49  # from this version on, an image can be inspected for a platform
-_TOO_OLD = re.compile(r"Minimum supported API version is 1\.(\d+)")  # Docker 29 begins at 1.44
-ANSWER_LIMIT_S = 60.0  # for what is done at once; a removal from a slow disk takes long
+_TOO_OLD = re.compile(r"Minimum supported API version is 1\.(\d+)")  # Docker 29 requires at least 1.44
+ANSWER_LIMIT_S = 60.0  # for ordinary requests; generous, because a removal from a slow disk takes long
 CONNECT_LIMIT_S = 5.0
-REMOVAL_LIMIT_S = 10.0  # for a removal that someone else has begun
-EVENTS_LIMIT_S = 3.0  # for past events, which come at once unless the engine has forgotten them
-NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # nobody types these; with its default an engine holds back each Ctrl-P
+REMOVAL_LIMIT_S = 10.0  # for a removal that is already in progress
+EVENTS_LIMIT_S = 3.0  # for past events, which arrive at once unless the engine has discarded them
+NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # an unlikely sequence; the default makes the engine delay every Ctrl-P
 PIECE_BYTES = 64 * 1024
-CONNECTIONS_MAX = 4096  # each container that runs holds two
+CONNECTIONS_MAX = 4096  # each running container uses two
 
 
 class EngineRefused(Exception):
-    """It answered that it will not. `status` as of HTTP: 404 not there, 409 in the way."""
+    """The engine returned an error. `status` is the HTTP status, such as 404 (not found) or 409 (conflict)."""
 
     def __init__(self, status: int, text: str) -> None:
         super().__init__(text)
@@ -57,7 +58,9 @@ class EngineRefused(Exception):
 
 
 class Engine:
-    """`address` as `find_engine` gives it. Connections are made when they are needed; `aclose` ends them."""
+    """A client of the engine at an address from `find_engine`. It connects on demand; `aclose` closes all
+    connections.
+    """
 
     def __init__(self, address: str) -> None:
         self.address = address
@@ -76,7 +79,7 @@ class Engine:
         await self._pool.aclose()
 
     async def use_version(self, minor: int) -> bool:
-        """Sends further requests to at least API version 1.`minor`. Returns False if the engine is older."""
+        """Use at least API version 1.`minor` from now on. Return False if the engine is older."""
         newest = str((await self._ask("GET", "/version")).get("ApiVersion", "")).partition(".")[2]
         if newest.isdecimal() and int(newest) >= minor:
             self._minor = max(self._minor, minor)
@@ -92,14 +95,15 @@ class Engine:
         await self._ask("GET", "/_ping")
 
     async def image(self, name: str, platform: str = "") -> Json | None:
-        """What it is; None if it is not here. An engine that stores several variants describes that of `platform`, if given.
-        An older engine ignores `platform`."""
+        """Inspect an image, or return None if the engine lacks it. Newer engines describe the variant for
+        `platform`.
+        """
         if (wanted := parse_platform(platform)) and await self.use_version(IMAGE_PLATFORM_MINOR):
             return await self._find(f"/images/{name}/json", {"platform": json.dumps(wanted)})
         return await self._find(f"/images/{name}/json")
 
     async def pull(self, name: str, login: str, platform: str = "") -> AsyncIterator[Json]:
-        """Its progress, one object after the other. `login` is the header X-Registry-Auth."""
+        """Pull an image and yield the engine's progress reports. `login` is the X-Registry-Auth header."""
         base, tag = _split_image(name)
         headers = {"X-Registry-Auth": login} if login else {}
         query = {"fromImage": base, "tag": tag, **_platform_query(platform)}
@@ -113,7 +117,9 @@ class Engine:
     # ----------------------------------------------------------------------------------------------------- containers
 
     async def create(self, name: str, config: Mapping[str, Any], platform: str = "") -> str:
-        """Its id. Volumes that have labels or a driver are created first: Podman would leave those out."""
+        """Create a container and return its ID. Volumes with options are created first, or Podman would ignore
+        those.
+        """
         for mount in config.get("HostConfig", {}).get("Mounts", ()):
             if (options := mount.get("VolumeOptions")) and mount["Source"]:
                 await self.create_volume(mount["Source"], options)
@@ -121,7 +127,7 @@ class Engine:
         return str((await self._ask("POST", "/containers/create", query, config))["Id"])
 
     async def start(self, id: str) -> None:
-        """Does nothing if it is running."""
+        """Start a container, unless it is already running."""
         try:
             await self._ask("POST", f"/containers/{id}/start")
         except EngineRefused as error:
@@ -129,7 +135,9 @@ class Engine:
                 raise
 
     async def unpack(self, id: str, archive: IO[bytes]) -> None:
-        """A tar archive, at its root. It need not run. As with `docker cp`, no file replaces a directory."""
+        """Extract a tar archive at a container's root, running or not. As with `docker cp`, no file replaces a
+        directory.
+        """
         query = {"path": "/", "noOverwriteDirNonDir": "true"}
         answer = await self._send("PUT", f"/containers/{id}/archive", query, archive)
         await answer.aclose()
@@ -138,13 +146,15 @@ class Engine:
         return await self._ask("GET", f"/containers/{id}/json")
 
     async def wait(self, id: str) -> int:
-        """Until it does not run; its exit code."""
+        """Wait until a container has exited, and return its exit code."""
         async with self.awaiting(id) as exit_code:
             return await exit_code()
 
     @asynccontextmanager
     async def awaiting(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
-        """`wait` in two steps: once inside, its exit code can be had even if it is removed."""
+        """Begin waiting for a container, and yield a function that returns its exit code even if it is removed
+        meanwhile.
+        """
         async with self._answer("POST", f"/containers/{id}/wait", patient=True) as answer:
 
             async def exit_code() -> int:
@@ -165,8 +175,10 @@ class Engine:
         await self._ask("POST", f"/containers/{id}/kill", {"signal": name})
 
     async def signals(self, id: str, started_at: str = "") -> list[str]:
-        """Returns the signals that a stopped container was sent since its `State.StartedAt`, as far as the engine remembers.
-        Reads up to its `die` event instead of up to a time, because the engine's clock may be minutes off ours."""
+        """Return the signals that a stopped container received since `started_at`, as far as the engine remembers.
+
+        This reads up to the `die` event instead of up to a time, because the engine's clock may be minutes off ours.
+        """
         query = {"since": _timestamp(started_at), "filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
         found = []
         with trio.move_on_after(EVENTS_LIMIT_S), suppress(EngineRefused):
@@ -189,7 +201,10 @@ class Engine:
         await self._ask("POST", f"/containers/{id}/unpause")
 
     async def remove(self, id: str, *, with_volumes: bool = False) -> None:
-        """Whether it runs or not. `with_volumes`: its anonymous volumes too. One that is gone is as good, and one that is going is awaited."""
+        """Force the removal of a container, and `with_volumes` of its anonymous volumes.
+
+        A missing container is no error, and a removal that is already in progress is awaited.
+        """
         try:
             await self._ask("DELETE", f"/containers/{id}", {"force": "1", "v": str(int(with_volumes))})
         except EngineRefused as error:
@@ -200,7 +215,7 @@ class Engine:
                     await self._ask("POST", f"/containers/{id}/wait", {"condition": "removed"})
 
     async def containers(self, labels: Mapping[str, str]) -> list[str]:
-        """The ids of all that have these labels, running or not."""
+        """Return the IDs of all containers with these labels, running or not."""
         return [str(one["Id"]) for one in await self.list_containers(labels)]
 
     async def list_containers(self, labels: Mapping[str, str], **filters: Sequence[str]) -> list[Json]:
@@ -208,19 +223,19 @@ class Engine:
         return list(await self._ask_any("GET", "/containers/json", query))
 
     async def output(self, id: str, *, is_terminal: bool = False) -> Output:
-        """What it writes from now on, until it ends. To be closed by the caller."""
+        """Stream a container's output from now until it exits. The caller must close the result."""
         query = {"stream": "1", "stdout": "1", "stderr": "1"}
         answer = await self._send("POST", f"/containers/{id}/attach", query, patient=True)
         return Output(answer, chunks_of(answer), is_terminal)
 
     async def logs(self, id: str, since: str, *, is_terminal: bool = False) -> Output:
-        """Like `output`, but from a time of its `State` on. Refused if its logging driver keeps nothing."""
+        """Like `output`, but from the time `since`. The engine refuses this if the logging driver keeps nothing."""
         query = {"follow": "1", "stdout": "1", "stderr": "1", "since": _timestamp(since)}
         answer = await self._send("GET", f"/containers/{id}/logs", query, patient=True)
         return Output(answer, chunks_of(answer), is_terminal)
 
     async def attach(self, id: str, *, is_terminal: bool) -> Attachment:
-        """Like `output`, with its standard input."""
+        """Like `output`, but also connected to the container's standard input."""
         query = {"stream": "1", "stdin": "1", "stdout": "1", "stderr": "1", "detachKeys": NO_DETACH_KEYS}
         headers = {"Connection": "Upgrade", "Upgrade": "tcp"}
         answer = await self._send("POST", f"/containers/{id}/attach", query, headers=headers)
@@ -229,7 +244,7 @@ class Engine:
     # -------------------------------------------------------------------------------------------------------- volumes
 
     async def volumes(self, labels: Mapping[str, str]) -> list[str]:
-        """The names of those that have these labels."""
+        """Return the names of the volumes with these labels."""
         said = await self._ask("GET", "/volumes", {"filters": _with_labels(labels)})
         return sorted(str(one["Name"]) for one in said.get("Volumes") or ())
 
@@ -237,7 +252,7 @@ class Engine:
         return await self._find(f"/volumes/{name}")
 
     async def create_volume(self, name: str, options: Json) -> None:
-        """One that is there stays as it is; of two that ask at once, one may be refused."""
+        """Create a volume unless it exists. Losing a race against another creator is no error."""
         body = {"Name": name, "Labels": options.get("Labels", {})}
         if driver := options.get("DriverConfig"):
             body |= {"Driver": driver["Name"], "DriverOpts": driver["Options"]}
@@ -248,18 +263,18 @@ class Engine:
                 raise
 
     async def volume_sizes(self) -> dict[str, int]:
-        """Bytes by name, of all that it can measure."""
+        """Return the size in bytes of every volume that the engine can measure, by name."""
         found = (await self._ask("GET", "/system/df")).get("Volumes") or ()
         return {one["Name"]: size for one in found if (size := (one.get("UsageData") or {}).get("Size", -1)) >= 0}
 
     async def remove_volume(self, name: str) -> None:
-        """Refused while a container has it."""
+        """Remove a volume. The engine refuses this while a container uses it."""
         await self._ask("DELETE", f"/volumes/{name}")
 
     # ------------------------------------------------------------------------------------------------------- networks
 
     async def networks(self, labels: Mapping[str, str]) -> list[str]:
-        """The ids of those that have these labels."""
+        """Return the IDs of the networks with these labels."""
         return [str(one["Id"]) for one in await self.list_networks(labels)]
 
     async def list_networks(self, labels: Mapping[str, str]) -> list[Json]:
@@ -269,7 +284,7 @@ class Engine:
         return await self._find(f"/networks/{name}")
 
     async def create_network(self, name: str, settings: Mapping[str, Any]) -> Json:
-        """Returns its description."""
+        """Create a network and return its description."""
         created = await self._ask("POST", "/networks/create", None, {"Name": name, "CheckDuplicate": True, **settings})
         return await self._ask("GET", f"/networks/{created['Id']}")
 
@@ -277,7 +292,7 @@ class Engine:
         await self._ask("POST", f"/networks/{name}/connect", None, {"Container": container, "EndpointConfig": endpoint})
 
     async def remove_network(self, id: str) -> None:
-        """One that is gone is as good."""
+        """Remove a network. A missing network is no error."""
         try:
             await self._ask("DELETE", f"/networks/{id}")
         except EngineRefused as error:
@@ -287,12 +302,14 @@ class Engine:
     # ------------------------------------------------------------------------------------------ programs in a container
 
     async def prepare_program(self, container: str, argv: Sequence[str], settings: Json | None = None) -> str:
-        """The id of a program that is to run in a container."""
+        """Create an exec instance for a command in a container, and return its ID."""
         body = {"Cmd": list(argv), "AttachStdout": True, "AttachStderr": True, **(settings or {})}
         return str((await self._ask("POST", f"/containers/{container}/exec", None, body))["Id"])
 
     async def run_program(self, id: str) -> str:
-        """Until it has ended: the last line that it wrote. Whoever is cancelled leaves it running: an engine ends none."""
+        """Run an exec instance and return its last line of output. If cancelled, it keeps running: the API cannot stop
+        it.
+        """
         written = b""
         body = {"Detach": False, "Tty": False}
         async with self._answer("POST", f"/exec/{id}/start", None, body, patient=True) as answer:
@@ -302,7 +319,7 @@ class Engine:
         return lines[-1].strip() if lines else ""
 
     async def program_exit(self, id: str) -> int | None:
-        """Its exit code; None while it runs."""
+        """Return an exec instance's exit code, or None while it runs."""
         said = await self._ask("GET", f"/exec/{id}/json")
         return None if said.get("Running") else int(said.get("ExitCode") or 0)
 
@@ -371,7 +388,10 @@ class Engine:
         headers: Mapping[str, str] | None = None,
         patient: bool = False,
     ) -> httpcore.Response:
-        """A good answer, to be closed. `patient`: it comes when something has ended, which may take for ever."""
+        """Send a request and return the successful response, which the caller must close.
+
+        `patient` disables the read timeout, for responses that arrive only when something has finished.
+        """
         content, length, kind = _encoded(body)
         minor = self._minor
         url = f"{self._base}/v1.{minor}{quote(path, safe='/:@')}" + (f"?{urlencode(query)}" if query else "")
@@ -403,7 +423,7 @@ class Engine:
 
 
 def _encoded(body: Mapping[str, Any] | IO[bytes] | None) -> tuple[bytes | AsyncIterator[bytes], int, str]:
-    """With its length and its type. A file is a tar archive."""
+    """Return a request body with its length and content type. A file is sent as a tar archive."""
     if body is None or isinstance(body, Mapping):
         data = json.dumps(body).encode() if body is not None else b""
         return data, len(data), "application/json"
@@ -417,7 +437,7 @@ def _encoded(body: Mapping[str, Any] | IO[bytes] | None) -> tuple[bytes | AsyncI
 
 
 def _timestamp(time: str) -> str:
-    """Converts a time of a container's `State` to the form that `since` takes."""
+    """Convert a time from a container's `State` to the format of the `since` parameter."""
     return f"{max(0.0, datetime.fromisoformat(time).timestamp()) if time else 0.0:.6f}"
 
 
@@ -430,7 +450,7 @@ def _with_labels(labels: Mapping[str, str], **more: Sequence[str]) -> str:
 
 
 def _split_image(name: str) -> tuple[str, str]:
-    """`redis:7` is redis and 7; without a tag it is `latest`, and of `name@sha256:…` the digest is the tag."""
+    """Split an image reference into its name and its tag or digest. The default tag is `latest`."""
     if "@" in name:
         base, _, digest = name.partition("@")
         return base, digest

@@ -1,9 +1,9 @@
 """Makes a running container drop what it sends to some addresses, without changing its image or its capabilities.
 
-A short-lived busybox container joins its network namespace with only NET_ADMIN. For an IPv4 peer it adds a permanent neighbour
-entry with a MAC address that nobody has, so the packets vanish without an error. busybox cannot add IPv6 neighbours, so an
-IPv6 peer gets an `unreachable` route; one through a dead gateway would be given up after three seconds.
-Both end with the namespace, when the container stops.
+A short-lived busybox container joins its network namespace with only NET_ADMIN. For an IPv4 peer it adds a permanent
+neighbour entry with an unused MAC address, so the packets vanish without an error. busybox cannot add IPv6 neighbours,
+so an IPv6 peer gets an `unreachable` route; the kernel would abandon a route through a dead gateway after three
+seconds. Both kinds of entry disappear with the namespace when the container stops.
 """
 
 from __future__ import annotations
@@ -22,8 +22,8 @@ HELPER_IMAGE = "busybox:latest"
 REMOVE_LIMIT_S = 5.0
 OUTPUT_BYTES_MAX = 500
 
-# Its arguments are all the addresses to block. It finds its earlier entries by their MAC address and metric, and leaves
-# those that are still wanted in place, so that no packet passes in between.
+# The script's arguments are all the addresses to block. It finds its earlier entries by their MAC address and metric,
+# and leaves those that are still wanted in place, so that no packet passes in between.
 _SCRIPT = """
 set -e
 mac=02:00:de:ad:de:ad metric=57005
@@ -43,12 +43,12 @@ done
 
 
 async def set_blocked_peers(engine: Engine, container: str, addresses: Iterable[str], cluster_id: str) -> None:
-    """Blocks exactly these addresses, which must be on the container's networks. Raises EngineAway and EngineRefused."""
+    """Block exactly these addresses, which must be on the container's networks. Raises EngineAway or EngineRefused."""
     config = {
         "Image": HELPER_IMAGE,
         "Entrypoint": ["busybox", "sh", "-c", _SCRIPT, "sh"],
         "Cmd": sorted(addresses),
-        "Labels": {CLUSTER: cluster_id},  # `down` removes it if the host dies first
+        "Labels": {CLUSTER: cluster_id},  # lets `down` remove the helper if the host dies first
         "HostConfig": {
             "NetworkMode": CONTAINER_MODE + container,
             "CapDrop": ["ALL"],

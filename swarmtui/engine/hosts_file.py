@@ -1,10 +1,12 @@
 """Builds the /etc/hosts entries that let containers reach the project's processes by name.
 
-    node --`bridge`: "172.18.0.1/16 172.19.0.1/16"--> host, which listens there (`host/bridge`)
-    node <--`process-names`: "172.18.0.1,172.19.0.1 api web"-----'
+Nodes and the host exchange two files in the cluster's directory:
 
-Each container has a file of its own in the place of the engine's, in which those lines are kept up to date: a service that is added
-later, or that was a container before, is found without a restart.
+   node --`bridge`: "172.18.0.1/16 172.19.0.1/16"--> host, which listens there (`host/bridge`)
+   node <--`process-names`: "172.18.0.1,172.19.0.1 api web"-----'
+
+Each container gets its own hosts file, mounted over the engine's and kept up to date. It therefore finds a process
+service that is added later without a restart.
 """
 
 from __future__ import annotations
@@ -18,19 +20,22 @@ from typing import Any
 import psutil
 import trio
 
-BRIDGE_NAME, NAMES_NAME = "bridge", "process-names"  # in the cluster's directory
-HOST_LIMIT_S = 2.0  # for the host to listen at a new bridge; after that a container starts without
+BRIDGE_NAME, NAMES_NAME = "bridge", "process-names"
+HOST_LIMIT_S = 2.0  # how long a container's start waits for the host to listen on a new bridge
 HOST_LOOK_S = 0.02
 FOLLOW_S = 0.5
-HOSTS_BYTES_MAX = 1024 * 1024  # a container may write to its file
+HOSTS_BYTES_MAX = 1024 * 1024  # a limit is needed because the container can write to the file
 
 _OURS = b" # processes of this project"
 _USUAL = b"127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n"
 
 
 def local_bridge(network: Mapping[str, Any]) -> str:
-    """This machine's address on a network that the engine describes so, as "172.18.0.1/16". "" if its bridge is no interface of this
-    machine (an engine in a virtual machine, or without root): the same address may then be that of a real network."""
+    """Return this machine's address on an engine's network, such as "172.18.0.1/16".
+
+    Return "" if the bridge is not a local interface, as with a rootless engine or one in a virtual machine. The same
+    address could then belong to a real network.
+    """
     name = (network.get("Options") or {}).get("com.docker.network.bridge.name") or f"br-{str(network.get('Id'))[:12]}"
     here = [one.address for one in psutil.net_if_addrs().get(name, ())]
     for config in (network.get("IPAM") or {}).get("Config") or ():
@@ -43,12 +48,12 @@ def local_bridge(network: Mapping[str, Any]) -> str:
 
 
 def file_of(directory: Path, name: str, stack: str) -> Path:
-    """A stack has networks of its own, and so its own pair of files."""
+    """Return the path of a stack's `bridge` or `process-names` file. Each stack has its own networks."""
     return directory / (f"{name}.{stack}" if stack else name)
 
 
 def read_bridges(directory: Path, stack: str) -> list[ipaddress.IPv4Interface]:
-    """What the nodes of the cluster in this directory have announced."""
+    """Return the bridge addresses that the cluster's nodes have recorded for a stack."""
     try:
         return [ipaddress.IPv4Interface(word) for word in file_of(directory, BRIDGE_NAME, stack).read_text().split()]
     except (OSError, ValueError):
@@ -56,27 +61,33 @@ def read_bridges(directory: Path, stack: str) -> list[ipaddress.IPv4Interface]:
 
 
 async def until_forwarded(directory: Path, gateway: str, stack: str) -> None:
-    """A program may ask for a process first thing. Where no host runs, there is no file and nobody to wait for."""
+    """Wait until the host forwards from this gateway, since a container may call a process as soon as it starts.
+
+    Without a running host the names file is missing, and this returns at once.
+    """
     with trio.move_on_after(HOST_LIMIT_S), contextlib.suppress(OSError):
         while not _is_ready(_words(directory, stack), gateway):  # noqa: ASYNC110  (another process's)
             await trio.sleep(HOST_LOOK_S)
 
 
 def _is_ready(words: list[bytes], gateway: str) -> bool:
-    """The host has seen this bridge, or there are no processes to reach."""
+    """Whether the host has listed this gateway, or there are no processes to reach."""
     return len(words) == 1 or (len(words) > 1 and gateway.encode() in words[0].split(b","))
 
 
 def _words(directory: Path, stack: str) -> list[bytes]:
     file = file_of(directory, NAMES_NAME, stack)
     if stack and not file.exists() and (directory / NAMES_NAME).exists():
-        return []  # a host runs, and has not heard of this stack yet
+        return []  # the host is running, but does not know this stack yet
     return file.read_bytes().split()
 
 
 class HostsFile:
-    """The /etc/hosts of one container, at `path`. `directory` is the cluster's, `gateway` this machine's address on the
-    container's network. `links` ("NAME:ALIAS") may give processes further names."""
+    """The /etc/hosts of one container, stored at `path`.
+
+    `directory` is the cluster's directory, and `gateway` is this machine's address on the container's network. `links`
+    ("NAME:ALIAS") give processes additional names.
+    """
 
     def __init__(self, path: Path, directory: Path, gateway: str, stack: str = "", links: Sequence[str] = ()) -> None:
         self._gateway = gateway
@@ -85,24 +96,28 @@ class HostsFile:
         self._written: list[bytes] = []
 
     def make(self, extra_hosts: Sequence[str] = ()) -> None:
-        """`extra_hosts` are "NAME:ADDRESS"; the engine does not add them to a mounted file. Raises OSError."""
+        """Create the file with `extra_hosts` ("NAME:ADDRESS"), which the engine omits in a mounted file. Raises
+        OSError.
+        """
         extra = "".join(
             f"{self._gateway if address == 'host-gateway' else address}\t{name}\n"
             for name, _, address in (entry.partition(":") for entry in extra_hosts)
         )
         self.path.write_bytes(_USUAL + extra.encode())
-        self.path.chmod(0o644)  # for whichever user the container has
+        self.path.chmod(0o644)  # the container may run as any user
         self.update()
 
     async def follow(self) -> None:
-        """For ever."""
+        """Keep the file up to date until cancelled."""
         while True:
             await trio.sleep(FOLLOW_S)
             self.update()
 
     def update(self) -> None:
-        """In place, since it is the file that is mounted and not its name. The container's own lines stay."""
-        with contextlib.suppress(OSError):  # tried again at the next look
+        """Rewrite our entries and keep the container's own. The write is in place, because the mount follows the
+        inode.
+        """
+        with contextlib.suppress(OSError):  # the next update retries
             names = _words(self._directory, self._stack)[1:]
             names += [alias for name, alias in self._links if name in names]
             if names == self._written:

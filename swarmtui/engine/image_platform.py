@@ -10,7 +10,7 @@ _ARCHITECTURES = {"x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64", "i38
 
 
 def parse_platform(platform: str) -> dict[str, str]:
-    """Returns it as an OCI platform object, or an empty one if it names no architecture."""
+    """Return a platform string as an OCI platform object, or {} if it names no architecture."""
     words = [word for word in platform.lower().split("/") if word]
     system = words.pop(0) if words and words[0] in _SYSTEMS else "linux"
     if not words:
@@ -20,6 +20,6 @@ def parse_platform(platform: str) -> dict[str, str]:
 
 
 def is_for_platform(image: Mapping[str, Any], platform: str) -> bool:
-    """Compares the architecture; the engine checks the rest when it creates the container."""
+    """Whether the image has the platform's architecture. The engine checks the rest when it creates the container."""
     wanted = parse_platform(platform)
     return not wanted or image.get("Architecture") == wanted["architecture"]

@@ -8,13 +8,13 @@ PULLING = "pulling"  # the first word of a task's message during a pull
 
 
 class PullProgress:
-    """Feed each of the engine's objects to `add`; `text` is where it stands."""
+    """The progress of one pull. Pass each of the engine's reports to `add`, and read the summary from `text`."""
 
-    PAUSE_S: ClassVar[float] = 1.0  # between two texts that are told
+    PAUSE_S: ClassVar[float] = 1.0  # the minimum interval between two progress messages
 
     def __init__(self, image: str) -> None:
         self._image = image
-        self._layers: dict[str, tuple[int, int]] = {}  # bytes that came, and all
+        self._layers: dict[str, tuple[int, int]] = {}  # downloaded and total bytes, keyed by layer ID
 
     def add(self, said: dict[str, Any]) -> None:
         layer, detail = str(said.get("id", "")), said.get("progressDetail") or {}

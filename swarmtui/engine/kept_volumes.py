@@ -1,6 +1,7 @@
-"""Records the cluster's own volumes that a file has since declared `external` or given a `name`, which `down --volumes` spares.
+"""Records volumes that the cluster created but that `down --volumes` must spare.
 
-An engine cannot remove the label that marks them as the cluster's.
+These are volumes that a file has since declared `external` or given a `name`. An engine cannot remove the label that
+marks them as the cluster's.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ DIRECTORY_NAME = "kept-volumes"
 
 
 def keep_volume(directory: Path, name: str) -> None:
-    """Raises OSError."""
+    """Record that a volume must be spared. Raises OSError."""
     if name not in kept_volumes(directory):
         (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
         replace_file(directory / DIRECTORY_NAME / name, b"")

@@ -1,6 +1,6 @@
 """The labels and names of a cluster's containers, networks and volumes.
 
-Imports little: whoever removes containers is in a hurry.
+This module imports little, so that the `removal` program starts quickly.
 """
 
 from __future__ import annotations
@@ -15,12 +15,13 @@ if TYPE_CHECKING:
     from swarmtui.objects.records import Task
 
 CLUSTER, NODE, RUN, TASK = "swarmtui.cluster", "swarmtui.node", "swarmtui.run", "swarmtui.task"
-STACK = "swarmtui.stack"  # of a network: whose it is
-SLOT = "swarmtui.slot"  # of a container that the next task of its slot may reuse
-SERVICE = "swarmtui.service"  # for people
+STACK = "swarmtui.stack"  # on a network: the stack that owns it
+SLOT = "swarmtui.slot"  # on a container that the next task of its slot may reuse
+SERVICE = "swarmtui.service"  # the service's name
 
 COMPOSE_PROJECT = "com.docker.compose.project"
-COMPOSE_VOLUME, COMPOSE_NETWORK = "com.docker.compose.volume", "com.docker.compose.network"  # the key in the file
+# Their value is the key in the Compose file.
+COMPOSE_VOLUME, COMPOSE_NETWORK = "com.docker.compose.volume", "com.docker.compose.network"
 # One of these is on a container that Docker Compose or podman-compose itself created.
 COMPOSE_HASHES = frozenset({"com.docker.compose.config-hash", "io.podman.compose.config-hash"})
 
@@ -30,7 +31,7 @@ class Owner(enum.Enum):
 
     THIS_CLUSTER = "this cluster"
     OTHER_CLUSTER = "another cluster"
-    COMPOSE = "Docker Compose"  # for this project
+    COMPOSE = "Docker Compose"  # running this same project
     UNKNOWN = "something else"
 
 
@@ -42,40 +43,40 @@ def owner_of(labels: Mapping[str, str] | None, manifest: Manifest) -> Owner:
 
 
 def own_name(name: str, manifest: Manifest) -> str:
-    """Of a volume or a network of this cluster: no other project's is ever called so."""
+    """Return a volume's or network's name prefixed with the cluster's name and ID, which makes it unique."""
     return f"{manifest.name}-{manifest.id[:8]}_{name}"
 
 
 def compose_name(name: str, manifest: Manifest) -> str:
-    """What Compose calls this volume or network. Anyone may have taken that name."""
+    """Return Compose's name for a volume or network. That name may already be taken."""
     return f"{manifest.compose_project}_{name}"
 
 
 def compose_container_name(service: str, slot: int, manifest: Manifest) -> str:
-    """Compose runs one container of a global service, whose slot is 0 here."""
+    """Return Compose's name for a container. Slot 0, that of a global service, becomes 1."""
     return f"{manifest.compose_project or manifest.name}-{service}-{slot or 1}"
 
 
 def network_labels(cluster_id: str, stack: str) -> dict[str, str]:
-    """Each stack has a network, and the project's own services have one."""
+    """Return the labels of a stack's networks, or with "" those of the project's own networks."""
     return {CLUSTER: cluster_id, STACK: stack or "-"}
 
 
 def container_name(task: Task, manifest: Manifest) -> str:
-    """The unique name that it is created with."""
+    """Return the unique name with which a task's container is created."""
     return f"{manifest.name}.{slot_name(task)}.{task.id}"
 
 
 def slot_name(task: Task) -> str:
-    """`db.1`. The slot of a global service is its node."""
+    """Return a name such as `db.1`. A global service uses the node's ID as the slot."""
     return f"{task.service_name}.{task.slot or task.node_id[:8]}"
 
 
 def slot_key(task: Task) -> str:
-    """The value of the label SLOT."""
+    """Return the value of a task's SLOT label."""
     return f"{task.service_id}.{task.slot or task.node_id}"
 
 
 def slot_volume_key(slot: str, target: str) -> str:
-    """Identifies a slot's anonymous volume at this path, in characters that a volume's name may have."""
+    """Return a key for a slot's anonymous volume at the path `target`, valid as part of a volume name."""
     return f"{slot}.{zlib.crc32(target.encode()):08x}"

@@ -8,8 +8,9 @@ from pathlib import Path
 
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 
-ENGINE_NAME = "engine"  # in the node's directory: the address
-EXITED_NAME = "exited"  # in the cluster's directory, from the end of a foreground `up` until `down` or the next start
+ENGINE_NAME = "engine"  # a file in the node's directory that holds the engine's address
+# A marker file in the cluster's directory, from the end of a foreground `up` to the next `down` or start.
+EXITED_NAME = "exited"
 
 
 def keeps_stopped_containers(directory: Path) -> bool:
@@ -18,7 +19,7 @@ def keeps_stopped_containers(directory: Path) -> bool:
 
 
 def forget_last_run(directory: Path) -> bool:
-    """Lets the next removal take the containers that were kept. Returns False if no run was kept."""
+    """Let the next removal delete the stopped containers that were kept. Return False if none were kept."""
     with suppress(OSError):
         (directory / EXITED_NAME).unlink()
         return True
@@ -26,18 +27,18 @@ def forget_last_run(directory: Path) -> bool:
 
 
 def node_engines(directory: Path) -> list[str]:
-    """The engines that may have containers of the cluster in this directory."""
+    """Return the addresses of the engines that may hold containers of the cluster in this directory."""
     return sorted({read_note(note) for note in directory.glob(f"nodes/*/{ENGINE_NAME}")} - {""})
 
 
 async def remove_left_containers(directory: Path, cluster_id: str, node_id: str, tell: Callable[[str], object]) -> bool:
-    """Of a node that starts or stops, and runs no task. True if it has used an engine and none is left there."""
+    """Remove the containers of a node that runs no tasks. Return True if it has used an engine and none remain."""
     address, labels = read_note(directory / ENGINE_NAME), {CLUSTER: cluster_id, NODE: node_id}
     return bool(address) and await _remove(directory.parents[1], address, labels, tell, with_networks=False)
 
 
 async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, tell: Callable[[str], object]) -> None:
-    """Of a cluster of which no node runs, with its network."""
+    """Remove the containers and networks of a cluster whose nodes have all stopped."""
     files = [directory / ENGINE_NAME for directory in nodes]
     for address in sorted({read_note(file) for file in files} - {""}):
         cluster = files[0].parents[2]
@@ -52,7 +53,7 @@ async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, tell: Ca
 
 
 async def remove_exited_containers(directory: Path, cluster_id: str, service: str) -> None:
-    """Of one service, while the rest of a cluster shuts down. Whatever goes wrong is left to `remove_all_containers`."""
+    """Remove one service's exited containers during a shutdown. `remove_all_containers` retries any failures."""
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 
     for address in () if keeps_stopped_containers(directory) else node_engines(directory):
@@ -61,7 +62,7 @@ async def remove_exited_containers(directory: Path, cluster_id: str, service: st
                 for container in await engine.list_containers(
                     {CLUSTER: cluster_id, SERVICE: service}, status=["exited"]
                 ):
-                    if container["Labels"].get(NODE):  # `run` removes its own, with their volumes
+                    if container["Labels"].get(NODE):  # `swarmtui run` removes its own containers, with their volumes
                         await engine.remove(container["Id"])
 
 
@@ -74,7 +75,7 @@ async def _remove(
     with_networks: bool,
     keep_stopped: bool = False,
 ) -> bool:
-    """False if some may be left: the next one tries again."""
+    """Remove the containers with these labels and report the result. Return False if some may remain."""
     left = f"containers may be left at {address} (removal is retried at the next start)"
     # Imported here so that commands load no HTTP client unless the cluster had containers.
     from swarmtui.engine.adopted_volumes import adopt_volumes

@@ -1,15 +1,16 @@
-"""Decides which of the engine's volumes stands behind a named volume of the project.
+"""Maps a named volume of the project to a volume in the engine.
 
-For `data` in the project `shop`, the first of these that applies:
+For `data` in the project `shop`, the first of these that applies is used:
 
-    shop-k3v9x2ab_data   exists          the name with the cluster's id always wins, so a cluster never changes volumes
-    shop_data            is labelled as this cluster's
-    shop_data            is Compose's    mounted and never deleted, if the cluster `uses_compose_volumes`
-    shop_data            is free         created, if the cluster `uses_compose_names`
-    shop-k3v9x2ab_data   otherwise       created
+   shop-k3v9x2ab_data   exists              always preferred, so that a cluster never switches volumes
+   shop_data            is this cluster's
+   shop_data            is Compose's        mounted and never deleted, if the cluster `uses_compose_volumes`
+   shop_data            is free             created, if the cluster `uses_compose_names`
+   shop-k3v9x2ab_data   otherwise           created
 
-Nothing is recorded: the engine's labels are read at each start. Only the label CLUSTER proves that a volume is a cluster's. It
-outranks Compose's labels, which a cluster's volume also has so that Compose accepts it.
+The choice is not stored; the engine's labels are read at each start. Only the CLUSTER label proves that a volume
+belongs to a cluster. It takes precedence over Compose's labels, which a cluster's volume also carries so that Compose
+accepts it.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ from swarmtui.objects.states import MountType
 
 @attrs.frozen
 class NamedVolume:
-    """`owner` is None while it does not exist."""
+    """A volume's name in the engine, and its owner, which is None if the volume does not exist yet."""
 
     name: str
     owner: Owner | None
@@ -47,13 +48,13 @@ def is_named_volume(mount: Mount) -> bool:
 
 
 async def volume_owner(engine: Engine, name: str, manifest: Manifest) -> Owner | None:
-    """None if there is no such volume."""
+    """Return who created a volume, or None if it does not exist."""
     volume = await engine.volume(name)
     return None if volume is None else owner_of(volume.get("Labels"), manifest)
 
 
 async def find_volume(engine: Engine, mount: Mount, manifest: Manifest) -> NamedVolume:
-    """Returns the volume that the mount would get now. Raises EngineAway and EngineRefused."""
+    """Return the volume that the mount would get now. Raises EngineAway or EngineRefused."""
     if mount.external:
         return NamedVolume(mount.source, await volume_owner(engine, mount.source, manifest))
     with_id = own_name(mount.source, manifest)
@@ -72,7 +73,7 @@ async def find_volume(engine: Engine, mount: Mount, manifest: Manifest) -> Named
 
 
 def volume_labels(mount: Mount, name: str, manifest: Manifest) -> dict[str, str]:
-    """The labels with which the cluster creates the volume `name` for this mount."""
+    """Return the labels with which the cluster creates the volume `name` for this mount."""
     labels = {CLUSTER: manifest.id}
     if name == compose_name(mount.source, manifest):
         labels |= {COMPOSE_PROJECT: manifest.compose_project, COMPOSE_VOLUME: mount.source}
@@ -80,14 +81,17 @@ def volume_labels(mount: Mount, name: str, manifest: Manifest) -> dict[str, str]
 
 
 async def compose_volumes(engine: Engine, manifest: Manifest) -> list[str]:
-    """The names of the volumes that Compose created for the project."""
+    """Return the names of the volumes that Compose created for the project."""
     labelled = await engine.volumes({COMPOSE_PROJECT: manifest.compose_project})
     return [name for name in labelled if await volume_owner(engine, name, manifest) is Owner.COMPOSE]
 
 
 async def refuse_if_in_use(engine: Engine, manifest: Manifest, volumes: Iterable[NamedVolume]) -> None:
-    """Two databases on one volume would corrupt it. Compose's volume must have no user outside the cluster. The cluster's own
-    may have one, such as a backup, but not the same project run by Compose. Raises EngineRefused."""
+    """Raise EngineRefused if another container uses one of these volumes, since two databases would corrupt it.
+
+    A volume of Compose's must have no user outside the cluster. The cluster's own volume may have one, such as a backup
+    job, but not the same project run by Compose.
+    """
     for volume in volumes:
         is_composes = volume.owner is Owner.COMPOSE and manifest.uses_compose_volumes
         if not is_composes and not (volume.owner is Owner.THIS_CLUSTER and manifest.uses_compose_names):

@@ -1,7 +1,7 @@
 """Finds and creates a project's networks in the engine.
 
-A cluster that `uses_compose_names` gives a network Compose's name if that is free, and otherwise a name with the cluster's id.
-Under Compose's name it only joins a network that has its own label.
+A cluster that `uses_compose_names` gives a network Compose's name if that is free, and otherwise a name with the
+cluster's ID. It joins an existing network of Compose's name only if that network carries the cluster's label.
 """
 
 from __future__ import annotations
@@ -24,8 +24,10 @@ ENABLE_IPV4_MINOR = 48  # the engine drops the field from requests to an API ver
 async def find_network(
     engine: Engine, spec: NetworkSpec, manifest: Manifest | None, stack: str
 ) -> dict[str, Any] | None:
-    """Returns the engine's description, or None if the network has to be created. `manifest` is None if no cluster runs.
-    Raises EngineRefused if an external network is missing, or if the cluster created this one with other settings."""
+    """Return a network's description, or None if it must be created. `manifest` is None if no cluster is running.
+
+    Raises EngineRefused if an external network is missing, or if the cluster created this one with other settings.
+    """
     if spec.external:
         if (found := await engine.network(spec.name)) is None:
             advice = f"create it with: docker network create {spec.name}"
@@ -50,7 +52,7 @@ async def find_network(
 
 
 async def ensure_network(engine: Engine, spec: NetworkSpec, manifest: Manifest, stack: str) -> dict[str, Any]:
-    """Like `find_network`, but creates a missing network."""
+    """Return a network's description like `find_network`, creating the network if it is missing."""
     if found := await find_network(engine, spec, manifest, stack):
         return found
     labels = {**spec.labels, **network_labels(manifest.id, stack), **without_empty({DEFINITION: _digest(spec)})}
@@ -67,7 +69,7 @@ async def ensure_network(engine: Engine, spec: NetworkSpec, manifest: Manifest, 
 
 
 async def _create_if_free(engine: Engine, name: str, settings: Mapping[str, Any]) -> dict[str, Any] | None:
-    """None if the name is taken. An engine before Docker 25 grants it to both of two that ask at once."""
+    """Create a network, or return None if the name is taken. Before Docker 25, a race can create two of one name."""
     try:
         created = await engine.create_network(name, settings)
     except EngineRefused:
@@ -85,7 +87,7 @@ async def networks_named(engine: Engine, name: str) -> list[dict[str, Any]]:
 
 
 def preferred_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
-    """Compose's name for one of the project's own networks, or "" if the network only ever has its `network_name`."""
+    """Return Compose's name for one of the project's own networks, or "" if only `network_name` applies."""
     is_projects = not spec.external and network_name(spec, manifest, stack) == own_name(spec.key, manifest)
     return compose_name(spec.key, manifest) if manifest.uses_compose_names and is_projects else ""
 

@@ -1,7 +1,8 @@
 """Requests new containers, or new anonymous volumes, for a service whose spec is unchanged.
 
-A restart reuses a Compose service's stopped container. Replacing the service's token in the cluster's directory prevents that once,
-without a change to the spec that would differ from the project's file. A second token is part of the names of its anonymous volumes.
+A restart reuses a Compose service's stopped container. Replacing the service's token in the cluster's directory
+prevents that once, without making the spec differ from the project's file. A second token is part of the names of the
+service's anonymous volumes.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ VOLUMES_DIRECTORY_NAME = "renewed-volumes"
 
 
 def request_recreate(directory: Path, service: str) -> None:
-    """Call this before the service's tasks are replaced. Raises OSError."""
+    """Make the service's next tasks use new containers. Call this before replacing the tasks. Raises OSError."""
     (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
     (directory / DIRECTORY_NAME / service).write_text(new_id(), "utf-8")
 
@@ -27,7 +28,10 @@ def recreate_token(directory: Path, service: str) -> str:
 
 
 def request_new_volumes(directory: Path, service: str) -> None:
-    """Applies to the service's next containers. Durable, or a power cut would bring the old volumes back. Raises OSError."""
+    """Make the service's next containers use new anonymous volumes. Raises OSError.
+
+    The write is durable, or a power failure would bring the old volumes back.
+    """
     (directory / VOLUMES_DIRECTORY_NAME).mkdir(exist_ok=True)
     replace_file(directory / VOLUMES_DIRECTORY_NAME / service, new_id().encode())
 

@@ -1,6 +1,6 @@
 """Reads the user's registry credentials from Docker's config.json or its credential helper.
 
-Read by the node when it pulls, sent to the engine of this machine alone, and kept nowhere.
+A node reads them for each pull and sends them only to the local engine. They are never stored.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class _HelperFailed(Exception):
 
 
 def login_for(image: str, environment: Mapping[str, str]) -> Login:
-    """Returns the credentials for this image's registry. Blocks while a helper runs."""
+    """Return the credentials for this image's registry. Blocks while a credential helper runs."""
     server = registry_of(image)
     config = read_docker_config(environment)
     helpers, logins = config.get("credHelpers"), config.get("auths")
@@ -40,7 +40,7 @@ def login_for(image: str, environment: Mapping[str, str]) -> Login:
     except _HelperFailed as error:
         found, problem = None, f"docker-credential-{helper} failed: {error}"
     if found is None and isinstance(logins, dict):
-        by_host = {key.split("://")[-1].partition("/")[0]: entry for key, entry in logins.items()}  # some are URLs
+        by_host = {key.split("://")[-1].partition("/")[0]: entry for key, entry in logins.items()}  # some keys are URLs
         found = _read_login(logins.get(server, by_host.get(server)))
     if found is None:
         return Login("", problem)
@@ -48,7 +48,7 @@ def login_for(image: str, environment: Mapping[str, str]) -> Login:
 
 
 def registry_of(image: str) -> str:
-    """`ghcr.io` of `ghcr.io/me/app:1`; a name without a host is Docker's hub's."""
+    """Return an image's registry, such as `ghcr.io` for `ghcr.io/me/app:1`. The default is Docker Hub."""
     first, slash, _ = image.partition("/")
     is_host = slash and ("." in first or ":" in first or first == "localhost")
     return first if is_host and first not in HUB_NAMES else DOCKER_HUB
@@ -67,7 +67,7 @@ def _read_login(entry: Any) -> dict[str, str] | None:
 
 
 def _ask_helper(helper: str, server: str, environment: Mapping[str, str]) -> dict[str, str] | None:
-    """As docker asks it: the server on its standard input, a small table back."""
+    """Run a credential helper as docker does: the server's name on standard input, JSON on standard output."""
     try:
         ran = subprocess.run(
             [f"docker-credential-{helper}", "get"],
@@ -89,5 +89,6 @@ def _ask_helper(helper: str, server: str, environment: Mapping[str, str]) -> dic
     except OSError as error:
         raise _HelperFailed(error.strerror) from None
     except (ValueError, KeyError, TypeError):
-        raise _HelperFailed("invalid response") from None  # not quoted: it may contain the password
+        # The response is not quoted, since it may contain the password.
+        raise _HelperFailed("invalid response") from None
     return {"identitytoken": secret} if name == "<token>" else {"username": name, "password": secret}

@@ -1,4 +1,4 @@
-"""Removes the containers with the given labels. The launcher runs this as a program when its node dies.
+"""Removes the containers with the given labels. The launcher runs this as a program when its node dies:
 
 python -m swarmtui.engine.removal ENGINE LABEL=VALUE…
 """
@@ -18,7 +18,10 @@ from swarmtui.engine.labels import CLUSTER, TASK
 async def remove_containers(
     address: str, labels: Mapping[str, str], *, with_networks: bool = False, keep_stopped: bool = False
 ) -> int:
-    """All at once, with SIGKILL where they run. Says how many. Raises EngineAway or EngineRefused, when the others are gone."""
+    """Kill and remove the matching containers concurrently, and return their number.
+
+    If one removal fails, the others still finish before EngineAway or EngineRefused is raised.
+    """
     if not labels.get(CLUSTER):
         raise ValueError("the cluster label is required")
     engine, troubles = Engine(address), list[Exception]()
@@ -30,7 +33,7 @@ async def remove_containers(
             troubles.append(error)
 
     try:
-        # Only `run` selects its container by task, and its anonymous volumes belong to no slot.
+        # Only `swarmtui run` selects a container by task. Its anonymous volumes belong to no slot, so they go too.
         remove_container = partial(engine.remove, with_volumes=TASK in labels)
         listed = await engine.list_containers(labels)
         found = [one["Id"] for one in listed if not (keep_stopped and one["State"] == "exited")]

@@ -13,17 +13,17 @@ import httpcore
 READ_BYTES = 64 * 1024
 ANSWER_BYTES_MAX = 16 * 1024 * 1024
 LINE_BYTES_MAX = 1024 * 1024
-STREAM_HEAD_BYTES = 8  # in front of each piece of output: which stream, three zeros, length
+STREAM_HEAD_BYTES = 8  # the header of an output frame: stream number, three zeros, length
 
 Json = dict[str, Any]
 
 
 class EngineAway(Exception):
-    """Nobody answers at its address, or it went away in the middle."""
+    """The engine is unreachable, or the connection to it was lost."""
 
 
 class Output:
-    """Of a container: 1 for standard output, 2 for standard error, and the bytes. Iterating raises EngineAway."""
+    """A container's output as pairs of a stream (1 for stdout, 2 for stderr) and bytes. Iterating raises EngineAway."""
 
     def __init__(self, answer: httpcore.Response, chunks: AsyncIterator[bytes], is_terminal: bool) -> None:
         self._answer = answer
@@ -38,7 +38,7 @@ class Output:
 
 
 class Attachment(Output):
-    """Of a connection that has left HTTP behind, and carries what is typed as well."""
+    """A container's output and input, on a connection that was upgraded from HTTP to raw bytes."""
 
     def __init__(self, answer: httpcore.Response, is_terminal: bool) -> None:
         self._stream: httpcore.AsyncNetworkStream = answer.extensions["network_stream"]
@@ -63,7 +63,7 @@ AWAY = (httpcore.NetworkError, httpcore.TimeoutException, httpcore.ProtocolError
 
 
 def reason_of(error: Exception) -> str:
-    """The system's words, without its number."""
+    """Return an error's message without its `[Errno N]` prefix."""
     text = str(error) or "no response"
     return text.partition("] ")[2] or text
 
@@ -104,7 +104,7 @@ async def lines_of(answer: httpcore.Response) -> AsyncGenerator[bytes, None]:
 
 
 async def pieces_of(chunks: AsyncIterator[bytes]) -> AsyncGenerator[tuple[int, bytes], None]:
-    """The engine's frames, each passed on as it comes in rather than when it is whole."""
+    """Split multiplexed output into (stream, bytes) pairs, yielding data without waiting for the end of its frame."""
     head, stream, left = b"", 0, 0
     async for chunk in chunks:
         while chunk:

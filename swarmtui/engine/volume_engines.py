@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-VOLUME_ENGINES_NAME = "volume-engines"  # in the cluster's directory: one address a line
+VOLUME_ENGINES_NAME = "volume-engines"  # a file in the cluster's directory, with one address per line
 
 
 def volume_engines(directory: Path) -> list[str]:
@@ -15,7 +15,7 @@ def volume_engines(directory: Path) -> list[str]:
 
 
 def note_volume_engine(directory: Path, address: str) -> None:
-    """Raises OSError."""
+    """Record that the engine at `address` holds volumes of the cluster. Raises OSError."""
     if address not in volume_engines(directory):
         with (directory / VOLUME_ENGINES_NAME).open("a", encoding="utf-8") as file:
             file.write(f"{address}\n")

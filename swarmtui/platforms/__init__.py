@@ -1,16 +1,18 @@
-"""What differs between Linux and macOS. Imports nothing else of the project.
+"""The code that differs between Linux and macOS. It imports nothing else from the project.
 
-    processes      the process table (`process_table`), read from /proc (`procfs`) or with psutil (`portable`)
-    psutil_errors  what psutil raises for a process that it cannot read
-    parenthood     adopting orphans, and noticing that a parent or a child has exited
-    files          durable writes, and the path of an open file
-    ports          whether a TCP port is in use
-    listeners      which process listens on a port
-    connections    which process has a TCP connection, read with `sock_diag` or with psutil
-    silence        ignoring the packets of a connection
-    linux_calls    system calls for the optimizations that only Linux has
+   processes      the process table (`process_table`), read from /proc (`procfs`) or with psutil (`portable`)
+   psutil_errors  what psutil raises for a process that it cannot read
+   parenthood     adopting orphans, and noticing that a parent or a child has exited
+   files          durable writes, and the path of an open file
+   file_events    the cost of watching directories
+   ports          whether a TCP port is in use
+   listeners      which process listens on a port
+   connections    which process has a TCP connection, read with `sock_diag` or with psutil
+   keepalive      detecting a connection whose packets are dropped
+   silence        ignoring the packets of a connection
+   linux_calls    system calls for the optimizations that only Linux has
 
-The launcher includes `processes` and `parenthood`. On Linux they must need only the standard library.
+The launcher imports `processes` and `parenthood`, so on Linux they must need only the standard library.
 """
 
 import sys

@@ -1,7 +1,7 @@
 """Finds the TCP connections of processes, and the process that owns a connection. All functions block.
 
-Linux tells the inode of a socket (`sock_diag`), which is then looked for among the descriptors of processes. Elsewhere, and
-where the kernel lacks that interface, psutil lists the sockets of one process at a time: macOS shows all at once only to root.
+On Linux, `sock_diag` gives a socket's inode, which is then searched for among the processes' descriptors. Without that
+interface, psutil lists the sockets of one process at a time, because macOS shows all at once only to root.
 """
 
 from __future__ import annotations
@@ -28,15 +28,17 @@ CLOSING_S = 0.05  # a socket that is being closed leaves its process before it l
 
 
 class Ends(NamedTuple):
-    """The addresses of one socket. `remote` is None if it listens."""
+    """The addresses of one socket. `remote` is None for a listener."""
 
     local: Address
     remote: Address | None
 
 
 def find_owners(sockets: Collection[Ends], likely: Sequence[int] = ()) -> dict[Ends, int]:
-    """The pid, or HIDDEN, for each of these connected sockets. A socket that was closed is left out; without `sock_diag`, so
-    is a hidden one. The `likely` pids are searched first, and then the newest."""
+    """Return the owning pid, or HIDDEN, for each connected socket. `likely` pids are searched first, then the newest.
+
+    Closed sockets are omitted, and so are hidden ones if `sock_diag` is unavailable.
+    """
     if not _has_sock_diag():
         return _search_connections(set(sockets), likely)
     owners = _search_descriptors(sockets, likely)
@@ -48,7 +50,7 @@ def find_owners(sockets: Collection[Ends], likely: Sequence[int] = ()) -> dict[E
 
 
 def sockets_of(processes: Iterable[int]) -> dict[int, list[Ends] | None]:
-    """The sockets that each process listens on or has connected; None if this user cannot inspect it."""
+    """Return each process's listening and connected sockets, or None for one that this user cannot inspect."""
     table = sock_diag.open_sockets() if _has_sock_diag() else None
     by_name = {_name(one): Ends(one.local, None if one.is_listening else one.remote) for one in table or ()}
     found: dict[int, list[Ends] | None] = {}
@@ -60,14 +62,14 @@ def sockets_of(processes: Iterable[int]) -> dict[int, list[Ends] | None]:
                 found[pid] = [by_name[name] for name in linux_open_files(pid) if name in by_name]
         except (PermissionError, psutil.AccessDenied):
             found[pid] = None
-        except UNREADABLE:  # it has exited
+        except UNREADABLE:  # the process has exited
             continue
     return found
 
 
 @cache
 def _has_sock_diag() -> bool:
-    """Some kernels open the netlink socket and then know no TCP socket, so this looks for one that exists."""
+    """Whether sock_diag works. Some kernels accept the request but list no TCP sockets, so this tries a real one."""
     if sys.platform == "linux":
         with suppress(OSError), socket.create_server(("127.0.0.1", 0)) as listener:
             return any(one.local == listener.getsockname() for one in sock_diag.open_sockets())
@@ -75,7 +77,7 @@ def _has_sock_diag() -> bool:
 
 
 def _search_descriptors(sockets: Iterable[Ends], likely: Sequence[int]) -> dict[Ends, int | None]:
-    """None for a socket that is open, but was not found in any process."""
+    """Find the sockets' owners by inode. The owner is None if a socket is open but was found in no process."""
     owners: dict[Ends, int | None] = {}
     wanted: dict[str, Ends] = {}
     for ends in sockets:
@@ -111,7 +113,7 @@ def _in_order(likely: Sequence[int]) -> Iterator[int]:
 
 
 def _connections(pid: int, states: Collection[str] = ()) -> list[Ends]:
-    """Raises one of UNREADABLE."""
+    """List a process's TCP sockets with psutil. Raises one of UNREADABLE."""
     return [
         Ends(_plain(one.laddr), _plain(one.raddr) if one.raddr else None)
         for one in psutil.Process(pid).net_connections("tcp")

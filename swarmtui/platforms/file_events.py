@@ -6,6 +6,5 @@ import sys
 
 
 def watches_whole_trees() -> bool:
-    """True where a tree costs one watch whatever it contains, and many watches are slow (FSEvents on macOS). With inotify or
-    polling, each directory has a cost."""
+    """Whether one watch covers a whole tree and many watches are slow (FSEvents). inotify needs one per directory."""
     return sys.platform == "darwin"

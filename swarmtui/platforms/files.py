@@ -12,7 +12,7 @@ _UNSUPPORTED = frozenset({errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTSUP, errno.E
 
 
 def sync(descriptor: int) -> None:
-    """Makes the file's data durable."""
+    """Make the file's data durable."""
     if sys.platform == "linux":
         os.fdatasync(descriptor)
     elif hasattr(fcntl, "F_FULLFSYNC"):  # on macOS, fsync leaves the data in the drive's cache
@@ -27,8 +27,10 @@ def sync(descriptor: int) -> None:
 
 
 def write_and_sync(descriptor: int, data: bytes, offset: int) -> int:
-    """Writes durably in one system call, so the thread waits for the GIL only once. Returns the number of bytes written,
-    0 if there is no such call."""
+    """Write and sync in one system call, so that the thread waits for the GIL only once.
+
+    Return the number of bytes written, or 0 if the system has no such call.
+    """
     if sys.platform == "linux" and hasattr(os, "RWF_DSYNC"):
         try:
             return os.pwritev(descriptor, (data,), offset, os.RWF_DSYNC)
@@ -39,7 +41,7 @@ def write_and_sync(descriptor: int, data: bytes, offset: int) -> int:
 
 
 def allocate(descriptor: int, size: int) -> None:
-    """Grows the file. Linux also reserves its blocks, so a later write cannot find the disk full."""
+    """Grow the file. Linux also reserves its blocks, so a later write cannot find the disk full."""
     if sys.platform == "linux":
         os.posix_fallocate(descriptor, 0, size)
     else:
@@ -47,13 +49,13 @@ def allocate(descriptor: int, size: int) -> None:
 
 
 def drop_cache(descriptor: int) -> None:
-    """Makes the next read of synced data come from the disk, where the system can."""
+    """Make the next read of synced data come from the disk, if the system supports that."""
     if sys.platform == "linux":
         os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def path_of(descriptor: int) -> str:
-    """The file's current path, which follows renames."""
+    """Return the file's current path, even after a rename."""
     if hasattr(fcntl, "F_GETPATH"):
         return os.fsdecode(fcntl.fcntl(descriptor, fcntl.F_GETPATH, bytes(PATH_BYTES_MAX)).partition(b"\0")[0])
     return os.readlink(f"/proc/self/fd/{descriptor}")

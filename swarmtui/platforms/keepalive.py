@@ -1,4 +1,4 @@
-"""Have the kernel close a TCP connection whose packets are being dropped."""
+"""Makes the kernel close a TCP connection whose packets are being dropped."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ DARWIN_TCP_RXT_CONNDROPTIME = 0x80  # netinet/tcp.h: seconds of retransmissions 
 
 
 def keepalive_options() -> list[tuple[int, int, int]]:
-    """Arguments for `setsockopt` that make a connection fail after about `SILENCE_MAX_S` without an acknowledgement.
+    """Return `setsockopt` arguments that make a connection fail after about `SILENCE_MAX_S` without an ACK.
 
-    TCP doubles the time between retransmissions, so after a minute's outage a connection stays silent for up to another
-    minute. A new connection works at once. The peer's kernel sends the acknowledgements, so a busy or paused process keeps
+    TCP doubles the time between retransmissions, so after a minute's outage an old connection stays silent for up to
+    another minute, while a new one works at once. The peer's kernel sends the ACKs, so a busy or paused process keeps
     its connections for as long as their buffers have room.
     """
     tcp = {socket.TCP_KEEPINTVL: 1, socket.TCP_KEEPCNT: 1}

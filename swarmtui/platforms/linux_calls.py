@@ -1,6 +1,6 @@
-"""System calls for optimizations that only Linux has. Elsewhere each raises OSError, and its caller takes the ordinary way.
+"""System calls for optimizations that only Linux has. Elsewhere each raises OSError, and its caller falls back.
 
-Every command imports this module, so it imports next to nothing.
+Every command imports this module, so it imports very little.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import sys
 
 
 def peer_of(connection: _socket.socket) -> tuple[int, int]:
-    """The pid and uid at the other end of a Unix socket."""
+    """Return the pid and uid at the other end of a Unix socket."""
     if sys.platform == "linux":
         pid, uid, _ = memoryview(connection.getsockopt(_socket.SOL_SOCKET, _socket.SO_PEERCRED, 12)).cast("I")
         return pid, uid
@@ -20,14 +20,14 @@ def peer_of(connection: _socket.socket) -> tuple[int, int]:
 
 
 def open_path(path: str) -> int:
-    """Opens a descriptor that only names the path, which needs no read permission."""
+    """Open a descriptor that only names the path, which needs no read permission."""
     if sys.platform == "linux":
         return os.open(path, os.O_PATH)
     raise _unsupported()
 
 
 def open_process(pid: int) -> int:
-    """Opens a descriptor that becomes readable when the process exits."""
+    """Open a descriptor that becomes readable when the process exits."""
     if sys.platform == "linux" and hasattr(os, "pidfd_open"):  # Conda's Python lacks it
         return os.pidfd_open(pid)
     raise _unsupported()

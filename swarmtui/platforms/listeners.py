@@ -1,4 +1,4 @@
-"""Which process listens on a TCP port."""
+"""Finds the process that listens on a TCP port."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class Listener(NamedTuple):
 
 
 def linux_listeners() -> Iterator[Listener]:
-    """All listening sockets on Linux, none elsewhere. psutil also parses every connection, and a busy server leaves thousands."""
+    """Yield all listening sockets on Linux, and none elsewhere. Unlike psutil, this skips the many open connections."""
     for table, family in (("/proc/net/tcp", socket.AF_INET), ("/proc/net/tcp6", socket.AF_INET6)):
         with suppress(OSError), open(table, encoding="ascii") as lines:
             next(lines, "")
@@ -36,7 +36,7 @@ def linux_listeners() -> Iterator[Listener]:
 
 
 def listener_of(port: int) -> psutil.Process | None:
-    """The one with the lowest pid; None if there is none that this user may see. Raises one of UNREADABLE."""
+    """Return the listening process with the lowest pid, or None if this user sees none. Raises one of UNREADABLE."""
     try:
         pids = [
             one.pid
@@ -49,7 +49,7 @@ def listener_of(port: int) -> psutil.Process | None:
 
 
 def bound_addresses(process: psutil.Process, port: int) -> set[str]:
-    """The addresses at which this process listens on the port. Raises one of UNREADABLE."""
+    """Return the addresses at which this process listens on the port. Raises one of UNREADABLE."""
     sockets = {f"socket:[{one.inode}]": one.address for one in linux_listeners() if one.port == port}
     if sockets and (own := {sockets[name] for name in linux_open_files(process.pid) if name in sockets}):
         return own
@@ -59,12 +59,12 @@ def bound_addresses(process: psutil.Process, port: int) -> set[str]:
 
 def linux_open_files(pid: int) -> Iterator[str]:
     for descriptor in os.listdir(f"/proc/{pid}/fd"):
-        with suppress(FileNotFoundError):  # closed meanwhile
+        with suppress(FileNotFoundError):  # the descriptor was closed meanwhile
             yield os.readlink(f"/proc/{pid}/fd/{descriptor}")
 
 
 def _listens(pid: int, port: int) -> bool:
     try:
         return bool(bound_addresses(psutil.Process(pid), port))
-    except UNREADABLE:  # gone, or another user's
+    except UNREADABLE:  # the process has exited or belongs to another user
         return False

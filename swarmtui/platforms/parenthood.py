@@ -1,4 +1,4 @@
-"""Ties between parent and child that only Linux offers. Elsewhere these functions do nothing, and orphans go to process 1."""
+"""Parent and child features that only Linux has. Elsewhere these functions do nothing, and process 1 adopts orphans."""
 
 from __future__ import annotations
 
@@ -14,17 +14,17 @@ _prctl = ctypes.CDLL(None, use_errno=True).prctl if ADOPTS_ORPHANS else None  # 
 
 
 def become_subreaper() -> None:
-    """From now on every descendant that loses its parent becomes a child of this process."""
+    """Make this process adopt every descendant that loses its parent."""
     _set(PR_SET_CHILD_SUBREAPER, 1)
 
 
 def signal_on_parent_exit(number: int) -> None:
-    """Asks the kernel to send this process the signal when its parent exits."""
+    """Have the kernel send this process the signal when its parent exits."""
     _set(PR_SET_PDEATHSIG, number)
 
 
 def peek_exited_child() -> tuple[int, int] | None:
-    """The pid and exit code of a child that has exited, without reaping it. Raises ChildProcessError."""
+    """Return the pid and exit code of an exited child, without reaping it. Raises ChildProcessError."""
     if sys.platform == "linux" and (child := os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)):
         return child.si_pid, child.si_status if child.si_code == os.CLD_EXITED else -child.si_status
     return None

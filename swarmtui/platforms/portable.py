@@ -42,7 +42,7 @@ def thread_starts(pid: int) -> list[int]:
 
 
 def variable_of(pid: int, name: str) -> str:
-    """macOS may hide the environment of its own programs, such as /bin/sh."""
+    """Return a process's environment variable. macOS may hide the environment of system programs such as /bin/sh."""
     try:
         return psutil.Process(pid).environ().get(name, "")
     except UNREADABLE:
@@ -69,8 +69,10 @@ def disk_bytes(process: Process) -> tuple[int, int]:
 
 
 def start_ticks(pid: int) -> int:
-    """Counts from the start of process 1. When the clock is set, psutil shifts all start times by the same amount, but only
-    in programs that were already running."""
+    """Return a process's start time relative to that of process 1, so that all programs agree on it.
+
+    When the clock is set, psutil shifts all start times, but only in the programs that were already running.
+    """
     try:
         return round((psutil.Process(pid).create_time() - psutil.Process(1).create_time()) * TICKS)
     except UNREADABLE:

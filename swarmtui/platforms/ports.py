@@ -1,4 +1,4 @@
-"""Whether a port is in use."""
+"""Checks whether a port is in use."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ CONNECT_LIMIT_S = 0.05  # a local port accepts or refuses at once
 
 
 def check_before_bind(host: str, port: int) -> None:
-    """Raises EADDRINUSE for a conflict that `bind` would not report.
+    """Raise EADDRINUSE for a conflict that `bind` would not report.
 
-    With SO_REUSEADDR, macOS lets a socket bind 127.0.0.1 beside another program's listener on 0.0.0.0, and the new socket
-    takes over that program's local traffic. Linux refuses such a bind.
+    With SO_REUSEADDR, macOS lets a socket bind 127.0.0.1 beside another program's listener on 0.0.0.0, and the new
+    socket takes over that program's local traffic. Linux refuses such a bind.
     """
     if sys.platform != "linux" and port and accepts(host, port):
         raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
 
 
 def bind_error(host: str, port: int, protocol: str = "tcp") -> int:
-    """Returns the errno that a server would get when it binds this address, or 0."""
+    """Return the errno that a server would get when it binds this address, or 0."""
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     try:
         with socket.socket(family, socket.SOCK_STREAM if protocol == "tcp" else socket.SOCK_DGRAM) as probe:

@@ -8,8 +8,9 @@ TICKS = os.sysconf("SC_CLK_TCK")  # per second
 
 
 class Process:
-    """One row. `start` is in clock ticks from an origin that depends on the system. On Linux, `cpu_s` includes the children
-    that it has reaped."""
+    """One process. `start` is in clock ticks from a system-specific origin. On Linux, `cpu_s` counts reaped
+    children.
+    """
 
     __slots__ = ("cpu_s", "group", "parent", "pid", "resident_bytes", "session", "start", "threads", "zombie")
 
@@ -22,14 +23,15 @@ class Process:
 
 
 class Table(dict[int, Process]):
-    """Processes by pid. `vanished` counts those that were listed but exited before they were read. Unless it is 0, the table
-    may have missed a process that keeps forking and exiting."""
+    """Processes by pid. `vanished` counts those that were listed but exited before they were read. Unless it is 0, the
+    table may have missed a process that keeps forking and exiting.
+    """
 
     vanished = 0
 
 
 def below(tops: list[Process], table: Table) -> list[Process]:
-    """These processes and everything that descends from them."""
+    """Return these processes and all their descendants."""
     children: dict[int, list[Process]] = {}
     for process in table.values():
         children.setdefault(process.parent, []).append(process)

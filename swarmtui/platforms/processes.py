@@ -26,7 +26,7 @@ boot_id = _system.boot_id
 
 
 def scan() -> Table:
-    """Reads every process, the newest first."""
+    """Read every process, the newest first."""
     table = Table()
     try:
         listed = pids()

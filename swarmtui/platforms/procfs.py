@@ -1,4 +1,4 @@
-"""Processes on Linux, read from /proc. Importing psutil would slow down the start of every launcher and add to its memory."""
+"""Processes on Linux, read from /proc. Importing psutil would make every launcher slower to start and larger."""
 
 from __future__ import annotations
 
@@ -11,29 +11,29 @@ PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 
 
 def pids() -> list[int]:
-    """Lists all processes, highest pid first. Raises OSError."""
+    """List all processes, highest pid first. Raises OSError."""
     return sorted((int(name) for name in os.listdir("/proc") if name.isdigit()), reverse=True)
 
 
 def child_pids(pid: int) -> list[int] | None:
-    """Lists a process's children without a scan. None if it is gone or the kernel keeps no such list."""
+    """List a process's children without a scan. Return None if it is gone or the kernel keeps no such list."""
     if not os.path.exists(f"/proc/{pid}/task/{pid}/children"):
         return None
     return [int(child) for thread in _threads(pid) for child in _read(f"{thread}/children").split()]
 
 
 def read_process(pid: int) -> Process | None:
-    """Reads one row. None if the process is gone."""
+    """Read one process, or return None if it is gone."""
     return _parse_stat(pid, _read(f"/proc/{pid}/stat", 1024))
 
 
 def thread_starts(pid: int) -> list[int]:
-    """When each thread started, as `Process.start`. Empty if unknown."""
+    """Return the start time of each thread, in the unit of `Process.start`, or [] if unknown."""
     return [row.start for thread in _threads(pid) if (row := _parse_stat(pid, _read(f"{thread}/stat")))]
 
 
 def variable_of(pid: int, name: str) -> str:
-    """A variable of the environment that a process started with; "" if it is unset or cannot be read."""
+    """Return a variable from the environment that a process started with, or "" if it is unset or unreadable."""
     _, found, rest = (b"\0" + _read(f"/proc/{pid}/environ")).rpartition(f"\0{name}=".encode())
     return rest.partition(b"\0")[0].decode("utf-8", "replace") if found else ""
 
@@ -46,29 +46,29 @@ def is_same_user(pid: int) -> bool:
 
 
 def anonymous_bytes(process: Process) -> int:
-    """The memory that counts against a limit. File pages do not: a cgroup reclaims them before it kills."""
+    """Return the memory that counts against a limit. File pages do not, as a cgroup reclaims them before it kills."""
     kilobytes = _sum(process, "smaps_rollup", b"Pss_Anon:", b"Pss_Shmem:", b"SwapPss:")
     return 1024 * (kilobytes or _sum(process, "status", b"RssAnon:", b"RssShmem:", b"VmSwap:"))
 
 
 def proportional_bytes(process: Process) -> int:
-    """Resident memory, with shared pages divided among the processes that share them."""
+    """Return the resident memory, with shared pages divided among the processes that share them."""
     return 1024 * _sum(process, "smaps_rollup", b"Pss:") or process.resident_bytes
 
 
 def disk_bytes(process: Process) -> tuple[int, int]:
-    """Bytes read and written; 0 if unknown."""
+    """Return the bytes read and written, or zeros if unknown."""
     return _sum(process, "io", b"read_bytes:"), _sum(process, "io", b"write_bytes:")
 
 
 def start_ticks(pid: int) -> int:
-    """When a process started, in clock ticks since boot; 0 if it is gone or the system does not count them."""
+    """Return a process's start time in clock ticks since boot, or 0 if it is gone or the time is unknown."""
     process = read_process(pid)
     return process.start if process is not None else 0
 
 
 def boot_id() -> str:
-    """A text that changes at every boot; "" if the system has none."""
+    """Return an ID that changes at every boot, or "" if the system has none."""
     return _read("/proc/sys/kernel/random/boot_id").decode().strip()
 
 
@@ -91,7 +91,7 @@ def _threads(pid: int) -> list[str]:
 
 
 def _sum(process: Process, file: str, *fields: bytes) -> int:
-    """Adds up these fields; 0 if the first is missing, as on older kernels."""
+    """Add up these fields of a /proc file. Return 0 if the first is missing, as on older kernels."""
     text = _read(f"/proc/{process.pid}/{file}")
     if fields[0] not in text:
         return 0

@@ -1,4 +1,4 @@
-"""Makes the kernel ignore the packets of one TCP connection, as if the network dropped them. Only Linux can."""
+"""Makes the kernel ignore the packets of one TCP connection, as if the network dropped them. Linux only."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Protocol
 
 IP_MINTTL, IPV6_MINHOPCOUNT = 21, 73  # linux/in.h, linux/in6.h
-TTL_MAX = 255  # packets are sent with 64
+TTL_MAX = 255  # as a minimum this rejects every packet, since they are sent with a TTL of 64
 PROBE_S = 1
 
 
@@ -19,12 +19,15 @@ class _Socket(Protocol):
 
 
 def set_silent(connected: _Socket, is_silent: bool) -> None:
-    """While silent, the socket acknowledges nothing, so the peer's keepalive and TCP_USER_TIMEOUT expire. TCP retransmits what
-    was ignored, except a reset. So the socket afterwards sends keepalives, which a peer that gave up answers with a new one."""
+    """Start or stop ignoring a socket's incoming packets, so that the peer's keepalive and TCP_USER_TIMEOUT expire.
+
+    TCP retransmits everything that was ignored except a reset. The socket therefore sends keepalives afterwards, which
+    a peer that has given up answers with a new reset.
+    """
     if sys.platform == "linux":
         is_ipv6 = connected.family == socket.AF_INET6
         level, option = (socket.IPPROTO_IPV6, IPV6_MINHOPCOUNT) if is_ipv6 else (socket.IPPROTO_IP, IP_MINTTL)
-        with suppress(OSError):  # it is closed, or the kernel lacks the option; the data is held either way
+        with suppress(OSError):  # the socket is closed or the kernel lacks the option; the relay still holds the data
             connected.setsockopt(level, option, TTL_MAX if is_silent else 0)
             connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, PROBE_S)
             connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, not is_silent)

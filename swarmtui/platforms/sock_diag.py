@@ -1,7 +1,7 @@
-"""Asks Linux about TCP sockets through netlink, as `ss` does; see sock_diag(7). It needs no privileges.
+"""Queries Linux's TCP sockets through netlink, as `ss` does; see sock_diag(7). This needs no privileges.
 
-Finding one socket takes microseconds, whereas /proc/net/tcp lists them all. Every function raises OSError if the kernel lacks
-this interface.
+Finding one socket takes microseconds, whereas /proc/net/tcp lists them all. Every function raises OSError if the kernel
+lacks this interface.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _ENDS = struct.Struct("!HH16s16s")  # the start of inet_diag_sockid
 
 
 class Socket(NamedTuple):
-    """`inode` is 0 if no process has it open."""
+    """A TCP socket. `inode` is 0 if no process has it open."""
 
     local: Address
     remote: Address
@@ -39,7 +39,7 @@ class Socket(NamedTuple):
 
 
 def find(local: Address, remote: Address) -> Socket | None:
-    """The socket that is connected between these addresses, if there is one."""
+    """Return the socket that is connected between these addresses, if there is one."""
     family = socket.AF_INET6 if ":" in local[0] else socket.AF_INET
     ends = _ENDS.pack(local[1], remote[1], socket.inet_pton(family, local[0]), socket.inet_pton(family, remote[0]))
     try:
@@ -50,7 +50,7 @@ def find(local: Address, remote: Address) -> Socket | None:
 
 
 def open_sockets() -> list[Socket]:
-    """All sockets that listen or are connected."""
+    """Return all listening and connected sockets."""
     states = 1 << TCP_ESTABLISHED | 1 << TCP_LISTEN
     families = (socket.AF_INET, socket.AF_INET6)
     return [found for family in families for found in _ask(family, states, b"", NLM_F_REQUEST | NLM_F_DUMP)]
